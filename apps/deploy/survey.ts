@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../client/connection/index.ts';
 import { reasonOf, within } from '../../client/internal.ts';
 import { compareText } from '../../protocol/bytes.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { brokenFailuresMin, describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { countWanted, findTarget, type HostView, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
 import { addDetails } from './host/report-details.ts';
@@ -189,7 +190,11 @@ export function openSurvey(agent: Agent, ownDeployer?: string, proofs: readonly 
     const entry = known.get(deployer) ?? { reader: new PlanReader(agent, { deployer, timeoutMs: 0 }) };
     if (known.size >= 2 * deployersMax) known.clear();
     known.set(deployer, entry);
-    const found = await entry.reader.read();
+    const found = await entry.reader.read().catch((error: unknown) => {
+      // A personal machine sees no deployments.
+      if (!(error instanceof AmpError && error.code === 'AMP-1212')) throw error;
+      return undefined;
+    });
     if (found !== undefined) entry.plan = found.plan;
   }
 

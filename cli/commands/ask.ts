@@ -11,6 +11,8 @@ import { describeMissing } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
+import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
+import { readWindow } from '../../protocol/sources/index.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';
@@ -41,6 +43,8 @@ interface AskFlags {
   readonly budget?: string;
   readonly agent?: string;
   readonly folders?: string;
+  readonly since?: string;
+  readonly until?: string;
   readonly maxAge?: string;
   readonly sameAs?: string;
   readonly fresh?: boolean;
@@ -65,6 +69,7 @@ export function addAskCommand(program: Command): void {
       `Examples:
   ampmesh ask "what stands out in this data?" --attach sales.csv
   ampmesh ask "summarise these notes" --attach a.txt b.txt --out notes
+  ampmesh ask "why does checkout fail?" --since 30m
   ampmesh ask "make it shorter" --continue
   ampmesh ask "is 1,001 a prime?" --vote auto
   ampmesh ask "what kind of ticket?" --attach tickets.txt --each line --options bug,feature
@@ -98,6 +103,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .option(
+      '--since <time>',
+      'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it',
+    )
+    .option('--until <time>', 'end of that window (default: now)')
     .option(...needsFlag)
     .option(
       '--review',
@@ -165,7 +175,11 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const attach = [
     ...new Set([...(earlier?.attached ?? []), ...given.map((path) => (earlier ? resolve(path) : path))]),
   ];
+  // Another node may run the job later, and in another time zone.
+  const { since, until } = readWindow(flags, Date.now());
   const team = {
+    ...(since !== undefined && { since: new Date(since).toISOString() }),
+    ...(until !== undefined && { until: new Date(until).toISOString() }),
     conversation: earlier?.conversation,
     vote,
     options: flags.options,
@@ -275,7 +289,7 @@ function readMaxAge(text: string | undefined): number | undefined {
 
 export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {
   const { result, answer, files } = outcome;
-  if (isJson) print(json({ ...summariseJob(result, intent, answer), files }));
+  if (isJson) print(json({ ...summariseJob(result, intent, answer), end: endOf(outcome), files }));
   else {
     note('');
     print(block(showMarkdown(answer.text, process.stdout)));
@@ -310,24 +324,14 @@ async function readIntent(
   return { intent, attach: taken === undefined ? attach : attach.toSpliced(attach.lastIndexOf(taken), 1) };
 }
 
-/** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
-export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>): number {
-  if (result.end === 'deadline') return exitCodes.timeout;
-  if (result.end === 'needs-input') return exitCodes.needsInput;
-  if (result.end === 'asker') return exitCodes.interrupted;
-  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0;
-  return result.end === 'complete' && isWhole ? exitCodes.ok : exitCodes.failure;
-}
+/** A stored result of an earlier release may be `complete` despite an unread file. */
+const endOf = ({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>) =>
+  judgeEnd(result.end, { unread: result.unread, lost });
 
-const endings: Readonly<Record<AskOutcome['result']['end'], string>> = {
-  complete: 'Complete',
-  incomplete: 'Incomplete',
-  'needs-input': 'Needs your input',
-  deadline: 'Stopped at the time limit',
-  budget: 'Stopped when the budget was spent',
-  asker: 'Stopped',
-  'nobody-left': 'Stopped because no agent was left',
-};
+/** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
+export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): number {
+  return exitCodes[verdicts[endOf(outcome)].exit];
+}
 
 const filesShown = 6;
 
@@ -349,7 +353,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     answer.parts.length > 0 &&
     answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));
   return [
-    `${endings[result.end]} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    `${verdicts[endOf({ result, lost })].words} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
     ...(isPassagesOnly && answer.open.length === 0
       ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
       : []),

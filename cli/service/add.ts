@@ -4,6 +4,9 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
 import { describeRule } from '../../apps/documents/client/index.ts';
 import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { describeWithheld } from '../../apps/documents/host/describe-withheld.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { type Inclusion, inclusionWords } from '../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
@@ -18,10 +21,14 @@ import {
   serviceFile,
 } from '../../server/service/service-client.ts';
 import {
+  type PartEntry,
   readServiceState,
   readServiceVariables,
   saveServiceVariables,
 } from '../../server/service/service-file.ts';
+import { planFolder } from '../access/planned-changes.ts';
+import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
+import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
@@ -30,11 +37,12 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
-import { describeOverlaps, exclusionsOf } from './overlapping-shares.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
+  readonly daily?: string;
   readonly mcp?: string;
+  readonly source?: string;
   readonly force?: boolean;
   readonly json?: boolean;
 }
@@ -47,6 +55,13 @@ const announcedMs = 2_000;
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
+  if (flags.source !== undefined) {
+    if (target !== undefined)
+      throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
+    const { addSource } = await import('./add-source.ts');
+    await saveVariables(flags.env);
+    return report(await addSource(flags.source, flags, saveSecretsNamedIn), flags);
+  }
   if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
@@ -54,17 +69,31 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     return report(await addPart(name, entry), flags);
   }
   if (target === undefined)
-    throw new AmpError('AMP-1502', 'Name a folder, an agent file or a model server, or give --mcp.');
+    throw new AmpError(
+      'AMP-1502',
+      'Name a folder, an agent file or a model server, or give --mcp or --source.',
+    );
   refuseServerFlags(flags);
   await saveVariables(flags.env);
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   if (isFile)
-    throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
+    throw new AmpError(
+      'AMP-1502',
+      `${target} is neither a folder nor an agent file (.yaml, .ts or .py). To share a log or a database, add its folder.`,
+    );
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  const added = await addFolder(target, { name: flags.name, force: flags.force, alsoExclude, ...options });
+  const daily = readDailyFlag(flags.daily);
+  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
+  const added = await addFolder(target, {
+    daily,
+    name: flags.name,
+    force: flags.force,
+    alsoExclude,
+    ...options,
+  });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
@@ -75,12 +104,22 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const { parts } = readServiceState();
   if (added.unmatchedExclusions !== undefined)
     note(`Warning: these exclusions match no file in the new place: ${added.unmatchedExclusions.join(', ')}`);
-  for (const warning of describeOverlaps(added.name, parts)) note(warning);
-  if (flags.json === true) return;
   const patterns = exclusionsOf(parts[added.name]);
+  if (added.state === 'running') noteWithheld(added.name, String(parts[added.name]!.folder), patterns);
+  if (flags.json === true) return;
   if (patterns.length > 0)
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
+  const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
+  if (included.length > 0)
+    note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
   await adviseOnReaders(added.name);
+}
+
+const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);
+
+function noteWithheld(name: string, folder: string, exclude: readonly string[]): void {
+  const { withheld } = listFolder(folder, undefined, { exclude, agentFolder: folderOfAgent(`${name}-0`) });
+  for (const line of describeWithheld(withheld)) note(`${name} ${line}`);
 }
 
 /** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */
@@ -100,8 +139,8 @@ async function adviseOnReaders(name: string): Promise<void> {
     );
 }
 
-/** Ignoring a flag such as `--with` would leave open what the user meant to restrict. */
-async function refuseFolderFlags(flags: AddFlags, advice: string): Promise<void> {
+/** Ignoring a flag such as `--hosted` would leave open what the user meant to restrict. */
+async function refuseFolderFlags({ with: _, ...flags }: AddFlags, advice: string): Promise<void> {
   if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined))
     throw new AmpError('AMP-1502', `Those flags are for a folder. ${advice}`);
 }
@@ -111,19 +150,19 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
   const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
-  return addPart(flags.name ?? toPartName(file.name), { agent: path });
+  return addPart(flags.name ?? toPartName(file.name), { agent: path, ...readRuleFlags(flags) });
 }
 
 /** Adding a running file again restarts it with its current code, unless that does not load. */
 async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
-  await refuseFolderFlags(flags, 'They do not restrict who may call an agent.');
+  await refuseFolderFlags(flags, 'An agent takes --with and --daily.');
   const words = ['agent', 'dev', path, '--no-watch'];
   const running =
     (await askService())?.parts.filter(
       ({ target, pid }) => target === words.join(' ') && pid !== undefined,
     ) ?? [];
   if (running.some(({ state }) => state === 'running')) {
-    const { startHost } = await import('../agent/dev/host-process.ts');
+    const { startHost } = await import('../../apps/launch/host/host-process.ts');
     const host = startHost(
       languageOf(path)!,
       { onEvent: () => undefined, onText: () => undefined },
@@ -145,16 +184,19 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
 /** Adds the `ampmesh` command that follows `add` on the command line. */
 export async function addCommand(first: string, flags: AddFlags): Promise<void> {
   const given = process.argv.slice(process.argv.indexOf('add') + 1);
-  const isValue = (at: number) => ['--name', '--env'].includes(given[at - 1] ?? '');
+  const isValue = (at: number) => ['--name', '--env', '--with', '--daily'].includes(given[at - 1] ?? '');
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
   const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
   const [, verb, subject] = own;
   if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run'))
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
-  if (own.some((word) => /^--(env|token)(=|$)/.test(word)))
-    throw new AmpError('AMP-1502', `Put --env before "${first}", and give a token as --token-file.`);
+  if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word)))
+    throw new AmpError(
+      'AMP-1502',
+      `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
+    );
   // The flags after `first` belong to that command.
-  if (given.slice(0, -words.length).some((word) => /^--(with|readers|hosted)(=|$)/.test(word)))
+  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted)(=|$)/.test(word)))
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));
@@ -174,7 +216,7 @@ async function addWords(
   // The command may need this shell's programs, such as those of a virtual environment.
   const { PATH } = process.env;
   const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
-  const added = await addPart(names, { run: words, cwd: process.cwd(), env });
+  const added = await addPart(names, { run: words, cwd: process.cwd(), env, ...readRuleFlags(flags) });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   if (outdated.some(({ pid }) => pid === added.pid)) {
     if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)
@@ -249,6 +291,13 @@ function report(part: PartStatus, flags: AddFlags): void {
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
+  const { with: audience, daily } = readServiceState().parts[name] ?? {};
+  // The other kinds have stated their audience above.
+  for (const line of describePartRule({
+    with: kind === 'agent' || kind === 'run' ? audience : undefined,
+    daily,
+  }))
+    print(line);
   if (warning !== undefined && warning.atMs >= performance.timeOrigin) note(`Warning: ${warning.text}`);
 }
 

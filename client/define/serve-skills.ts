@@ -5,6 +5,8 @@ import { qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
+import { toAudienceTags } from '../../protocol/privacy/index.ts';
+import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {
@@ -57,8 +59,9 @@ export function listCapabilities(
     const tags = [
       tagOf(skill.name, environment),
       callsTag,
+      ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
-      ...(skill.audience ? [audienceTag] : []),
+      ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
       ...(mustBeNamed(skill) ? [namedTag] : []),
     ];
     return [
@@ -92,7 +95,7 @@ export function serveSkills(
   const has = `It has ${names.join(', ') || 'no skills'}`;
   const describeMissing = (name: string) =>
     `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
-  const stateless = skills.filter(({ skill }) => skill.state === undefined);
+  const stateless = skills.filter(({ skill }) => skill.state === undefined && !isSourceSkill(skill.name));
   const isOpen = ({ skill }: SkillRunner) => !mustBeNamed(skill);
   const serveTool = serveSkillTools(agent, stateless);
   const stopStates = serveStates(skills, self, init);

@@ -21,6 +21,10 @@ export interface Caller {
   readonly isBackground: boolean;
   /** It must abort when the caller has gone, and also after the answer. */
   readonly signal: AbortSignal;
+  /** Another model can take the call if this one sends no content. */
+  readonly hasSubstitute?: boolean;
+  /** Called when a server gets the prompt, and when the call has to wait again. */
+  onRunning?(isRunning: boolean): void;
 }
 
 const cachedMax = 1_000;
@@ -30,12 +34,8 @@ export function createCallerIdentities(peer: MeshPeer, keys: Keys, mesh: string)
   const signed = new BoundedCache<string, Credential>(cachedMax);
   const verified = new BoundedCache<string, boolean>(cachedMax);
 
-  function resolve(signer: string): Identity {
-    const { people } = peer.tokens;
-    const record = people.ownerOf(signer);
-    const groups = record === undefined ? [] : people.groupsOf(record.name);
-    return { agent: signer, signer, person: record?.name, groups, limits: record?.limits };
-  }
+  const resolve = (signer: string, node: string = peer.self) =>
+    peer.tokens.identities.resolve(signer, signer, node);
 
   return {
     resolve,
@@ -58,7 +58,16 @@ export function createCallerIdentities(peer: MeshPeer, keys: Keys, mesh: string)
           sig,
         }),
       );
-      return isValid ? resolve(signer) : undefined;
+      return isValid ? resolve(signer, from) : undefined;
+    },
+    /** Counts a call in the access log. */
+    noteCall(
+      { model, credential }: { model: string; credential: Credential },
+      from: NodeId,
+      isRefused: boolean,
+    ): void {
+      const who = this.verify(credential, from) ?? peer.tokens.identities.resolve(from, undefined, from);
+      peer.tokens.observer?.noteModelCall(model, who, isRefused);
     },
   };
 }

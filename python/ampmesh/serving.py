@@ -16,6 +16,7 @@ from .incoming import Emit, Reported, describe_error
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
+from .sources import SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
@@ -181,8 +182,13 @@ class SkillHandler:
         # A message must not have these keys.
         fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
+        marks[SOURCE_TAG] = self.skill.name.startswith(SOURCE_PREFIX)
         marks[NAMED_TAG] = self.must_be_named
         tags = [skill_tag(self.skill.name), *(tag for tag, is_set in marks.items() if is_set)]
+        # For `ampmesh access show`. A record has up to 32 tags of 64 characters.
+        audience = [f"with:{name}" for name in self.options.get("audience") or []]
+        if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
+            tags += audience
         return {"tags": tags, **(schemas if fits else {})}
 
 

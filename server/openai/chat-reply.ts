@@ -1,7 +1,9 @@
 /** Writes a job's answer as an OpenAI chat completion, in one response or as server-sent events. */
+
 import type { Response } from 'express';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
+import { verdicts } from '../../protocol/job/verdict.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 import { type ChatRequest, correctionMark } from './chat-request.ts';
 import type { JobListeners } from './open-jobs.ts';
@@ -96,7 +98,7 @@ export function sendEvent(response: Response, body: object): void {
 
 /** Released programs recognise by `length` that their question was not answered in full, also if nothing was found. */
 function finishReasonOf({ end, isUnsourced }: CallerAnswer): 'stop' | 'length' {
-  return end === 'complete' || end === 'needs-input' || isUnsourced === true ? 'stop' : 'length';
+  return isUnsourced === true ? 'stop' : verdicts[end].finishReason;
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */

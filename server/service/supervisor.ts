@@ -29,6 +29,7 @@ import { resolveSettings } from '../settings.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
 import { describeEntry } from './part-kinds.ts';
+import { withCommandRule } from './part-rule.ts';
 import type { PartHealth, PartStatus, ServiceStatus } from './service-client.ts';
 import {
   type PartEntry,
@@ -209,7 +210,8 @@ export class Supervisor {
       AMPMESH_NODE: this.#node?.httpUrl,
     };
     const [name] = commandOfKey(key);
-    if (name !== undefined) return launchCommand(parts[name]!, env);
+    if (name !== undefined)
+      return withCommandRule(launchCommand(parts[name]!, env), parts[name]!, this.#node!);
     const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
     return { args: [...commandFlags(), program], cwd, env };
   }
@@ -360,9 +362,9 @@ function readLastValid(file: string): ServiceState | undefined {
 }
 
 function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared: Launch['env']): Launch {
-  const [unknown] = Object.keys(rest);
+  const [unknown] = Object.keys(rest).filter((field) => field !== 'with' && field !== 'daily');
   if (unknown !== undefined)
-    throw new Error(`"${unknown}" is not a field of a command: use run, cwd and env.`);
+    throw new Error(`"${unknown}" is not a field of a command: use run, cwd, env, with and daily.`);
   if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
     throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
   const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);

@@ -107,7 +107,9 @@ export async function keepAnswer(
     if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
       forgetSimilar(topic, init);
   }
-  const flaw = isExcluded ? 'it continues a conversation, or uses --vote or --each' : describeFlaw(result);
+  const flaw = isExcluded
+    ? 'it continues a conversation, or uses --vote, --each or a time window'
+    : describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
@@ -143,8 +145,10 @@ function isSpecial({
   vote,
   isByzantine,
   each,
-}: Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each'>): boolean {
-  return Boolean(conversation?.length || vote || isByzantine || each);
+  since,
+  until,
+}: Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each' | 'since' | 'until'>): boolean {
+  return Boolean(conversation?.length || vote || isByzantine || each || since || until);
 }
 
 function describeFlaw({
@@ -152,13 +156,11 @@ function describeFlaw({
   isCacheable,
   openConcerns,
   outdated,
-  unread = [],
   troubles = [],
 }: JobResult): string | undefined {
   if (end !== 'complete') return 'the job is not complete';
   if (openConcerns.length > 0) return 'a concern is open';
   if (outdated.length > 0) return 'a part builds on one that was replaced';
-  if (unread.length > 0) return 'a file was not read';
   if (troubles.length > 0) return 'an agent failed';
   return isCacheable === true
     ? undefined
