@@ -1,6 +1,15 @@
 /** docs/replicas.md with a real service: three replicas of a TypeScript, a Python, an LLM and a command agent. The tests are one story. */
 
-import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  globSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -96,7 +105,14 @@ const listOnline = async (name: string) =>
   (await user.agent.listAgents()).filter((one) => one.name === name && one.isOnline);
 
 beforeAll(async () => {
-  llm = await startModelServer({ scripts: { scripted: () => ({ text: 'It is a robin.' }) } });
+  llm = await startModelServer({
+    scripts: {
+      scripted: () => ({ text: 'It is a robin.' }),
+      first: ({ text }) => ({
+        text: text.includes('Which notes') ? '{"notes": [1], "contradictions": []}' : 'It is the MTU.',
+      }),
+    },
+  });
   const venv = await createVenv(machine.home);
   await venv.install('websockets', 'cryptography');
   machine.env.PATH = [dirname(venv.python), machine.env.PATH].join(delimiter);
@@ -198,6 +214,23 @@ test('agent dev and a named environment take neither the calls nor the state of 
   expect(new Set(workers)).toEqual(new Set(['mailer']));
   expect(await countBoth(user)).toEqual(['2', '2']);
   await machine.run('deploy', 'remove', 'shop-staging');
+});
+
+test('three replicas of each LLM agent pool each fact once', async () => {
+  for (const file of readdirSync('examples/incident').filter((one) => one.endsWith('.yaml'))) {
+    const text = readFileSync(`examples/incident/${file}`, 'utf8');
+    machine.write(
+      `incident/${file}`,
+      text.replace('model: auto', `model: { url: "${llm.url}", name: first }`),
+    );
+  }
+  await machine.run('deploy', 'incident', '--replicas', '3');
+
+  const { team } = JSON.parse(
+    await machine.run('ask', 'Why does checkout keep failing with a timeout?', '--json'),
+  );
+  expect(team.facts).toHaveLength(4);
+  await machine.run('deploy', 'remove', 'incident');
 });
 
 test('the identity outlasts an upgrade, and a replica’s key outlasts a restart with dangling links', async () => {

@@ -1,7 +1,9 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
-import type { Agent, AttachedAgent, FoundSkill } from '../../../../client/connection/index.ts';
-import { readAudienceTags, restrictedTag } from '../../../../protocol/privacy/index.ts';
+
+import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import { isSameEnvironment } from '../../../../protocol/environment.ts';
+import { readAudienceTags, restrictedTag } from '../../../../protocol/privacy/index.ts';
 import { sourceSkill } from '../../../../protocol/sources/index.ts';
 import type { Owner } from '../find-owners.ts';
 import { listOwners, type SearchInit } from '../search-documents.ts';
@@ -55,13 +57,13 @@ function hasAudience(tags: readonly string[] = []): boolean {
 async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
   const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   const known = (items as readonly AttachedAgent[]).filter(
-    ({ did, capabilities }) => capabilities.includes(sourceSkill.description) && isAmong(did),
+    ({ did, name, capabilities }) =>
+      isSameEnvironment(agent, { name }) && capabilities.includes(sourceSkill.description) && isAmong(did),
   );
   if (known.length === 0 && explain?.knowsAll === true && items.length < listedMax) return undefined;
 
-  const filter = { limit: listedMax, similarityMin: 0, filter: { tags: [sourceSkill.tag] } };
-  const found = await agent.query('discover', sourceSkill.description, filter);
-  const hits = (found.items as readonly FoundSkill[])
+  const init = { limit: listedMax, similarityMin: 0, needs: { tags: [sourceSkill.tag] }, eachInstance: true };
+  const hits = (await agent.discover(sourceSkill.description, init))
     .flatMap((part) => part.hits)
     .filter((hit) => isAmong(hit.agent));
   const sources: CodeSource[] = [];

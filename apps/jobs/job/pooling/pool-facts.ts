@@ -4,9 +4,10 @@
  */
 
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
-import { makeId, readRequesterIdentity } from '../../../../client/internal.ts';
+import { makeId, onePerAgent, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
+import { isSameEnvironment } from '../../../../protocol/environment.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Gap, PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
@@ -123,10 +124,10 @@ async function listHolders(
   if (isPrivate || (init.only ?? init.needs) !== undefined || offers.every(({ isGathered }) => isGathered))
     return bidders;
   const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: holdersMax });
-  const further = (items as readonly AttachedAgent[]).filter(
-    ({ did, isOnline, bid }) =>
-      isOnline && bid && !readStandingBid(bid.labels) && !offers.some((offer) => offer.agent === did),
-  );
+  const offering = new Set(offers.flatMap((offer) => [offer.agent, offer.identity ?? offer.agent]));
+  const further = onePerAgent(items as readonly AttachedAgent[])
+    .filter((one) => isSameEnvironment(agent, one) && !offering.has(one.identity ?? one.did))
+    .filter(({ isOnline, bid }) => isOnline && bid && !readStandingBid(bid.labels));
   return [...bidders, ...further.map(({ did, name }) => ({ agent: did, name }))];
 }
 
