@@ -368,6 +368,7 @@ async function startOn(
         status: () => ({
           ...views.status(),
           ...maintenance.status(),
+          ...(peer.tokens.people.ownerOfPersonal(did) !== undefined && { isPersonal: true }),
           embeddingSpace: embedder.space,
           rules: describeRules(rules, init.rules),
         }),

@@ -66,7 +66,7 @@ test('an edit in a private folder erases the old text without rewriting the inde
   expect(await owner.source.search('parrot')).toMatchObject([{ file: 'bo.md' }]);
 });
 
-test('an open share warns of a copy of a private folder', async () => {
+test('an open share leaves out a copy of a private folder', async () => {
   const payroll = writeFiles(join(mesh.folder, 'payroll'), {
     'may.md': 'Ana earns 4,100.',
     'june.md': 'Ana earns 4,300.',
@@ -77,7 +77,10 @@ test('an open share warns of a copy of a private folder', async () => {
   });
   const office = await start('office');
   onTestFinished(office.stop);
-  expect(office.warnings).toEqual([expect.stringMatching(/office.old .*private folder payroll/)]);
+  expect(office.warnings).toEqual([
+    expect.stringMatching(/leaves out .*old.june\.md.*private folder payroll/),
+    expect.stringMatching(/leaves out .*old.may\.md.*private folder payroll/),
+  ]);
 });
 
 test('no text outlives many edits, also where SQLite has moved its row', () => {

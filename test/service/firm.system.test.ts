@@ -119,7 +119,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     cpSync(at('vault/pay'), at('other/contracts/wages'), { recursive: true });
     await gpu.untilOutput(/91000/, 'search', 'What does Olga earn?');
     rmSync(at('vault/pay'), { recursive: true });
-    await office.untilOutput(/wages, which has the files of the missing private folder/, 'logs');
+    await office.untilOutput(/wages.+, which seems to belong to the missing private folder/, 'logs');
     await expect.poll(search).not.toContain('91000');
     renameSync(at('vault'), at('safe'));
     expect(await office.try('add', 'other/contracts/wages', '--name', 'vault')).toMatchObject({

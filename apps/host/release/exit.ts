@@ -125,7 +125,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
     // Inside a private folder, a share has the originals, which their owner has opened.
     const mayHaveCopies = isSenderPrivate || listEnclosing(root).some(findClosed);
     for (const share of closed.filter((one) => one !== sender)) {
-      const moved = `has the name of a file of the missing private folder ${share.name}, or lies beside one. If that folder has moved there, run \`ampmesh add\` with its new path`;
+      const moved = `seems to belong to the missing private folder ${share.name}. If that folder has moved there, run \`ampmesh add\` with its new path`;
       withhold(findMovedFiles(share, root, files), { rule: 'private-copy', reason: moved });
       const copied = `is a copy from the private folder ${share.name}`;
       if (!mayHaveCopies) withhold(findCopiedFiles(share, files), { rule: 'private-copy', reason: copied });
