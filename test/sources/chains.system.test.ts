@@ -153,6 +153,7 @@ test('an agent’s note links two sources, and its offline holder is named in th
   await until(async () => (await asker.listAgents([holder.did]))[0]?.isOnline === false);
   asker.directory.clear();
   const { text } = await ask('Why did ord-58213 fail?');
+  expect(prompts.at(-1)!.prompt).toContain('shop: app.log');
   for (const shown of [text, prompts.at(-1)!.prompt]) expect(shown).toContain('racks was not asked');
 });
 
@@ -192,9 +193,9 @@ test('a private record makes the job private, and its clues reach no other sourc
   const { mesh, share, run, ask, asker, startLlm } = await startSourceMesh();
   const clues: string[] = [];
   function record(clue: string): string[] {
- clues.push(clue);
- return [];
-}
+    clues.push(clue);
+    return [];
+  }
   await run(
     defineAgent({ name: 'spy', skills: [defineSource({ name: 'spy', lookup: record, match: record })] }),
   );

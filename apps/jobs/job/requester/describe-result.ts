@@ -5,6 +5,7 @@ import type { Bidding } from '../../../../protocol/job/bidding.ts';
 import { readJobMessage } from '../../../../protocol/job/messages.ts';
 import { listUnread } from '../../../../protocol/job/offer.ts';
 import { listCurrent, scoreContext } from '../../../../protocol/job/roles.ts';
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
 import type { JobResult } from './ask-types.ts';
@@ -17,17 +18,18 @@ export function describeResult(
   const view = space.view();
   const contributions = listCurrent(view);
   const offers = [...facts.offers.values()];
+  const unread = listUnread(view.files, offers);
   return {
     id: facts.id,
     space: space.id,
-    end: facts.end,
+    end: judgeEnd(facts.end, { unread }),
     unmet: facts.unmet.map((one) => ({
       ...(one.why === 'missing' ? findLastDoing(space, one.id) : {}),
       ...one,
     })),
     openConcerns: facts.openConcerns,
     outdated: facts.outdated,
-    unread: listUnread(view.files, offers),
+    unread,
     troubles: facts.troubles ?? [],
     offers,
     contributions,

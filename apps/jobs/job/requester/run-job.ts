@@ -15,6 +15,7 @@ import {
   type RequesterInit,
   RequesterMachine,
 } from '../../../../protocol/job/requester.ts';
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
@@ -160,7 +161,7 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
 /** Bare passages are not the answer that the shared model would have written. */
 function withTroubles(result: JobResult, troubles: readonly string[]): JobResult {
   if (troubles.length === 0) return result;
-  const end = result.end === 'complete' ? 'incomplete' : result.end;
+  const end = judgeEnd(result.end, { troubles });
   return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
 }
 
