@@ -36,13 +36,13 @@ export async function issueClusterPass(folder: string, cluster: string): Promise
  * Checks and packs the agents, and returns a function that deploys them. That adds the result to the hosts' reports.
  * @throws AmpError AMP-1501, AMP-1502
  */
-export function prepareClusterDeployment(
+export async function prepareClusterDeployment(
   { agents, env, slurm }: ClusterPlan,
   cluster: string,
   flags: { readonly json?: boolean },
 ) {
   const name = nameOf(cluster);
-  const publish = prepareDeployment([agents!], { ...flags, name, label: name, replicas: 'all', env });
+  const publish = await prepareDeployment([agents!], { ...flags, name, label: name, replicas: 'all', env });
   return (reports: readonly HostHealth[]): Promise<readonly HostHealth[]> =>
     asDeployer({ json: true }, async (deployer) => {
       const { plan } = await publish(deployer);

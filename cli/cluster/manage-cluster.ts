@@ -50,7 +50,7 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const before = readPlan(folder);
   const plan = mergePlan(before, listHosts(hosts, flags.hostFile), flags);
   const env = readVariables(plan);
-  const deploy = plan.isDeployed ? prepareClusterDeployment(plan, flags.name, flags) : undefined;
+  const deploy = plan.isDeployed ? await prepareClusterDeployment(plan, flags.name, flags) : undefined;
   if (before?.job !== undefined && readJobState(before.job) !== undefined)
     throw wrong(
       `The Slurm job ${before.job.id} has not ended. Run "ampmesh cluster down", or give a new --name.`,

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual, parseEnv } from 'node:util';
 import { packBundle } from '../../apps/deploy/bundle/archive.ts';
+import { describeOmitted } from '../../apps/deploy/bundle/omitted.ts';
 import { addToDeployIgnore, readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
 import {
   addRelease,
@@ -44,26 +45,23 @@ const trialMsDefault = 10_000;
 const anyLabel = 'any';
 
 export async function deploy(paths: readonly string[], flags: DeployFlags): Promise<void> {
-  const publish = prepareDeployment(paths, flags);
+  const publish = await prepareDeployment(paths, flags);
   await asDeployer(flags, async (deployer) => {
-    const { plan, name } = await publish(deployer);
-    await followRollout(deployer, plan, name, flags);
+    const { plan, name, ...facts } = await publish(deployer);
+    await followRollout(deployer, plan, name, flags, facts);
   });
 }
 
 /** Checks and packs the project, and returns the function that publishes it. @throws AmpError AMP-1501, AMP-1502 */
-export function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
+export async function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
   const { folder, entries, variables, needs } = findEntries(paths);
   const name = checkName('the name of a deployment', flags.name ?? toName(basename(folder)));
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
   const given = readSecrets(flags, variables);
-  const project = readProject(folder, flags.envFile);
+  const project = await readProject(folder, { entries, secretsFile: flags.envFile });
   for (const path of project.secretsPaths) excludeFromLaterBundles(folder, path);
   refuseSecretsIn(project, given);
-  const ignored = entries.find((entry) => !project.files.some(({ path }) => path === entry));
-  if (ignored !== undefined)
-    throw new AmpError('AMP-1502', `${ignored} defines agents, but is ignored or hidden.`);
   const packed = packBundle(project.files);
   const bundle = { sha256: hash('sha256', packed), bytes: packed.length };
 
@@ -72,11 +70,8 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
       note(
         `Packed ${countOf(project.files.length, 'file')} into ${Math.ceil(packed.length / 1024)} KiB, with the agents of ${entries.join(', ')}.`,
         `Once they are deployed, every member can read them: ${oneLine(project.files.map(({ path }) => path).join(', '), 500)}`,
+        ...describeOmitted(project.omitted),
       );
-      if (project.keyFiles.length > 0)
-        note(
-          `Left out, because they may hold secrets: ${project.keyFiles.join(', ')}. --env and --env-file pass secrets.`,
-        );
     }
     await survey.callRoll();
     // All replicas need one key for their state. With the user's own, they continue the state of `agent dev`.
@@ -109,7 +104,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
       const release = { bundle, entries: [...entries], trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });
-    return { plan, name };
+    return { plan, name, omitted: project.omitted };
   };
 }
 

@@ -31,12 +31,13 @@ export async function followRollout(
   plan: Plan,
   name: string,
   flags: FollowFlags,
+  jsonFacts: object = {},
 ): Promise<void> {
   const { lastVersion: version } = findDeployment(plan, name);
   if (flags.wait === false)
     return print(
       flags.json === true
-        ? json({ name, version })
+        ? json({ name, version, ...jsonFacts })
         : `Stored version ${version} of ${name}. "ampmesh deploy status" shows its progress.`,
     );
   const shown = await awaitRollout(deployer.survey, plan, name, flags);
@@ -49,7 +50,7 @@ export async function followRollout(
       const { releases = [] } = deployments.find((one) => one.name === name) ?? {};
       if (releases.length > 1 && releases[0]!.version === version) releases[0]!.isProven = true;
     });
-  if (flags.json === true) return print(json({ ok, ...shown }));
+  if (flags.json === true) return print(json({ ok, ...shown, ...jsonFacts }));
   const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
   const machines = [...new Set(running.map(({ machine }) => machine))];
   const where = `${countOf(running.length, 'replica')}${machines.length === 0 ? '' : ` on ${machines.join(', ')}`}`;

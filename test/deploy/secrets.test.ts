@@ -17,16 +17,19 @@ function writeProject(files: Readonly<Record<string, string>>): string {
   return writeFiles(folder, { 'a.yaml': 'name: a\ncan: Answers\nmodel: auto\n', ...files });
 }
 
-test.each(['secrets.txt', 'config/#prod [1].txt'])('the --env-file %s stays out of later bundles', (name) => {
-  const folder = writeProject({
-    [name]: 'PIN=1234',
-    '.deployignore': '*.log',
-    'a.log': '',
-    'config/.gitignore': '!*.txt',
-  });
-  prepareDeployment([folder], { env: [], envFile: join(folder, name) });
-  expect(readProject(folder).files.map(({ path }) => path)).toEqual(['a.yaml']);
-});
+test.each(['secrets.txt', 'config/#prod [1].txt'])(
+  'the --env-file %s stays out of later bundles',
+  async (name) => {
+    const folder = writeProject({
+      [name]: 'PIN=1234',
+      '.deployignore': '*.log',
+      'a.log': '',
+      'config/.gitignore': '!*.txt',
+    });
+    await prepareDeployment([folder], { env: [], envFile: join(folder, name) });
+    expect((await readProject(folder)).files.map(({ path }) => path)).toEqual(['a.yaml']);
+  },
+);
 
 test('a bundle with a secret of an earlier version is refused before it is uploaded', async () => {
   const secret = 'example-0123456789abcdef';
@@ -43,9 +46,9 @@ test('a bundle with a secret of an earlier version is refused before it is uploa
   };
   const survey = { callRoll: async () => [], watch: { list: () => [] } };
   const deployer = { agent: { blobs: { put } }, key, survey, change } as unknown as Deployer;
-  await prepareDeployment([folder], { env: [], envFile: join(folder, '.env') })(deployer);
+  await (await prepareDeployment([folder], { env: [], envFile: join(folder, '.env') }))(deployer);
   writeFiles(folder, { 'notes.txt': secret });
-  await expect(prepareDeployment([folder], { env: [] })(deployer)).rejects.toMatchObject({
+  await expect((await prepareDeployment([folder], { env: [] }))(deployer)).rejects.toMatchObject({
     code: 'AMP-1502',
   });
   expect(put).toHaveBeenCalledTimes(1);

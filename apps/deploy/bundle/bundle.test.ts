@@ -16,6 +16,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
+import { mayHoldSecrets, type Omitted } from './omitted.ts';
 import { readProject, refuseSecretsIn } from './read-project.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'ampmesh-bundle-'));
@@ -29,25 +30,54 @@ function writeProject(files: Readonly<Record<string, string>>): string {
   }
   return folder;
 }
+const listSecrets = (omitted: readonly Omitted[]) => omitted.filter(mayHoldSecrets).map(({ path }) => path);
 const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
-  test('is refused for a short password, but not for a word or a setting', () => {
-    const project = readProject(writeProject({ 'db.yml': 'postgres://app:Zq8vLm2p@eu-west-1/app' }));
+  test('keeps private folders and exclusions at home, also behind a link or an ignored agent file', async () => {
+    const folder = writeProject({
+      'hr.yaml': 'knowledge: { folder: ./reviews, with: [finance] }',
+      'faq.yaml': 'knowledge: { folder: faq, exclude: [drafts/] }',
+      '.deployignore': 'faq.yaml',
+      'reviews/mara.md': 'private',
+      'faq/drafts/list.md': 'draft',
+      'faq/open.md': 'open',
+    });
+    symlinkSync('faq', join(folder, 'current'));
+
+    const { files, omitted } = await readProject(folder);
+    expect(files.map(({ path }) => path)).toEqual(['current/open.md', 'faq/open.md', 'hr.yaml']);
+    expect(omitted.map(({ path, rule }) => `${path} ${rule}`)).toEqual([
+      '.deployignore hidden',
+      'current/drafts/list.md excluded',
+      'faq.yaml ignored',
+      'faq/drafts/list.md excluded',
+      'reviews/mara.md private-folder',
+    ]);
+    await expect(readProject(folder, { entries: ['hr.yaml'] })).rejects.toThrow(
+      refusal('AMP-1502', 'private folder reviews'),
+    );
+  });
+
+  test('is refused for a short password, but not for a word or a setting', async () => {
+    const project = await readProject(writeProject({ 'db.yml': 'postgres://app:Zq8vLm2p@eu-west-1/app' }));
     expect(() => refuseSecretsIn(project, { PASSWORD: 'postgres', REGION: 'eu-west-1' })).not.toThrow();
     expect(() => refuseSecretsIn(project, { DB_PASSWORD: 'Zq8vLm2p' })).toThrow('db.yml contains');
   });
 
-  test('leaves out files that are named for secrets, and is refused if another file has an API key', () => {
+  test('leaves out files that are named for secrets, and is refused if another file has an API key', async () => {
     const harmless = { 'secrets.ts': `sk-proj-${'X'.repeat(40)} task-${'aB3'.repeat(14)}` };
-    const { files, keyFiles } = readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([['secrets.ts'], ['conf/Secrets.json']]);
+    const { files, omitted } = await readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([
+      ['secrets.ts'],
+      ['conf/Secrets.json'],
+    ]);
     const leaking = writeProject({ 'app.py': `KEY = "sk-proj-${'aB3'.repeat(14)}"` });
-    expect(() => readProject(leaking)).toThrow(refusal('AMP-1502', 'app.py contains an API key'));
+    await expect(readProject(leaking)).rejects.toThrow(refusal('AMP-1502', 'app.py contains an API key'));
   });
 
-  test('leaves out its file of secrets, a node’s data, and what its repository ignores', () => {
+  test('leaves out its file of secrets, a node’s data, and what its repository ignores', async () => {
     const inside = [
       'agents.ts',
       'credentials.json',
@@ -64,10 +94,10 @@ describe('a project', () => {
       'team/agents/.deployignore': '!kept.json',
     });
     const folder = join(repository, 'team/agents');
-    const { files, keyFiles } = readProject(folder, join(folder, 'secrets.txt'));
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([
+    const { files, omitted } = await readProject(folder, { secretsFile: join(folder, 'secrets.txt') });
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([
       ['agents.ts', 'kept.json'],
-      ['data/', 'secrets.txt'],
+      ['credentials.json', 'data/', 'secrets.txt'],
     ]);
   });
 
@@ -93,21 +123,21 @@ describe('a project', () => {
       '.deployignore': '*.log',
       'data/.gitignore': '!keep.csv',
     });
-    const { files, keyFiles } = readProject(folder);
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([kept, keys]);
+    const { files, omitted } = await readProject(folder);
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([kept, keys]);
     const packed = packBundle(files);
     const copy = join(root, 'copy');
     await unpackBundle(packed, hash('sha256', packed), copy);
     for (const path of kept) expect(readFileSync(join(copy, path))).toEqual(readFileSync(join(folder, path)));
     expect(statSync(join(copy, 'bin/run.sh')).mode & 0o100).toBe(0o100);
-    expect(packBundle(readProject(copy).files)).toEqual(packed);
+    expect(packBundle((await readProject(copy)).files)).toEqual(packed);
   });
 
-  test.each(['../outside.txt', '.env', 'sub', 'nothing'])('with a link to %s is refused', (target) => {
+  test.each(['../outside.txt', '.env', '.', 'nothing'])('with a link to %s is refused', async (target) => {
     writeFileSync(join(root, 'outside.txt'), 'private');
     const folder = writeProject({ '.env': 'A=1', 'sub/a': '' });
     symlinkSync(target, join(folder, 'link'));
-    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'link is neither'));
+    await expect(readProject(folder)).rejects.toThrow(refusal('AMP-1502', 'link is neither'));
   });
 
   test.each([
@@ -116,21 +146,22 @@ describe('a project', () => {
     [{ 'requirements.txt': 'pydantic==2.0\n/opt/ampmesh/python[test]\n' }, '/opt/ampmesh/python,'],
     [{ 'requirements.txt': './vendor/gone.whl\n' }, 'gone.whl'],
     [{ 'pyproject.toml': '[project]\ndependencies = ["httpx"]' }, 'no uv.lock'],
-  ])('that no host could install is refused: %o', (files, reason) => {
-    expect(() => readProject(writeProject(files))).toThrow(refusal('AMP-1502', reason));
+  ])('that no host could install is refused: %o', async (files, reason) => {
+    await expect(readProject(writeProject(files))).rejects.toThrow(refusal('AMP-1502', reason));
   });
 
-  test('that is too large, or has the value of a secret, is refused', () => {
+  test('that is too large, or has the value of a secret, is refused', async () => {
     const folder = writeProject({
       'a.ts': 'const key = "sk-0123456789abcdef";',
       'requirements.txt': './vendor/a.whl',
       'vendor/a.whl': '',
     });
-    expect(() => refuseSecretsIn(readProject(folder), { KEY: 'sk-0123456789abcdef' })).toThrow(
+    const project = await readProject(folder);
+    expect(() => refuseSecretsIn(project, { KEY: 'sk-0123456789abcdef' })).toThrow(
       refusal('AMP-1502', 'a.ts contains the value of KEY'),
     );
     truncateSync(join(folder, 'a.ts'), bundleLimits.bytesMax + 1);
-    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'exceeds'));
+    await expect(readProject(folder)).rejects.toThrow(refusal('AMP-1502', 'exceeds'));
   });
 });
 
