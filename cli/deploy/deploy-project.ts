@@ -1,8 +1,9 @@
 /** `ampmesh deploy`, `deploy rollback` and `deploy remove`. */
 import { hash } from 'node:crypto';
 import { basename, join } from 'node:path';
-import { isDeepStrictEqual, parseEnv } from 'node:util';
+import { isDeepStrictEqual } from 'node:util';
 import { packBundle } from '../../apps/deploy/bundle/archive.ts';
+import { readEnvFile } from '../../apps/deploy/bundle/env-file.ts';
 import { describeOmitted } from '../../apps/deploy/bundle/omitted.ts';
 import { addToDeployIgnore, readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
 import {
@@ -16,7 +17,6 @@ import {
 import type { Secrets } from '../../apps/deploy/plan/pass.ts';
 import { type Deployment, listAdmitted, planLimits } from '../../apps/deploy/plan/plan.ts';
 import { readVerdicts } from '../../apps/deploy/survey.ts';
-import { readSavedText } from '../../apps/host/settings-file.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -58,10 +58,13 @@ export async function prepareDeployment(paths: readonly string[], flags: DeployF
   const name = checkName('the name of a deployment', flags.name ?? toName(basename(folder)));
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
-  const given = readSecrets(flags, variables);
+  const envFile = readEnvFile(flags.envFile);
+  const given = readSecrets(flags, variables, envFile.values);
   const project = await readProject(folder, { entries, secretsFile: flags.envFile });
   for (const path of project.secretsPaths) excludeFromLaterBundles(folder, path);
   refuseSecretsIn(project, given);
+  const warnings = [...envFile.warnings, ...project.warnings];
+  for (const warning of warnings) note(`Warning: ${warning}`);
   const packed = packBundle(project.files);
   const bundle = { sha256: hash('sha256', packed), bytes: packed.length };
 
@@ -104,7 +107,7 @@ export async function prepareDeployment(paths: readonly string[], flags: DeployF
       const release = { bundle, entries: [...entries], trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });
-    return { plan, name, omitted: project.omitted };
+    return { plan, name, omitted: project.omitted, warnings };
   };
 }
 
@@ -164,7 +167,7 @@ function readPlacement({ replicas, label }: DeployFlags): Partial<Pick<Deploymen
 }
 
 /** @param named by YAML files. They are copied if they are set. */
-function readSecrets({ env, envFile }: DeployFlags, named: readonly string[]): Secrets {
+function readSecrets({ env }: DeployFlags, named: readonly string[], fromFile: Secrets): Secrets {
   const unset = env.find((name) => process.env[name] === undefined);
   if (unset !== undefined)
     throw new AmpError(
@@ -177,7 +180,7 @@ function readSecrets({ env, envFile }: DeployFlags, named: readonly string[]): S
     );
   return {
     ...copy(named),
-    ...(envFile === undefined ? {} : (parseEnv(readSavedText(envFile)) as Secrets)),
+    ...fromFile,
     ...copy(env),
   };
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   existsSync,
@@ -16,6 +17,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
+import { readEnvFile } from './env-file.ts';
 import { mayHoldSecrets, type Omitted } from './omitted.ts';
 import { readProject, refuseSecretsIn } from './read-project.ts';
 
@@ -162,6 +164,83 @@ describe('a project', () => {
     );
     truncateSync(join(folder, 'a.ts'), bundleLimits.bytesMax + 1);
     await expect(readProject(folder)).rejects.toThrow(refusal('AMP-1502', 'exceeds'));
+  });
+});
+
+describe('what is deployed is what the developer ran', () => {
+  test('git decides what is ignored, also in a submodule, and .deployignore overrides it', async () => {
+    const kept = [
+      '.claude/a.md',
+      'data/b.csv',
+      'dist/a.js',
+      'lib/a.csv',
+      'login.md',
+      'new.ts',
+      'vendor/a.csv',
+    ];
+    const left = ['.env', '.pgpass', 'dist/a.csv', 'lib/a.tmp', 'local.md', 'log.txt', 'notes.md'];
+    const folder = writeProject({
+      ...Object.fromEntries([...kept, ...left].map((path) => [path, path])),
+      '.gitignore': 'log*\n*.csv\ndist/',
+      '.deployignore': 'notes.md\n!dist/\n!data/b.csv\n!.claude/\n!.env\n!.p*',
+      '.git/info/exclude': 'local.md',
+      'lib/.gitignore': '*.tmp',
+    });
+    const git = (...words: string[]) => execFileSync('git', words, { cwd: folder, stdio: 'ignore' });
+    git('init');
+    git('init', 'lib');
+    git('add', '--force', 'login.md', 'notes.md', '.env');
+    mkdirSync(join(folder, 'absent'));
+    for (const name of ['lib', 'absent'])
+      git('update-index', '--add', '--cacheinfo', `160000,${'1'.repeat(40)},${name}`);
+
+    const { files, omitted, warnings } = await readProject(folder);
+    expect(files.map(({ path }) => path)).toEqual(kept);
+    expect(omitted.map(({ path }) => path)).toEqual(expect.arrayContaining(left));
+    expect(warnings).toEqual([expect.stringContaining('absent/ is empty')]);
+  });
+
+  test('each ambiguous value of an env file is named, and none is quoted', () => {
+    const clear = ['export A=one', 'B = 50  # amount', 'C="x\\ny"', "D='tea#$x'", 'E="a\nF=b#c"', '# G=a#b'];
+    const unclear = [
+      'PASS=tea#Kettle9',
+      'URL=db://$HOST',
+      'CHANNEL=#alerts',
+      'JSON="{\\"a\\": 1}"',
+      'A=2',
+      'Kettle9',
+    ];
+    const { values, warnings } = readEnvFile(
+      join(writeProject({ env: [...clear, ...unclear].join('\r\n') }), 'env'),
+    );
+
+    expect(values).toMatchObject({ A: '2', B: '50', C: 'x\ny', D: 'tea#$x', E: 'a\nF=b#c' });
+    expect(warnings.map((one) => one.split(' ')[0])).toEqual(['PASS', 'URL', 'CHANNEL', 'JSON', 'A', 'Line']);
+    expect(warnings.join()).not.toContain('Kettle9');
+  });
+
+  test('a plain setting may equal its default in the code', async () => {
+    const value = 'some-long-model-name';
+    const project = await readProject(writeProject({ 'a.ts': value }));
+    expect(() => refuseSecretsIn(project, { MODEL: value })).not.toThrow();
+    expect(() => refuseSecretsIn(project, { MODEL_KEY: value })).toThrow('a.ts contains');
+  });
+
+  test('a stale Python lock is named, but another spelling is not stale', async () => {
+    const lock = `[[package]]
+      name = "app"
+      source = { virtual = "." }
+      metadata = { requires-dist = [{ name = "a-b", specifier = ">=1.0b0,<2" }] }`;
+    const readWith = (list: string) =>
+      readProject(writeProject({ 'uv.lock': lock, 'pyproject.toml': `[project]\ndependencies = [${list}]` }));
+
+    expect((await readWith('"A_b (<2.0, >= 1.0-beta)"')).warnings).toEqual([]);
+    expect((await readWith('')).warnings).toEqual([expect.stringContaining('a-b')]);
+    for (const list of ['"a-b>=1.0b0,<20"', '"a-b[x]>=1.0b0,<2"', '"c"'])
+      await expect(readWith(list)).rejects.toThrow(refusal('AMP-1502', 'uv.lock is stale'));
+
+    const pinned = writeProject({ 'requirements.txt': 'a==2\nb\nc>1', 'requirements.lock': 'a==1\nc==2' });
+    expect((await readProject(pinned)).warnings).toEqual([expect.stringContaining('lacks a, b, or')]);
   });
 });
 

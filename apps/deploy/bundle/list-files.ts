@@ -1,17 +1,16 @@
 /** Lists the files of a project that may belong in its bundle, and names all others. It reads only ignore files. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { decodeSavedText } from '../../../protocol/text/index.ts';
-import { type IgnoreFile, isIgnored, readOuterIgnores } from '../../documents/host/list-folder.ts';
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { openExit } from '../../host/release/exit.ts';
-import { compilePatterns } from '../../host/release/withheld.ts';
 import { bundleLimits } from './archive.ts';
+import { findIgnorer, type IgnoreRules, isKeptByGit, isNamed, readIgnoreRules } from './ignore-rules.ts';
 import { type Omission, type Omitted, refuseProject } from './omitted.ts';
 
 export interface Listing {
   /** Files and links, relative to the root. */
   readonly paths: string[];
   readonly omitted: Omitted[];
+  readonly warnings: string[];
 }
 
 /** A host cannot install without these, so no ignore file applies to them. */
@@ -22,28 +21,32 @@ const generatedName = /^(node_modules|__pycache__|\.git|\.installed)$/;
 
 /** @throws AmpError AMP-1502 if there are too many files */
 export function listFiles(root: string): Listing {
-  const listing: Listing = { paths: [], omitted: [] };
+  const listing: Listing = { paths: [], omitted: [], warnings: [] };
+  const warn = (warning: string) => void listing.warnings.push(warning);
   const exit = openExit('mesh', { root, isCode: true });
 
-  function judge(path: string, rules: readonly IgnoreFile[]): Omission | undefined {
+  function judge(path: string, rules: IgnoreRules): Omission | undefined {
     const isFolder = path.endsWith('/');
-    const file = join(root, path.replace(/\/$/, ''));
+    const file = resolve(root, path);
     if (generatedName.test(basename(file)) || existsSync(join(file, 'pyvenv.cfg')))
       return { rule: 'generated', reason: 'is made by a tool' };
 
     const withheld = exit.check(file, isFolder);
     if (withheld !== undefined) return withheld;
 
-    if (hiddenName.test(basename(file))) return { rule: 'hidden', reason: 'is hidden' };
-    if (alwaysBundled.test(path) || !isIgnored(file, isFolder, rules)) return undefined;
-    return { rule: 'ignored', reason: 'is ignored' };
+    if (hiddenName.test(basename(file)) && !isNamed(rules, file))
+      return { rule: 'hidden', reason: 'is hidden' };
+
+    const ignorer = alwaysBundled.test(path) ? undefined : findIgnorer(rules, file, isFolder);
+    return ignorer === undefined ? undefined : { rule: 'ignored', reason: `is ignored by ${ignorer}` };
   }
 
-  function walk(base: string, outer: readonly IgnoreFile[]): void {
-    const folder = join(root, base);
-    const patterns = [...readLines(folder, '.gitignore'), ...readLines(folder, '.deployignore')];
-    const rules = [...outer, { folder, rules: compilePatterns(patterns) }];
+  function walk(base: string, outer?: IgnoreRules): void {
+    const folder = resolve(root, base);
+    const rules = readIgnoreRules(folder, outer, warn);
     const entries = readdirSync(folder, { withFileTypes: true });
+    if (entries.length === 0 && isKeptByGit(rules, folder))
+      warn(`${base} is empty. If it is a submodule, run "git submodule update --init".`);
 
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = `${base}${entry.name}${entry.isDirectory() ? '/' : ''}`;
@@ -56,7 +59,7 @@ export function listFiles(root: string): Listing {
     }
   }
 
-  walk('', readOuterIgnores(root));
+  walk('');
   return listing;
 }
 
@@ -67,9 +70,4 @@ export function checkLimits(lastPath: string, fileCount: number, bytes: number):
       `With ${lastPath}, the project exceeds ${bundleLimits.bytesMax / 2 ** 20} MiB or ${bundleLimits.filesMax} files.`,
       'Name data and build output in .deployignore.',
     );
-}
-
-function readLines(folder: string, name: string): readonly string[] {
-  const file = join(folder, name);
-  return existsSync(file) ? decodeSavedText(readFileSync(file)).split(/\r?\n/) : [];
 }

@@ -1,7 +1,6 @@
 /** Chooses the files of a project that belong in its bundle, and checks that a host can install them. */
 import { appendFileSync, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { AmpError } from '../../../protocol/errors.ts';
 import { findCredentials } from '../../host/release/credentials.ts';
 import { nameInside } from '../../host/release/exclusions.ts';
 import type { DeclaredShare } from '../../host/release/exit.ts';
@@ -11,7 +10,9 @@ import { readDeclaredShares } from './declared-shares.ts';
 import { followLinks } from './follow-links.ts';
 import { requirementsFiles } from './install.ts';
 import { alwaysBundled, listFiles } from './list-files.ts';
+import { packageJson, readManifest } from './manifests.ts';
 import { findOmission, leaveOut, type Omitted, refuseProject } from './omitted.ts';
+import { checkRequirements, checkUvLock } from './stale-locks.ts';
 
 export interface ProjectInit {
   /** The files that define agents, relative to the project. */
@@ -23,6 +24,7 @@ export interface ProjectInit {
 export interface Project {
   readonly files: readonly BundleFile[];
   readonly omitted: readonly Omitted[];
+  readonly warnings: readonly string[];
   /** The paths under which a later bundle would contain the file of secrets. */
   readonly secretsPaths: readonly string[];
 }
@@ -30,6 +32,11 @@ export interface Project {
 /** A short value, such as a port or a word, occurs in code by chance. A short password seldom does. */
 const isDistinctive = ([name, value]: readonly [string, string]) =>
   value.length >= 16 || (value.length >= 8 && /PASS|SECRET|TOKEN|KEY/i.test(name) && /\d/.test(value));
+/** Code often has the same value as its default. */
+const isPlainSetting = ([name, value]: readonly [string, string]) =>
+  /(^|_)(MODEL|REGION|HOST|BASE_URL)(_NAME|_ID)?$/.test(name) &&
+  !/PASS|SECRET|TOKEN|KEY/.test(name) &&
+  !/[@?]|[A-Za-z\d]{20}/.test(value);
 
 /**
  * @throws AmpError AMP-1502 if the project is too large, contains an API key, links outside itself, needs a file that must
@@ -60,12 +67,12 @@ export async function readProject(folder: string, init: ProjectInit = {}): Promi
     ...withheld.map((one) => ({ ...one, path: nameInside(root, one.path)! })),
     ...secretsPaths.map((path) => ({ path, rule: 'env-file' as const, reason: 'is the --env-file' })),
   ].sort((a, b) => (a.path < b.path ? -1 : 1));
-  const project = { files, omitted, secretsPaths };
+  const project = { files, omitted, secretsPaths, warnings: listing.warnings };
 
   for (const one of omitted) await checkOmission(root, one);
   for (const entry of entries) requireEntry(project, entry);
   for (const share of declared) if (entries.includes(share.name)) requireKnowledge(project, root, share);
-  checkLocks(files);
+  project.warnings.push(...checkLocks(files));
   return project;
 }
 
@@ -123,7 +130,9 @@ export function addToDeployIgnore(folder: string, path: string): string {
 
 /** Every node of the mesh can fetch a bundle. @throws AmpError AMP-1502 if a file has the value of a secret */
 export function refuseSecretsIn({ files }: Project, secrets: Readonly<Record<string, string>>): void {
-  for (const [name, value] of Object.entries(secrets).filter(isDistinctive)) {
+  for (const [name, value] of Object.entries(secrets).filter(
+    (one) => isDistinctive(one) && !isPlainSetting(one),
+  )) {
     const found = files.find(({ content }) =>
       Buffer.from(content.buffer, content.byteOffset, content.length).includes(value),
     );
@@ -135,7 +144,7 @@ export function refuseSecretsIn({ files }: Project, secrets: Readonly<Record<str
   }
 }
 
-function checkLocks(files: readonly BundleFile[]): void {
+function checkLocks(files: readonly BundleFile[]): readonly string[] {
   const read = (name: string) => files.find(({ path }) => path === name)?.content.toString();
   const requireInside = (lock: string, given: string) => {
     const path = posix.normalize(given).replace(/\/$/, '');
@@ -145,14 +154,14 @@ function checkLocks(files: readonly BundleFile[]): void {
         'Copy it into vendor/, and install it from there.',
       );
   };
-  const { dependencies = {} } = parseJson('package.json', read('package.json'));
+  const { dependencies } = readManifest(read, 'package.json', packageJson);
   if (Object.keys(dependencies).length > 0 && read('package-lock.json') === undefined)
     throw refuseProject('The project has no package-lock.json.', 'Run "npm install" in it.');
   // A host supplies its own `ampmesh/client`.
   for (const [name, source] of Object.entries(dependencies))
     if (name !== 'ampmesh' && String(source).startsWith('file:'))
       requireInside('package.json', String(source).slice(5));
-  if (read('uv.lock') !== undefined) return;
+  if (read('uv.lock') !== undefined) return checkUvLock(read);
   const lock = requirementsFiles.find((name) => read(name) !== undefined);
   if (lock === undefined && /^dependencies *=/m.test(read('pyproject.toml') ?? ''))
     throw refuseProject(
@@ -163,12 +172,5 @@ function checkLocks(files: readonly BundleFile[]): void {
     ? read(lock)!.matchAll(/^(?:-e +|\S+ *@ *file:(?:\/\/)?)?((?:\.{0,2}|vendor)\/[^\s[;]*)/gm)
     : [])
     requireInside(lock!, path!);
-}
-
-function parseJson(name: string, text = '{}'): { readonly dependencies?: object } {
-  try {
-    return Object(JSON.parse(text));
-  } catch (cause) {
-    throw new AmpError('AMP-1502', `${name} is not valid JSON.`, {}, cause);
-  }
+  return lock === undefined ? [] : checkRequirements(read, lock);
 }

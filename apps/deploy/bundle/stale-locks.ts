@@ -1,0 +1,115 @@
+/**
+ * Finds Python lock files that no longer match what the project asks for. The other managers refuse a stale lock themselves.
+ * So would `uv sync --locked`, but also a current one on a host that uses another index.
+ */
+import { posix } from 'node:path';
+import { folderOf, pyproject, type ReadText, readManifest, type UvPackage, uvLock } from './manifests.ts';
+import { refuseProject } from './omitted.ts';
+
+interface Requirement {
+  readonly name: string;
+  readonly extras: readonly string[];
+  readonly specifier: string;
+}
+
+/** With one of these, uv records no range of versions. */
+const sourceFields = ['git', 'url', 'path', 'directory', 'editable', 'virtual'];
+
+/** Returns warnings. @throws AmpError AMP-1502 if a dependency was added or changed */
+export function checkUvLock(read: ReadText): readonly string[] {
+  return readManifest(read, 'uv.lock', uvLock).package.flatMap((one) => checkUvPackage(read, one));
+}
+
+function checkUvPackage(read: ReadText, locked: UvPackage): readonly string[] {
+  const folder = folderOf(locked);
+  const isOfEarlyUv = locked.metadata === undefined && locked.dependencies.length > 0;
+  if (folder === undefined || isOfEarlyUv) return [];
+
+  const path = posix.join(folder, 'pyproject.toml');
+  const { dependencies, dynamic } = readManifest(read, path, pyproject).project;
+  if (read(path) === undefined || dynamic.includes('dependencies')) return [];
+
+  const wanted = dependencies.flatMap(parseRequirement);
+  const recorded = (locked.metadata?.['requires-dist'] ?? []).filter(
+    ({ marker }) => !/\bextra ==/.test(marker),
+  );
+  const isRecorded = ({ name, extras, specifier }: Requirement) =>
+    recorded.some(
+      (one) =>
+        one.name === name &&
+        extras.every((extra) => one.extras.includes(extra)) &&
+        (sourceFields.some((field) => field in one) || isSameRange(one.specifier, specifier)),
+    );
+
+  const changed = wanted.filter((one) => !isRecorded(one));
+  if (changed.length > 0)
+    throw refuseProject(`uv.lock is stale: ${path} has changed for ${listNames(changed)}.`, 'Run "uv lock".');
+
+  const removed = recorded.filter(({ name }) => !wanted.some((one) => one.name === name));
+  return removed.length === 0 ? [] : [`uv.lock installs ${listNames(removed)}, which ${path} does not list.`];
+}
+
+/** Returns warnings, because a project may keep two different lists on purpose. */
+export function checkRequirements(read: ReadText, lock: string): readonly string[] {
+  const readList = (path: string) => (read(path) ?? '').split('\n').flatMap(parseRequirement);
+  // Such a line installs a package's own dependencies, or another list.
+  if (/^(-r|--requirement|(-e +)?\.(\[|\/?\s*$))/m.test(read(lock)!)) return [];
+
+  const locked = readList(lock);
+  const isLocked = ({ name, specifier }: Requirement) =>
+    locked.some(
+      (one) => one.name === name && (!/^==[^*]+$/.test(specifier) || isSameRange(one.specifier, specifier)),
+    );
+
+  const wanted = [
+    ...readList('requirements.txt'),
+    ...readManifest(read, 'pyproject.toml', pyproject).project.dependencies.flatMap(parseRequirement),
+  ];
+  const changed = wanted.filter((one) => one.name !== 'ampmesh' && !isLocked(one));
+  if (changed.length === 0) return [];
+  return [
+    `Hosts install from ${lock}, which may be stale. It lacks ${listNames(changed)}, or has another version.`,
+  ];
+}
+
+/** Reads a requirement of PEP 508. Returns nothing for an option, a path or a comment. */
+function parseRequirement(line: string): Requirement[] {
+  const found = /^\s*(\w[\w.-]*)\s*(?:\[([^\]]*)\]\s*)?(?:\(?\s*([<>=!~][^;#)\\]*)|[@;#]|$)/.exec(
+    line.split(' --')[0]!,
+  );
+  if (found === null) return [];
+
+  const [, name, extras = '', specifier = ''] = found;
+  return [
+    { name: normalizeName(name!), extras: extras.split(',').map(normalizeName).filter(Boolean), specifier },
+  ];
+}
+
+function normalizeName(name: string): string {
+  return name
+    .trim()
+    .toLowerCase()
+    .replaceAll(/[-_.]+/g, '-');
+}
+
+function isSameRange(a: string, b: string): boolean {
+  const toClauses = (range: string) => new Set(range.split(',').map(normalizeClause).filter(Boolean));
+  return toClauses(a).symmetricDifference(toClauses(b)).size === 0;
+}
+
+/** PEP 440 has several spellings of a version, such as `1.0-beta` and `1b0`. */
+function normalizeClause(clause: string): string {
+  return clause
+    .toLowerCase()
+    .replaceAll(/\s|(?<![a-z])v/g, '')
+    .replaceAll(/(?<!\d)0+(?=\d)/g, '')
+    .replace(/(?<=\d)-(?=\d)/, 'post')
+    .replace(/preview|pre|rc/, 'c')
+    .replace(/rev|r/, 'post')
+    .replaceAll(/[-_.]?([a-z])[a-z]*[-_.]?0?/g, '$1')
+    .replace(/(\.0)+(?![\d.])/, '');
+}
+
+function listNames(requirements: readonly Requirement[]): string {
+  return [...new Set(requirements.map(({ name }) => name))].join(', ');
+}
