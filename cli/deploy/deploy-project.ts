@@ -2,8 +2,10 @@
 
 import { hash } from 'node:crypto';
 import { basename, join } from 'node:path';
-import { isDeepStrictEqual, parseEnv } from 'node:util';
+import { isDeepStrictEqual } from 'node:util';
 import { packBundle } from '../../apps/deploy/bundle/archive.ts';
+import { readEnvFile } from '../../apps/deploy/bundle/env-file.ts';
+import { describeOmitted } from '../../apps/deploy/bundle/omitted.ts';
 import { addToDeployIgnore, readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
 import {
   addRelease,
@@ -16,7 +18,6 @@ import {
 import type { Secrets } from '../../apps/deploy/plan/pass.ts';
 import { type Deployment, listAdmitted, planLimits } from '../../apps/deploy/plan/plan.ts';
 import { readVerdicts } from '../../apps/deploy/survey.ts';
-import { readSavedText } from '../../apps/host/settings-file.ts';
 import { reasonOf, stateKeyFileOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { parseEnvironment } from '../../protocol/environment.ts';
@@ -47,28 +48,28 @@ const trialMsDefault = 10_000;
 const anyLabel = 'any';
 
 export async function deploy(paths: readonly string[], flags: DeployFlags): Promise<void> {
-  const publish = prepareDeployment(paths, flags);
+  const publish = await prepareDeployment(paths, flags);
   await asDeployer(flags, async (deployer) => {
-    const { plan, name } = await publish(deployer);
-    await followRollout(deployer, plan, name, flags);
+    const { plan, name, ...facts } = await publish(deployer);
+    await followRollout(deployer, plan, name, flags, facts);
   });
 }
 
 /** Checks and packs the project, and returns the function that publishes it. @throws AmpError AMP-1501, AMP-1502 */
-export function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
+export async function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
   const { folder, entries, variables, needs } = findEntries(paths);
   const environment = parseEnvironment(flags.environment);
   const usualName = [toName(basename(folder)), environment].filter(Boolean).join('-');
   const name = checkName('the name of a deployment', flags.name ?? usualName);
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
-  const given = readSecrets(flags, variables);
-  const project = readProject(folder, flags.envFile);
+  const envFile = readEnvFile(flags.envFile);
+  const given = readSecrets(flags, variables, envFile.values);
+  const project = await readProject(folder, { entries, secretsFile: flags.envFile });
   for (const path of project.secretsPaths) excludeFromLaterBundles(folder, path);
   refuseSecretsIn(project, given);
-  const ignored = entries.find((entry) => !project.files.some(({ path }) => path === entry));
-  if (ignored !== undefined)
-    throw new AmpError('AMP-1502', `${ignored} defines agents, but is ignored or hidden.`);
+  const warnings = [...envFile.warnings, ...project.warnings];
+  for (const warning of warnings) note(`Warning: ${warning}`);
   const packed = packBundle(project.files);
   const bundle = { sha256: hash('sha256', packed), bytes: packed.length };
 
@@ -77,11 +78,8 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
       note(
         `Packed ${countOf(project.files.length, 'file')} into ${Math.ceil(packed.length / 1024)} KiB, with the agents of ${entries.join(', ')}.`,
         `Once they are deployed, every member can read them: ${oneLine(project.files.map(({ path }) => path).join(', '), 500)}`,
+        ...describeOmitted(project.omitted),
       );
-      if (project.keyFiles.length > 0)
-        note(
-          `Left out, because they may hold secrets: ${project.keyFiles.join(', ')}. --env and --env-file pass secrets.`,
-        );
     }
     await survey.callRoll();
     let upload: Promise<unknown> | undefined;
@@ -113,7 +111,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
       const release = { bundle, entries: [...entries], trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });
-    return { plan, name };
+    return { plan, name, omitted: project.omitted, warnings };
   };
 }
 
@@ -191,7 +189,7 @@ function readPlacement({ replicas, label }: DeployFlags): Partial<Pick<Deploymen
 }
 
 /** @param named by YAML files. They are copied if they are set. */
-function readSecrets({ env, envFile }: DeployFlags, named: readonly string[]): Secrets {
+function readSecrets({ env }: DeployFlags, named: readonly string[], fromFile: Secrets): Secrets {
   const unset = env.find((name) => process.env[name] === undefined);
   if (unset !== undefined)
     throw new AmpError(
@@ -204,7 +202,7 @@ function readSecrets({ env, envFile }: DeployFlags, named: readonly string[]): S
     );
   return {
     ...copy(named),
-    ...(envFile === undefined ? {} : (parseEnv(readSavedText(envFile)) as Secrets)),
+    ...fromFile,
     ...copy(env),
   };
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   existsSync,
@@ -16,6 +17,8 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
+import { readEnvFile } from './env-file.ts';
+import { mayHoldSecrets, type Omitted } from './omitted.ts';
 import { readProject, refuseSecretsIn } from './read-project.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'ampmesh-bundle-'));
@@ -29,25 +32,54 @@ function writeProject(files: Readonly<Record<string, string>>): string {
   }
   return folder;
 }
+const listSecrets = (omitted: readonly Omitted[]) => omitted.filter(mayHoldSecrets).map(({ path }) => path);
 const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
-  test('is refused for a short password, but not for a word or a setting', () => {
-    const project = readProject(writeProject({ 'db.yml': 'postgres://app:Zq8vLm2p@eu-west-1/app' }));
+  test('keeps private folders and exclusions at home, also behind a link or an ignored agent file', async () => {
+    const folder = writeProject({
+      'hr.yaml': 'knowledge: { folder: ./reviews, with: [finance] }',
+      'faq.yaml': 'knowledge: { folder: faq, exclude: [drafts/] }',
+      '.deployignore': 'faq.yaml',
+      'reviews/mara.md': 'private',
+      'faq/drafts/list.md': 'draft',
+      'faq/open.md': 'open',
+    });
+    symlinkSync('faq', join(folder, 'current'));
+
+    const { files, omitted } = await readProject(folder);
+    expect(files.map(({ path }) => path)).toEqual(['current/open.md', 'faq/open.md', 'hr.yaml']);
+    expect(omitted.map(({ path, rule }) => `${path} ${rule}`)).toEqual([
+      '.deployignore hidden',
+      'current/drafts/list.md excluded',
+      'faq.yaml ignored',
+      'faq/drafts/list.md excluded',
+      'reviews/mara.md private-folder',
+    ]);
+    await expect(readProject(folder, { entries: ['hr.yaml'] })).rejects.toThrow(
+      refusal('AMP-1502', 'private folder reviews'),
+    );
+  });
+
+  test('is refused for a short password, but not for a word or a setting', async () => {
+    const project = await readProject(writeProject({ 'db.yml': 'postgres://app:Zq8vLm2p@eu-west-1/app' }));
     expect(() => refuseSecretsIn(project, { PASSWORD: 'postgres', REGION: 'eu-west-1' })).not.toThrow();
     expect(() => refuseSecretsIn(project, { DB_PASSWORD: 'Zq8vLm2p' })).toThrow('db.yml contains');
   });
 
-  test('leaves out files that are named for secrets, and is refused if another file has an API key', () => {
+  test('leaves out files that are named for secrets, and is refused if another file has an API key', async () => {
     const harmless = { 'secrets.ts': `sk-proj-${'X'.repeat(40)} task-${'aB3'.repeat(14)}` };
-    const { files, keyFiles } = readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([['secrets.ts'], ['conf/Secrets.json']]);
+    const { files, omitted } = await readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([
+      ['secrets.ts'],
+      ['conf/Secrets.json'],
+    ]);
     const leaking = writeProject({ 'app.py': `KEY = "sk-proj-${'aB3'.repeat(14)}"` });
-    expect(() => readProject(leaking)).toThrow(refusal('AMP-1502', 'app.py contains an API key'));
+    await expect(readProject(leaking)).rejects.toThrow(refusal('AMP-1502', 'app.py contains an API key'));
   });
 
-  test('leaves out its file of secrets, a node’s data, and what its repository ignores', () => {
+  test('leaves out its file of secrets, a node’s data, and what its repository ignores', async () => {
     const inside = [
       'agents.ts',
       'credentials.json',
@@ -64,10 +96,10 @@ describe('a project', () => {
       'team/agents/.deployignore': '!kept.json',
     });
     const folder = join(repository, 'team/agents');
-    const { files, keyFiles } = readProject(folder, join(folder, 'secrets.txt'));
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([
+    const { files, omitted } = await readProject(folder, { secretsFile: join(folder, 'secrets.txt') });
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([
       ['agents.ts', 'kept.json'],
-      ['data/', 'secrets.txt'],
+      ['credentials.json', 'data/', 'secrets.txt'],
     ]);
   });
 
@@ -93,21 +125,21 @@ describe('a project', () => {
       '.deployignore': '*.log',
       'data/.gitignore': '!keep.csv',
     });
-    const { files, keyFiles } = readProject(folder);
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([kept, keys]);
+    const { files, omitted } = await readProject(folder);
+    expect([files.map(({ path }) => path), listSecrets(omitted)]).toEqual([kept, keys]);
     const packed = packBundle(files);
     const copy = join(root, 'copy');
     await unpackBundle(packed, hash('sha256', packed), copy);
     for (const path of kept) expect(readFileSync(join(copy, path))).toEqual(readFileSync(join(folder, path)));
     expect(statSync(join(copy, 'bin/run.sh')).mode & 0o100).toBe(0o100);
-    expect(packBundle(readProject(copy).files)).toEqual(packed);
+    expect(packBundle((await readProject(copy)).files)).toEqual(packed);
   });
 
-  test.each(['../outside.txt', '.env', 'sub', 'nothing'])('with a link to %s is refused', (target) => {
+  test.each(['../outside.txt', '.env', '.', 'nothing'])('with a link to %s is refused', async (target) => {
     writeFileSync(join(root, 'outside.txt'), 'private');
     const folder = writeProject({ '.env': 'A=1', 'sub/a': '' });
     symlinkSync(target, join(folder, 'link'));
-    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'link is neither'));
+    await expect(readProject(folder)).rejects.toThrow(refusal('AMP-1502', 'link is neither'));
   });
 
   test.each([
@@ -116,21 +148,99 @@ describe('a project', () => {
     [{ 'requirements.txt': 'pydantic==2.0\n/opt/ampmesh/python[test]\n' }, '/opt/ampmesh/python,'],
     [{ 'requirements.txt': './vendor/gone.whl\n' }, 'gone.whl'],
     [{ 'pyproject.toml': '[project]\ndependencies = ["httpx"]' }, 'no uv.lock'],
-  ])('that no host could install is refused: %o', (files, reason) => {
-    expect(() => readProject(writeProject(files))).toThrow(refusal('AMP-1502', reason));
+  ])('that no host could install is refused: %o', async (files, reason) => {
+    await expect(readProject(writeProject(files))).rejects.toThrow(refusal('AMP-1502', reason));
   });
 
-  test('that is too large, or has the value of a secret, is refused', () => {
+  test('that is too large, or has the value of a secret, is refused', async () => {
     const folder = writeProject({
       'a.ts': 'const key = "sk-0123456789abcdef";',
       'requirements.txt': './vendor/a.whl',
       'vendor/a.whl': '',
     });
-    expect(() => refuseSecretsIn(readProject(folder), { KEY: 'sk-0123456789abcdef' })).toThrow(
+    const project = await readProject(folder);
+    expect(() => refuseSecretsIn(project, { KEY: 'sk-0123456789abcdef' })).toThrow(
       refusal('AMP-1502', 'a.ts contains the value of KEY'),
     );
     truncateSync(join(folder, 'a.ts'), bundleLimits.bytesMax + 1);
-    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'exceeds'));
+    await expect(readProject(folder)).rejects.toThrow(refusal('AMP-1502', 'exceeds'));
+  });
+});
+
+describe('what is deployed is what the developer ran', () => {
+  test('git decides what is ignored, also in a submodule, and .deployignore overrides it', async () => {
+    const kept = [
+      '.claude/a.md',
+      'data/b.csv',
+      'dist/a.js',
+      'lib/a.csv',
+      'login.md',
+      'new.ts',
+      'vendor/a.csv',
+    ];
+    const left = ['.env', '.pgpass', 'dist/a.csv', 'lib/a.tmp', 'local.md', 'log.txt', 'notes.md'];
+    const folder = writeProject({
+      ...Object.fromEntries([...kept, ...left].map((path) => [path, path])),
+      '.gitignore': 'log*\n*.csv\ndist/',
+      '.deployignore': 'notes.md\n!dist/\n!data/b.csv\n!.claude/\n!.env\n!.p*',
+      '.git/info/exclude': 'local.md',
+      'lib/.gitignore': '*.tmp',
+    });
+    const git = (...words: string[]) => execFileSync('git', words, { cwd: folder, stdio: 'ignore' });
+    git('init');
+    git('init', 'lib');
+    git('add', '--force', 'login.md', 'notes.md', '.env');
+    mkdirSync(join(folder, 'absent'));
+    for (const name of ['lib', 'absent'])
+      git('update-index', '--add', '--cacheinfo', `160000,${'1'.repeat(40)},${name}`);
+
+    const { files, omitted, warnings } = await readProject(folder);
+    expect(files.map(({ path }) => path)).toEqual(kept);
+    expect(omitted.map(({ path }) => path)).toEqual(expect.arrayContaining(left));
+    expect(warnings).toEqual([expect.stringContaining('absent/ is empty')]);
+  });
+
+  test('each ambiguous value of an env file is named, and none is quoted', () => {
+    const clear = ['export A=one', 'B = 50  # amount', 'C="x\\ny"', "D='tea#$x'", 'E="a\nF=b#c"', '# G=a#b'];
+    const unclear = [
+      'PASS=tea#Kettle9',
+      'URL=db://$HOST',
+      'CHANNEL=#alerts',
+      'JSON="{\\"a\\": 1}"',
+      'A=2',
+      'Kettle9',
+    ];
+    const { values, warnings } = readEnvFile(
+      join(writeProject({ env: [...clear, ...unclear].join('\r\n') }), 'env'),
+    );
+
+    expect(values).toMatchObject({ A: '2', B: '50', C: 'x\ny', D: 'tea#$x', E: 'a\nF=b#c' });
+    expect(warnings.map((one) => one.split(' ')[0])).toEqual(['PASS', 'URL', 'CHANNEL', 'JSON', 'A', 'Line']);
+    expect(warnings.join()).not.toContain('Kettle9');
+  });
+
+  test('a plain setting may equal its default in the code', async () => {
+    const value = 'some-long-model-name';
+    const project = await readProject(writeProject({ 'a.ts': value }));
+    expect(() => refuseSecretsIn(project, { MODEL: value })).not.toThrow();
+    expect(() => refuseSecretsIn(project, { MODEL_KEY: value })).toThrow('a.ts contains');
+  });
+
+  test('a stale Python lock is named, but another spelling is not stale', async () => {
+    const lock = `[[package]]
+      name = "app"
+      source = { virtual = "." }
+      metadata = { requires-dist = [{ name = "a-b", specifier = ">=1.0b0,<2" }] }`;
+    const readWith = (list: string) =>
+      readProject(writeProject({ 'uv.lock': lock, 'pyproject.toml': `[project]\ndependencies = [${list}]` }));
+
+    expect((await readWith('"A_b (<2.0, >= 1.0-beta)"')).warnings).toEqual([]);
+    expect((await readWith('')).warnings).toEqual([expect.stringContaining('a-b')]);
+    for (const list of ['"a-b>=1.0b0,<20"', '"a-b[x]>=1.0b0,<2"', '"c"'])
+      await expect(readWith(list)).rejects.toThrow(refusal('AMP-1502', 'uv.lock is stale'));
+
+    const pinned = writeProject({ 'requirements.txt': 'a==2\nb\nc>1', 'requirements.lock': 'a==1\nc==2' });
+    expect((await readProject(pinned)).warnings).toEqual([expect.stringContaining('lacks a, b, or')]);
   });
 });
 
