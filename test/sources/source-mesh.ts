@@ -36,8 +36,7 @@ export const time = (second: number) => new Date(Date.UTC(2026, 2, 9, 8, 0, seco
 
 export type SourceMesh = Awaited<ReturnType<typeof startSourceMesh>>;
 
-export async function startSourceMesh() {
-  const mesh = nodesInProcess();
+export async function startSourceMesh(mesh = nodesInProcess()) {
   const endings: (() => unknown)[] = [];
   onTestFinished(async () => {
     for (const end of endings.reverse()) await end();

@@ -1,4 +1,5 @@
 /** A job's graph in a real browser, while agents on two nodes pool their facts. The notes are model-written. */
+import { startSourceMesh, time } from '../sources/source-mesh.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { type Agent, connectAgent, createAgentKey, serveModel } from '../../client/index.ts';
@@ -94,3 +95,29 @@ test.runIf(hasChromium)(
     expect(faults).toEqual([]);
   },
 );
+
+test.runIf(hasChromium)('without an LLM, the page has the chain of records and their timeline', async () => {
+  const { mesh, share } = await startSourceMesh(nodesInProcess({ openIntegrations }));
+  await share('shop', { 'app.log': `${time(90)} ERROR ord-58213 got no reply from host-17 ${markup}\n` });
+  await share('network', { 'net.log': `${time(0)} WARN host-17 drops large frames\n` });
+
+  const node = mesh.nodes[0]!;
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.setDefaultTimeout(60_000);
+  const faults = watchFaults(page, node.httpUrl);
+  await page.goto(await linkOf(node));
+  await page.getByLabel('Your question').waitFor();
+  await page.goto(`${node.httpUrl}/#/jobs`);
+  await page.getByLabel('Your question').fill('Why did ord-58213 fail?');
+  await page.getByRole('button', { name: 'Ask', exact: true }).click();
+
+  const graph = page.getByRole('region', { name: 'From the question to the answer' });
+  await graph.getByText('Records by time').waitFor();
+  const [chain, timeline] = (await graph.textContent())!.split('Records by time');
+  expect(chain).toMatch(/got no reply.*drops large frames/s);
+  expect(chain).toContain(markup);
+  expect(timeline).toMatch(/drops large frames.*got no reply/s);
+  expect([...faults, ...(await inspectView(page, 'records', { checksPhone: true }))]).toEqual([]);
+});

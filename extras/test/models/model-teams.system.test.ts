@@ -84,6 +84,13 @@ describe.concurrent('what is missing is named', () => {
     expect([end.exitCode, end.page]).toEqual([1, '']);
   });
 
+  test('one of two files that no agent can read, in the job’s verdict too', async () => {
+    const files = { 'photo.png': '\0', 'hours.txt': 'We open at six.' };
+    const { exitCode, summary, stderr } = await teams.ask('bakeries', { timeout, files });
+    expect(stderr).toContain('photo.png');
+    expect([exitCode, summary!.end]).toEqual([1, 'incomplete']);
+  });
+
   test.runIf(isAsked('verbose'))('results that the lead could read only in part', async () => {
     const { exitCode, stdout, stderr } = await teams.ask('theatres', { timeout });
     expect([exitCode, stdout.length > verboseLength]).toEqual([1, true]);

@@ -8,7 +8,7 @@ import { listStateLines, type Snapshot } from '../collectors/compare-snapshots.t
 const snapshotsMax = 288;
 const storedCharsMax = 8 * 2 ** 20;
 export const snapshotCharsMax = 2 ** 20;
-const bucket = 'source-snapshots';
+const bucket = 'source-snapshots-1';
 
 /** The snapshots of another command under the same name are deleted. */
 export function keepSnapshots(store: AgentStore, words: readonly string[]) {
