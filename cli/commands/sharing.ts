@@ -155,6 +155,8 @@ async function showUsage(flags: NodeChoice & { readonly since?: string }): Promi
   const period = flags.since === undefined ? 'this month' : `since ${`${since}-01-01`.slice(0, 10)}`;
   const heads = ['server', 'person or machine', 'calls', 'input tokens', 'output tokens', 'cost', 'budget'];
   print(rows.length === 0 ? `This machine’s models have had no calls ${period}.` : table(heads, rows));
+  if (servers.length === 0)
+    note('Calls are booked where the model is shared. Run this there; "ampmesh models" names the machines.');
   for (const { server, budgets } of servers) {
     if (budgets.length === 0) note(`${server} has no budget.`);
     for (const one of budgets)

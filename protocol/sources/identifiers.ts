@@ -15,6 +15,8 @@ const timestamps = new RegExp(
 const quantity =
   /^(?:\d{1,5}|\d+\.\d+|\d{1,4}[-/]\d{1,2}|\d{1,3}(?:\.\d+)?(?:-\p{L}+)+|\d{1,5}(?:\.\d+)?\p{L}{1,3}|(?:\d+(?:\.\d+)?[mnu]?[hms])+)$/u;
 const shortCode = /^\p{Lu}{1,2}-?\d{1,2}$/u;
+/** Its digit is the version of a package, as in `org.acme.v2.Handler`. */
+const className = /^[a-z]+(?:\.\w+){2,}\.[A-Z][a-z][A-Za-z]*$/;
 const charsMax = 200;
 
 const joinedBefore = new RegExp(`${part}(?:[-_]{1,2})?$|\\d\\.$`, 'u');
@@ -23,7 +25,8 @@ const joinedAfter = new RegExp(`^(?:[-_]{1,2})?${part}|^\\.\\d`, 'u');
 /** Whether a token has a digit, two hyphens or an `@`, and is no quantity. A short code such as `R4` counts too. */
 export function isIdentifier(word: string): boolean {
   if (word.length < 4) return shortCode.test(word);
-  return word.length <= charsMax && /[\d@]|-.+-/.test(word) && !/\s/.test(word) && !quantity.test(word);
+  if (word.length > charsMax || className.test(word)) return false;
+  return /[\d@]|-.+-/.test(word) && !/\s/.test(word) && !quantity.test(word);
 }
 
 /** The distinct identifiers of a text, in order. A UUID is returned without its prefix, which other systems often omit. */
@@ -41,8 +44,9 @@ export function indexOfWhole(text: string, wanted: string): number {
   for (let at = lower.indexOf(needle); at >= 0; at = lower.indexOf(needle, at + 1)) {
     const before = lower.slice(Math.max(0, at - 3), at);
     const after = lower.slice(at + needle.length, at + needle.length + 3);
-    // In a line of JSON, an escape such as `\n` may stand right before the token.
-    const isJoined = (joinedBefore.test(before) && !/\\[nrt]$/.test(before)) || joinedAfter.test(after);
+    // In a line of JSON, an escape such as `\n` may stand right before the token. People omit a long number's prefix.
+    const isStart = /\\[nrt]$/.test(before) || (/^\d{6,}$/.test(needle) && /\p{L}[-_]+$/u.test(before));
+    const isJoined = (joinedBefore.test(before) && !isStart) || joinedAfter.test(after);
     const isInsidePath = (/\d\/$/.test(before) || /^\/\d/.test(after)) && /^[\d/]+$/.test(needle);
     if (!(isJoined || (isInsidePath && needle.length < 6)) || wholeUuid.test(needle)) return at;
   }

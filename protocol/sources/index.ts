@@ -19,5 +19,5 @@ export {
   sourceSkill,
 } from './contract.ts';
 export { findIdentifiers, hasWhole, indexOfWhole, isIdentifier } from './identifiers.ts';
-export { toTemplate } from './template.ts';
+export { failureMark, toTemplate } from './template.ts';
 export { describeWindow, hasBound, isInWindow, readWindow, showTime, type TimeWindow } from './window.ts';

@@ -31,3 +31,7 @@ function unwrapJson(text: string): string {
     return text;
   }
 }
+
+/** The levels and statuses by which logs mark a failure. */
+export const failureMark =
+  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b| 5\d\d$/i;

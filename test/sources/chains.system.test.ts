@@ -236,3 +236,32 @@ test('a command gets a clue as a value, and one that hangs is named and holds up
   expect(sources).toMatchObject([{ by: 'orders', text: 'state=stuck order=ord-77' }]);
   expect(limits).toEqual([expect.stringContaining('hanging was not searched')]);
 });
+
+test('a user’s name, a host, a path and a bare number lead on, but other words and items do not', async () => {
+  const { share, ask } = await startSourceMesh();
+  const progress = Array.from({ length: 50 }, (_, at) => `INFO blk_-7712345 is at ${at} %`);
+  const lines = [
+    ...['anna', 'boris', 'zedwick', 'carla'].map((user) => `INFO Invalid user ${user} was refused`),
+    'INFO the old kiosk was rebooted',
+    'ERROR sync.example.org has no folder /srv/designs/new',
+    ...progress,
+    'FATAL [reader] blk_-7712345 is corrupt',
+    ...progress,
+    'INFO prn-22 has no toner',
+  ];
+  await share('logs', { 'app.log': lines.map((line, at) => `${time(at)} ${line}\n`).join('') });
+  await share('storage', { 'moves.log': `${time(0)} INFO moved /srv/designs to tape\n` });
+  const items = [
+    'The vendor cannot sign in at the kiosk as zedwick.',
+    'The mockups are not uploaded to sync.example.org any more.',
+    'The training broke while it read block 7712345.',
+    'The printer is slow again. It is called prn-22.',
+  ];
+  await share('notes', { 'handover.md': items.map((item) => `- ${item}\n`).join('') });
+
+  const found = async (question: string) =>
+    (await ask(question)).text.match(/user \w+|rebooted|to tape|\[reader] blk_-|toner/g);
+  expect(await found('Why can the vendor not sign in?')).toEqual(['user zedwick']);
+  expect(await found('Why are the mockups not uploaded?')).toEqual(['to tape']);
+  expect(await found('What broke the training?')).toEqual(['[reader] blk_-']);
+});

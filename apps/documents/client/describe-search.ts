@@ -109,11 +109,15 @@ export function describePassage(passage: Passage): readonly string[] {
 }
 
 /** A passage as a Markdown quotation. It is escaped, so that a document cannot load an image or show a link. */
-export function quotePassage(passage: string, source: string): string {
+export function quotePassage(passage: string, source: string, isVerbatim = false): string {
   // A pipe shows every backslash, so only signs that could begin markup get one. A heading becomes a plain line.
   const markup =
     /\\(?=[!-~])(?![\p{L}\d])|[[\]`]|<(?=[\p{L}/!?])|(?<!\s)\*|\*(?!\s)|(?<![\p{L}\d])_|_(?![\p{L}\d])/gu;
   const escaped = (words: string) => words.replaceAll(markup, '\\$&');
+  if (isVerbatim) {
+    const fence = '`'.repeat(1 + Math.max(2, ...(passage.match(/`+/g) ?? []).map(({ length }) => length)));
+    return `${fence}\n${passage}\n${fence}\n\nSource: ${escaped(source)}`;
+  }
   const text = passage
     .replaceAll(/^ {0,3}(?:#{1,6}[ \t]+)+(?=\p{L}|\d)/gmu, '')
     .replaceAll(/\*\*(\S(?:[^*\n]*\S)?)\*\*/g, '$1');

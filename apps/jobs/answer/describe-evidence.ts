@@ -28,7 +28,7 @@ export function describeEvidence({
     const { link, clue = -1 } = fact;
     const word = link === undefined ? 'a note' : isIdentifier(link) ? link : `“${link}”`;
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
-    return quotePassage(fact.text, oneLine(`${cite(fact)}${way}`, 600));
+    return quotePassage(fact.text, oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
   });
   return [
     evidenceHeading,

@@ -1,16 +1,18 @@
 /** Collects the records that contain whole identifiers. */
-import { hasWhole, isInWindow, rareHitsMax, type TimeWindow } from '../../../../protocol/sources/index.ts';
+import { failureMark, toTemplate, hasWhole, isInWindow, rareHitsMax, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { type Collector, type Entry, toRecord } from '../scan.ts';
 
 /** Counting stops here in each file, which bounds the cost of a common identifier. */
 const countedMax = 10_000;
-/** The first and the last hits that stand for a common identifier. */
-const sampleCount = 4;
+/** A common identifier keeps its last hits, and the first hit of each kind. Failures have places of their own. */
+const sampleMax = { last: 3, kinds: 12, failures: 6 } as const;
 const keptCharsMax = 16 * 2 ** 20;
 
 interface Hits {
   readonly identifier: string;
-  readonly entries: Entry[];
+  entries: Entry[];
+  readonly kinds: Set<string>;
+  readonly failures: Set<string>;
   count: number;
 }
 
@@ -18,18 +20,28 @@ interface Hits {
 export function collectLookup(identifiers: readonly string[], window: TimeWindow): Collector {
   const inside = new Map<string, Hits>();
   const outside = new Map<string, Hits>();
+  const firsts = new Set<Entry>();
   let keptChars = 0;
 
   function keep(groups: Map<string, Hits>, identifier: string, entry: Entry): void {
     const key = JSON.stringify([identifier, entry.file, entry.table]);
-    const hits = groups.get(key) ?? { identifier, entries: [], count: 0 };
+    const hits: Hits = groups.get(key) ?? { identifier, entries: [], kinds: new Set(), failures: new Set(), count: 0 };
     groups.set(key, hits);
     hits.count += 1;
     hits.entries.push(entry);
     keptChars += entry.text.length;
-    if (hits.count > rareHitsMax)
-      for (const { text } of hits.entries.splice(sampleCount, hits.entries.length - 2 * sampleCount))
-        keptChars -= text.length;
+
+    const group = failureMark.test(entry.text) ? 'failures' : 'kinds';
+    const kind = hits[group].size < sampleMax[group] ? toTemplate(entry.text) : undefined;
+    if (kind !== undefined && !hits[group].has(kind)) {
+      hits[group].add(kind);
+      firsts.add(entry);
+    }
+    if (hits.count > rareHitsMax) {
+      const isKept = (one: Entry, at: number) => firsts.has(one) || at >= hits.entries.length - sampleMax.last;
+      for (const [at, one] of hits.entries.entries()) if (!isKept(one, at)) keptChars -= one.text.length;
+      hits.entries = hits.entries.filter(isKept);
+    }
 
     if (keptChars > keptCharsMax) throw new Error('too many records match');
     if (hits.count >= countedMax && groups === inside)

@@ -24,14 +24,15 @@ export function createWordMatcher(query: string) {
         ? stem(word)
         : word.slice(0, Math.max(3, stem(word).length - 1));
       // A number matches only whole, and a word also inside a name such as `readTimeout`.
-      const pattern = /\d/.test(word) ? String.raw`(?<![a-z\d]|\d[.,])${word}(?![a-z\d])` : prefix;
+      const pattern = /\d/.test(word) ? String.raw`(?<![a-z\d]|\d[.,])${word}(?![a-z\d])` : `(?<![a-z])${prefix}`;
       return { prefix, pattern: new RegExp(pattern, 'i'), weight: /\d/.test(word) ? 1 : weightOf(word) };
     });
   const total = terms.reduce((sum, { weight }) => sum + weight, 0);
 
   function score(text: string): { readonly share: number; readonly key: string } {
     if (query.trim() === '') return { share: 1, key: '' };
-    const found = terms.filter(({ pattern }) => pattern.test(text));
+    const split = text.replaceAll(/(?<=[A-Za-z])(?=[A-Z][a-z])/g, ' ');
+    const found = terms.filter(({ pattern }) => pattern.test(text) || pattern.test(split));
     const weight = found.reduce((sum, term) => sum + term.weight, 0);
     return { share: total === 0 ? 0 : weight / total, key: found.map(({ prefix }) => prefix).join(' ') };
   }

@@ -1,7 +1,6 @@
 /** Compares a command's output that describes a state, as `kubectl describe` does, with its earlier outputs. */
-import { isInWindow, type SourceReply, type TimeWindow } from '../../../../protocol/sources/index.ts';
+import { failureMark, isInWindow, type SourceReply, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { findingsMax } from './collect-changes.ts';
-import { failureMark } from './compare-templates.ts';
 
 export interface Snapshot {
   readonly at: number;

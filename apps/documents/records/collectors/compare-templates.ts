@@ -1,4 +1,5 @@
 /** Compares the kinds of record in a window with those before it. */
+import { failureMark } from '../../../../protocol/sources/index.ts';
 import { type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
 import { type Entry, toRecord } from '../scan.ts';
 
@@ -11,9 +12,6 @@ const expectedMin = 3;
 // The numbers were chosen on the tuning cases of `bench incidents`.
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
-/** The levels and statuses by which logs mark a failure. */
-export const failureMark =
-  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b| 5\d\d$/i;
 const requestId = /\b[\da-f]{32}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/;
 
 interface Counts {

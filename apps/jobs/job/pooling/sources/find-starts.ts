@@ -63,8 +63,8 @@ export function listPassageStarts(
 export async function listRecordStarts(sources: JobSources, questionText: string) {
   if (!sources.hasRecords) return { starts: [], notices: [] };
   const question = listTerms(questionText);
-  const clues = listClues(questionText, 'note');
-  const identifiers = clues.map(({ text }) => text);
+  const clues = listClues(questionText, 'note').map((one) => (one.form ? { ...one, isName: true } : one));
+  const identifiers = [...new Set(clues.map(({ text }) => text))];
   const [lookups, matches, changes] = await Promise.all([
     identifiers.length === 0 ? [] : sources.ask({ kind: 'lookup', identifiers }, undefined, true),
     sources.ask({ kind: 'match', text: questionText }),

@@ -1,9 +1,9 @@
 /** What a source has given, before it becomes a fact: one passage, or the chosen records of one file. */
 import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
-import { findIdentifiers, type SourceRecord, toTemplate } from '../../../../../protocol/sources/index.ts';
+import { failureMark, findIdentifiers, type SourceRecord, toTemplate } from '../../../../../protocol/sources/index.ts';
 import { citeRecords, type SourceAnswer, tableName } from '../../../../documents/client/index.ts';
 import { listTerms, scoreNote, type Terms } from '../match-clue.ts';
-import { type Clue, focusOn, listClues, noteCharsMax } from './list-clues.ts';
+import { type Clue, focusOn, listClues, listWords, noteCharsMax } from './list-clues.ts';
 
 export interface Find {
   readonly fact: PooledFact;
@@ -12,6 +12,7 @@ export interface Find {
   readonly parts: readonly string[];
   /** How much its clues are worth, up to 1. Many similar records lead in many directions. */
   readonly focus: number;
+  readonly isLog?: boolean | undefined;
 }
 
 const shownMax = { records: 10, chars: 2_400 } as const;
@@ -21,6 +22,7 @@ export function findInPassage(fact: PooledFact, question: Terms): Find {
   const part = focusOn(fact.text, fact.link, question, isTable);
   const isNote = fact.text.length <= noteCharsMax || (fact.link !== undefined && part.length <= noteCharsMax);
   const clues = listClues(part, isTable ? 'row' : isNote ? 'note' : 'prose');
+  if (isNote && !isTable) clues.push(...listWords(part, fact.link));
   return { fact, clues, parts: [fact.text], focus: isTable ? 1 / part.split('\n').length : 1 };
 }
 
@@ -30,7 +32,7 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     record,
     template: toTemplate(record.text),
     identifiers: findIdentifiers(record.text),
-    worth: scoreNote([listTerms(record.text)], question) + (position === records.length - 1 ? 0.5 : 0),
+    worth: scoreNote([listTerms(record.text)], question) + 2 * Number(failureMark.test(record.text)) + (position === records.length - 1 ? 0.5 : 0),
   }));
   const seen = new Set<string>();
   const rate = ({ worth, template, identifiers }: (typeof rated)[number]) =>
@@ -53,6 +55,7 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     clues: chosen.flatMap(({ record }) => listClues(record.text, record.isLog ? 'log' : 'row')),
     parts: shown.map(({ text }) => text),
     focus: Math.sqrt(kindCount / shown.length),
+    isLog: records[0]!.isLog,
   };
 }
 

@@ -2,6 +2,7 @@
  * One step of following clues through the sources: it looks up the clues of new facts everywhere, and returns the most
  * promising results. The others wait for a later step.
  */
+import { findValues } from './find-values.ts';
 import type { PooledFact } from '../../../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, rareHitsMax, toTemplate } from '../../../../../protocol/sources/index.ts';
 import {
@@ -20,10 +21,10 @@ const stepFactsMax = 3;
 const stepsMax = 8;
 /** More passages than this, in all folders together, make a clue too common. */
 const passageHitsMax = { identifier: 4, name: 3 } as const;
-const nameRecordsMax = 8;
+const nameRecordsMax = { table: 8, log: 24 } as const;
 const nameSourcesMax = 4;
 /** A result inherits its fact's strength, times these factors. */
-const factors = { step: 0.95, name: 0.6, sameFile: 0.4, knownFile: 0.6 } as const;
+const factors = { step: 0.95, address: 0.8, name: 0.6, sameFile: 0.4, knownFile: 0.6 } as const;
 const strengthMin = 0.12;
 
 interface Lead extends Clue {
@@ -66,10 +67,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const all = facts.flatMap((fact, from) => {
       if (from < first) return [];
       const { clues, strength, focus } = recall(fact);
-      return clues.map((clue) => ({
+      return clues.filter(({ form }) => form === undefined || sources.hasRecords).map((clue) => ({
         ...clue,
         from,
-        strength: strength * focus * (clue.isName ? factors.name : 1),
+        strength: strength * focus * (clue.isName ? factors.name : clue.form ? factors.address : 1),
       }));
     });
 
@@ -95,7 +96,13 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
       if (owner !== undefined)
         for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
+
+      const words = own.filter(({ form }) => form === 'word').map(({ text }) => text);
+      // What a private source has must not decide what an open job shows.
+      const open = answers.filter((answer) => answer.owner === owner || !sources.isPrivate(answer));
+      const values = await findValues(sources, words, open);
       return own
+        .filter(({ text, form }) => form !== 'word' || values.has(text))
         .filter(({ text, isName }) => !isName || countSources(answers, text) <= nameSourcesMax)
         .flatMap((lead) => [...listPassages(facts, lead, answers), ...listRecords(facts, lead, answers)]);
     });
@@ -145,13 +152,14 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     );
 
     return groups.flatMap(({ answer, records }) => {
-      const { file, count = records.length } = records[0]!;
+      const { file, isLog, count = records.length } = records[0]!;
       const origin = { by: answer.name, file };
       // Rows that share a status, and commits that share a word, are not related.
-      if (lead.isName && isSameFile(parent, origin)) return [];
-      const isCommon = count > (lead.isName ? nameRecordsMax : rareHitsMax);
-      // A person who writes down an identifier means it, so its first and last records are shown.
-      if (isCommon && (lead.isName || parent.isRecord)) {
+      if ((lead.isName || lead.form) && isSameFile(parent, origin)) return [];
+      const isCommon = count > (lead.isName ? nameRecordsMax[isLog ? 'log' : 'table'] : rareHitsMax);
+      // A person who writes down an identifier or a value means it, so a sample of its lines is shown.
+      const isMeant = !recall(parent).isLog && (!lead.isName || lead.form === 'word') && (isLog || !parent.isRecord);
+      if (isCommon && !isMeant) {
         if (!sources.isPrivate(answer) || answer.owner === parent.owner)
           drop(facts, lead, `too common in ${answer.name}`);
         return [];
@@ -200,7 +208,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
   return {
     /** Registers a fact that the question itself has found. */
     addSeed: (find: Find, strength: number) => void known.set(find.fact.text, { ...find, strength }),
-    listClues: (fact: PooledFact) => recall(fact).clues,
+    listClues: (fact: PooledFact) => recall(fact).clues.filter(({ form }) => form === undefined),
 
     /** Follows the facts from position `first` on, and returns at most `room` new ones. */
     async step(facts: readonly PooledFact[], first: number, room: number): Promise<readonly PooledFact[]> {
