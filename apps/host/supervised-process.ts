@@ -22,7 +22,8 @@ export interface SupervisedProcessInit {
   readonly runsOnce?: boolean | undefined;
   /** Whether it must answer pings now. @default always */
   isWatched?(): boolean;
-  readonly pingMs?: number | undefined;
+  /** Tests shorten the interval of pings. */
+  readPingMs?(launch: Launch): number | undefined;
   /** Returns the reason for a crash, if this line of output has one. */
   readFatal?(line: string): string | undefined;
   onLine(line: string, stream: OutputStream): void;
@@ -159,7 +160,7 @@ export class SupervisedProcess {
       if (this.#init.isWatched?.() === false) return;
       if (++this.#unansweredCount <= unansweredPings.killed) this.send('ping');
       else this.kill('It did not respond for five minutes.');
-    }, this.#init.pingMs ?? pingEveryMs);
+    }, this.#init.readPingMs?.(this.launched) ?? pingEveryMs);
 
     const { promise, resolve } = Promise.withResolvers<string>();
     child.on('error', (error) => resolve(`${program} cannot be started: ${error.message}`));

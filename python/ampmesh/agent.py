@@ -34,8 +34,8 @@ from .running import call
 from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
-from .streaming import Listeners
 from .sources import FindRecords, ListChanges, define_source
+from .streaming import Listeners
 from .tasks import Task, Tasks
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
 from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation

@@ -90,7 +90,7 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
   });
 
   if (kinds.includes('llm')) {
-    test(`${name}: LLM agents delete old records, pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
+    test(`${name}: LLM agents pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
       const files = readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'));
       for (const file of files)
         writeLlmAgent(

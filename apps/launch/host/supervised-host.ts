@@ -54,7 +54,7 @@ export class SupervisedHost {
         launch: init.launch,
         channel: hostChannel,
         runsOnce: init.runsOnce,
-        pingMs: Number(process.env.AMPMESH_TEST_PING_MS) || undefined,
+        readPingMs: ({ env }) => Number({ ...process.env, ...env }.AMPMESH_TEST_PING_MS) || undefined,
         // Loading a large library blocks the process too.
         isWatched: () => this.isStarted,
         onLine: (line) => this.#log(line),
