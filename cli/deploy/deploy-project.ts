@@ -102,13 +102,13 @@ export async function prepareDeployment(paths: readonly string[], flags: DeployF
       const verdicts = readVerdicts(draft, deployment, survey.watch.list());
       const isSame = isDeepStrictEqual(
         [latest?.bundle.sha256, latest?.entries, before],
-        [bundle.sha256, entries, secrets],
+        [bundle.sha256, project.entries, secrets],
       );
       const rejection = verdicts.rejected.find(({ version }) => version === latest?.version);
       if (isSame && rejection === undefined) return;
       if (isSame)
         note(`Warning: The same code was rejected as version ${rejection!.version}. ${rejection!.reason}`);
-      const release = { bundle, entries: [...entries], trialMs, isProven: false, ...(needs && { needs }) };
+      const release = { bundle, entries: project.entries, trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });
     return { plan, name, omitted: project.omitted, warnings };

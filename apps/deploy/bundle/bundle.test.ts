@@ -15,9 +15,10 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
 import { readEnvFile } from './env-file.ts';
+import { installDependencies } from './install.ts';
 import { mayHoldSecrets, type Omitted } from './omitted.ts';
 import { readProject, refuseSecretsIn } from './read-project.ts';
 
@@ -148,6 +149,7 @@ describe('a project', () => {
     [{ 'requirements.txt': 'pydantic==2.0\n/opt/ampmesh/python[test]\n' }, '/opt/ampmesh/python,'],
     [{ 'requirements.txt': './vendor/gone.whl\n' }, 'gone.whl'],
     [{ 'pyproject.toml': '[project]\ndependencies = ["httpx"]' }, 'no uv.lock'],
+    [{ 'pyproject.toml': '[tool.poetry.dependencies]\nhttpx = "*"' }, 'poetry.lock'],
   ])('that no host could install is refused: %o', async (files, reason) => {
     await expect(readProject(writeProject(files))).rejects.toThrow(refusal('AMP-1502', reason));
   });
@@ -217,6 +219,38 @@ describe('what is deployed is what the developer ran', () => {
     expect(values).toMatchObject({ A: '2', B: '50', C: 'x\ny', D: 'tea#$x', E: 'a\nF=b#c' });
     expect(warnings.map((one) => one.split(' ')[0])).toEqual(['PASS', 'URL', 'CHANNEL', 'JSON', 'A', 'Line']);
     expect(warnings.join()).not.toContain('Kettle9');
+  });
+
+  test('a member of a workspace takes the lock file and the members that it needs', async () => {
+    const kept = {
+      'app/agents.ts': '',
+      'app/package.json': '{ "dependencies": { "lib": "*" } }',
+      'lib/index.js': '',
+      'lib/package.json': '{ "name": "lib" }',
+      'library/package.json': '{ "name": "other" }',
+      'pnpm-lock.yaml': 'importers: { app: {}, lib: {}, library: {} }',
+    };
+    const folder = writeProject({ ...kept, 'library/index.js': '', 'plans.md': '' });
+
+    const { files, entries, omitted } = await readProject(join(folder, 'app'), { entries: ['agents.ts'] });
+    expect(files.map(({ path }) => path)).toEqual([...Object.keys(kept), '.ampmesh-bundle.json']);
+    expect(omitted.map(({ path }) => path)).toEqual(['library/index.js', 'plans.md']);
+    expect(entries).toEqual(['app/agents.ts']);
+  });
+
+  test('a host names the manager that it lacks, unless there is nothing to install', async () => {
+    vi.stubEnv('PATH', root);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    function install(dependency: string): Promise<void> {
+      const files = {
+        'poetry.lock': '',
+        'pyproject.toml': `[tool.poetry.dependencies]\n${dependency} = "*"`,
+      };
+      return installDependencies(writeProject(files), new AbortController().signal, () => undefined);
+    }
+
+    await install('python');
+    await expect(install('httpx')).rejects.toThrow(refusal('AMP-2802', 'lacks poetry'));
   });
 
   test('a plain setting may equal its default in the code', async () => {

@@ -4,6 +4,8 @@ import { basename, join, resolve } from 'node:path';
 import { openExit } from '../../host/release/exit.ts';
 import { bundleLimits } from './archive.ts';
 import { findIgnorer, type IgnoreRules, isKeptByGit, isNamed, readIgnoreRules } from './ignore-rules.ts';
+import { lockFiles } from './locks/managers.ts';
+import type { Workspace } from './locks/workspace.ts';
 import { type Omission, type Omitted, refuseProject } from './omitted.ts';
 
 export interface Listing {
@@ -13,14 +15,12 @@ export interface Listing {
   readonly warnings: string[];
 }
 
-/** A host cannot install without these, so no ignore file applies to them. */
-export const alwaysBundled = /^(vendor(\/|$)|package-lock\.json$|uv\.lock$|requirements\.(txt|lock)$)/;
 /** Many tools keep credentials in hidden files. */
-const hiddenName = /^\.(?!python-version$)/;
-const generatedName = /^(node_modules|__pycache__|\.git|\.installed)$/;
+const hiddenName = /^\.(?!(python-version|pnpmfile\.cjs)$)/;
+const generatedName = /^(node_modules|__pycache__|\.git|\.installed|\.ampmesh-bundle\.json)$/;
 
 /** @throws AmpError AMP-1502 if there are too many files */
-export function listFiles(root: string): Listing {
+export function listFiles(root: string, workspace?: Workspace): Listing {
   const listing: Listing = { paths: [], omitted: [], warnings: [] };
   const warn = (warning: string) => void listing.warnings.push(warning);
   const exit = openExit('mesh', { root, isCode: true });
@@ -28,6 +28,8 @@ export function listFiles(root: string): Listing {
   function judge(path: string, rules: IgnoreRules): Omission | undefined {
     const isFolder = path.endsWith('/');
     const file = resolve(root, path);
+    if (workspace?.needs(path) === false)
+      return { rule: 'workspace', reason: 'is another part of the workspace' };
     if (generatedName.test(basename(file)) || existsSync(join(file, 'pyvenv.cfg')))
       return { rule: 'generated', reason: 'is made by a tool' };
 
@@ -37,7 +39,7 @@ export function listFiles(root: string): Listing {
     if (hiddenName.test(basename(file)) && !isNamed(rules, file))
       return { rule: 'hidden', reason: 'is hidden' };
 
-    const ignorer = alwaysBundled.test(path) ? undefined : findIgnorer(rules, file, isFolder);
+    const ignorer = isAlwaysBundled(path, workspace?.member) ? undefined : findIgnorer(rules, file, isFolder);
     return ignorer === undefined ? undefined : { rule: 'ignored', reason: `is ignored by ${ignorer}` };
   }
 
@@ -61,6 +63,17 @@ export function listFiles(root: string): Listing {
 
   walk('');
   return listing;
+}
+
+/** A host cannot install without these, so no ignore file applies to them. */
+export function isAlwaysBundled(path: string, member = '.'): boolean {
+  const inside = path.startsWith(`${member}/`) ? path.slice(member.length + 1) : path;
+  return (
+    /^vendor(\/|$)/.test(inside) ||
+    Object.values(lockFiles)
+      .flat()
+      .some((name) => name === inside)
+  );
 }
 
 /** @throws AmpError AMP-1502 */

@@ -3,7 +3,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import type { Withholding } from '../../host/release/withheld.ts';
 
 export interface Omission {
-  readonly rule: Withholding['rule'] | 'ignored' | 'generated' | 'env-file';
+  readonly rule: Withholding['rule'] | 'ignored' | 'generated' | 'env-file' | 'workspace';
   /** Completes a sentence that starts with the path. */
   readonly reason: string;
 }

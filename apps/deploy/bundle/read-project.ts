@@ -8,11 +8,11 @@ import { releaseFiles } from '../../host/release/release-files.ts';
 import type { BundleFile } from './archive.ts';
 import { readDeclaredShares } from './declared-shares.ts';
 import { followLinks } from './follow-links.ts';
-import { requirementsFiles } from './install.ts';
-import { alwaysBundled, listFiles } from './list-files.ts';
-import { packageJson, readManifest } from './manifests.ts';
+import { describeLayout } from './layout.ts';
+import { isAlwaysBundled, listFiles } from './list-files.ts';
+import { checkLocks } from './locks/check-locks.ts';
+import { findWorkspace } from './locks/workspace.ts';
 import { findOmission, leaveOut, type Omitted, refuseProject } from './omitted.ts';
-import { checkRequirements, checkUvLock } from './stale-locks.ts';
 
 export interface ProjectInit {
   /** The files that define agents, relative to the project. */
@@ -21,11 +21,13 @@ export interface ProjectInit {
   readonly secretsFile?: string | undefined;
 }
 
+/** Paths start at the bundle's root. For a member of a workspace, that is the workspace's root. */
 export interface Project {
+  readonly entries: string[];
   readonly files: readonly BundleFile[];
   readonly omitted: readonly Omitted[];
   readonly warnings: readonly string[];
-  /** The paths under which a later bundle would contain the file of secrets. */
+  /** The paths, from the project's own folder, under which a later bundle would contain the file of secrets. */
   readonly secretsPaths: readonly string[];
 }
 
@@ -43,9 +45,13 @@ const isPlainSetting = ([name, value]: readonly [string, string]) =>
  * stay here, or cannot be installed elsewhere
  */
 export async function readProject(folder: string, init: ProjectInit = {}): Promise<Project> {
-  const { entries = [], secretsFile } = init;
-  const root = realpathSync(folder);
-  const listing = listFiles(root);
+  const { secretsFile } = init;
+  const workspace = findWorkspace(realpathSync(folder));
+  const root = workspace?.root ?? realpathSync(folder);
+  const member = workspace?.member;
+  const entries = (init.entries ?? []).map((entry) => posix.join(member ?? '', entry));
+
+  const listing = listFiles(root, workspace);
   const paths = followLinks(root, listing);
 
   // A pipe, such as /dev/stdin, has no real path.
@@ -67,19 +73,26 @@ export async function readProject(folder: string, init: ProjectInit = {}): Promi
     ...withheld.map((one) => ({ ...one, path: nameInside(root, one.path)! })),
     ...secretsPaths.map((path) => ({ path, rule: 'env-file' as const, reason: 'is the --env-file' })),
   ].sort((a, b) => (a.path < b.path ? -1 : 1));
-  const project = { files, omitted, secretsPaths, warnings: listing.warnings };
+  const project = {
+    entries,
+    files,
+    omitted,
+    secretsPaths: secretsPaths.map((path) => posix.relative(member ?? '', path)),
+    warnings: listing.warnings,
+  };
 
   for (const one of omitted) await checkOmission(root, one);
   for (const entry of entries) requireEntry(project, entry);
   for (const share of declared) if (entries.includes(share.name)) requireKnowledge(project, root, share);
-  project.warnings.push(...checkLocks(files));
-  return project;
+  project.warnings.push(...checkLocks(files, member));
+
+  return { ...project, files: [...files, ...describeLayout(root, entries, member)] };
 }
 
 /** Refuses the project if it is unlikely to work without this file. */
 async function checkOmission(root: string, { path, rule, reason }: Omitted): Promise<void> {
   if (rule === 'unchecked') throw refuseProject(`${path} ${reason}.`, leaveOut);
-  if (alwaysBundled.test(path) && !path.includes('/'))
+  if (isAlwaysBundled(path) && !path.includes('/'))
     throw refuseProject(
       `A host needs ${path}, but it ${reason}.`,
       'Change that, because every member can read a bundle.',
@@ -120,7 +133,7 @@ function requireKnowledge({ files, omitted }: Project, root: string, { name, fol
  * @throws if the list cannot be written, or does not apply to the file
  */
 export function addToDeployIgnore(folder: string, path: string): string {
-  if (alwaysBundled.test(path)) throw refuseProject('It is bundled even if ignored.', 'Move it.');
+  if (isAlwaysBundled(path)) throw refuseProject('It is bundled even if ignored.', 'Move it.');
   const list = posix.join(posix.dirname(path), '.deployignore');
   const file = join(folder, list);
   const lacksNewline = existsSync(file) && /[^\n]$/.test(readFileSync(file, 'utf8'));
@@ -142,35 +155,4 @@ export function refuseSecretsIn({ files }: Project, secrets: Readonly<Record<str
         `Read it from the environment instead. Or: ${leaveOut}`,
       );
   }
-}
-
-function checkLocks(files: readonly BundleFile[]): readonly string[] {
-  const read = (name: string) => files.find(({ path }) => path === name)?.content.toString();
-  const requireInside = (lock: string, given: string) => {
-    const path = posix.normalize(given).replace(/\/$/, '');
-    if (path !== '.' && !files.some((one) => one.path === path || one.path.startsWith(`${path}/`)))
-      throw refuseProject(
-        `${lock} names ${given}, which is not in the bundle.`,
-        'Copy it into vendor/, and install it from there.',
-      );
-  };
-  const { dependencies } = readManifest(read, 'package.json', packageJson);
-  if (Object.keys(dependencies).length > 0 && read('package-lock.json') === undefined)
-    throw refuseProject('The project has no package-lock.json.', 'Run "npm install" in it.');
-  // A host supplies its own `ampmesh/client`.
-  for (const [name, source] of Object.entries(dependencies))
-    if (name !== 'ampmesh' && String(source).startsWith('file:'))
-      requireInside('package.json', String(source).slice(5));
-  if (read('uv.lock') !== undefined) return checkUvLock(read);
-  const lock = requirementsFiles.find((name) => read(name) !== undefined);
-  if (lock === undefined && /^dependencies *=/m.test(read('pyproject.toml') ?? ''))
-    throw refuseProject(
-      'The project has no uv.lock or requirements.txt.',
-      'Run "uv lock", or "pip freeze > requirements.txt".',
-    );
-  for (const [, path] of lock
-    ? read(lock)!.matchAll(/^(?:-e +|\S+ *@ *file:(?:\/\/)?)?((?:\.{0,2}|vendor)\/[^\s[;]*)/gm)
-    : [])
-    requireInside(lock!, path!);
-  return lock === undefined ? [] : checkRequirements(read, lock);
 }

@@ -6,6 +6,7 @@ import { notResponding } from '../../host/backoff.ts';
 import { describeHost } from '../../launch/host/host-process.ts';
 import { languageOf } from '../../launch/host/host-protocol.ts';
 import { SupervisedHost } from '../../launch/host/supervised-host.ts';
+import { addInstalledPrograms, findProjectFolder } from '../bundle/layout.ts';
 import type { ReplicaHealth, ReplicaLaunch, ReplicaProcess } from './replica.ts';
 
 export interface SuperviseReplicaInit extends Omit<ReplicaLaunch, 'home' | 'secrets'> {
@@ -25,10 +26,10 @@ export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
 
   function supervise(files: readonly string[]): SupervisedHost {
     const language = languageOf(files[0]!);
-    const cwd = language === undefined ? dirname(files[0]!) : folder;
+    const cwd = language === undefined ? dirname(files[0]!) : findProjectFolder(folder);
 
     return new SupervisedHost({
-      launch: () => describeHost(language, { cwd, env: init.readVariables() }),
+      launch: () => describeHost(language, { cwd, env: addInstalledPrograms(folder, init.readVariables()) }),
       load: () => ({ load: files }),
       start: () => ({ replica: { isOnTrial }, nodes: nodes.map(relocateNode), keepDays, environment }),
       issueProof: init.issueProof,

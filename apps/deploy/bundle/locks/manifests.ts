@@ -1,8 +1,10 @@
 /** The parts of manifests and lock files that a bundle depends on. */
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { parseAllDocuments } from 'yaml';
 import * as z from 'zod';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError } from '../../../../protocol/errors.ts';
 
 /** Returns the text of a file of the project, if it exists. */
 export type ReadText = (path: string) => string | undefined;
@@ -10,10 +12,21 @@ export type ReadText = (path: string) => string | undefined;
 const table = z.record(z.string(), z.unknown()).default({}).catch({});
 const texts = z.array(z.string()).default([]).catch([]);
 
-export const packageJson = z.object({ dependencies: table });
+export const packageJson = z.object({
+  name: z.string().optional(),
+  scripts: table,
+  dependencies: table,
+  optionalDependencies: table,
+  peerDependencies: table,
+});
+
+export const npmLock = z.object({ packages: table });
+
+export const pnpmLock = z.object({ importers: table });
 
 export const pyproject = z.object({
   project: z.object({ dependencies: texts, dynamic: texts }).prefault({}),
+  tool: z.object({ poetry: z.object({ dependencies: table }).prefault({}) }).prefault({}),
 });
 
 const uvRequirement = z.object({
@@ -36,6 +49,13 @@ export const uvLock = z.object({ package: z.array(uvPackage).default([]) });
 
 /** The folder of a package that uv builds from the project's own files. */
 export const folderOf = ({ source }: UvPackage) => source.editable ?? source.virtual ?? source.directory;
+
+export function readFrom(folder: string): ReadText {
+  return (path) => {
+    const file = join(folder, path);
+    return statSync(file, { throwIfNoEntry: false })?.isFile() ? readFileSync(file, 'utf8') : undefined;
+  };
+}
 
 /** A missing file counts as an empty one. @throws AmpError AMP-1502 */
 export function readManifest<Fields>(read: ReadText, path: string, schema: z.ZodType<Fields>): Fields {

@@ -3,8 +3,9 @@
  * So would `uv sync --locked`, but also a current one on a host that uses another index.
  */
 import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { refuseProject } from '../omitted.ts';
 import { folderOf, pyproject, type ReadText, readManifest, type UvPackage, uvLock } from './manifests.ts';
-import { refuseProject } from './omitted.ts';
 
 interface Requirement {
   readonly name: string;
@@ -94,7 +95,7 @@ function normalizeName(name: string): string {
 
 function isSameRange(a: string, b: string): boolean {
   const toClauses = (range: string) => new Set(range.split(',').map(normalizeClause).filter(Boolean));
-  return toClauses(a).symmetricDifference(toClauses(b)).size === 0;
+  return isDeepStrictEqual(toClauses(a), toClauses(b));
 }
 
 /** PEP 440 has several spellings of a version, such as `1.0-beta` and `1b0`. */
