@@ -17,8 +17,10 @@ import { basename, dirname, isAbsolute, join, relative } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
 import { copyStore, openSqliteStore } from '../node/adapters/sqlite-store.ts';
+import { homeFolder } from '../node/local/home-folder.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { restoreMarker } from '../protocol/raft/index.ts';
+import { deployKeysFolder, listDeployKeys } from './backup-deploy-keys.ts';
 
 const listFile = 'backup.json';
 const storeFile = 'node.sqlite';
@@ -56,7 +58,7 @@ export interface BackupSource {
   readonly config: string | undefined;
   /** The state file of the service, if the service runs the node. */
   readonly service?: string | undefined;
-  /** The folder of the agents' keys and memories, if the backup should include it. */
+  /** The folder of the agents' keys and memories, if the backup should include it and the keys of deployments. */
   readonly agents?: string | undefined;
   /** Has the node copy its databases. Returns the path of each copy by the name of its database. */
   readonly snapshot: () => Promise<Readonly<Record<string, string>>>;
@@ -81,6 +83,8 @@ export async function writeBackup(
       await add(join(agentsFolder, path), copy ?? join(agents!, path));
       if (copy !== undefined) rmSync(copy);
     }
+    for (const path of agents === undefined ? [] : listDeployKeys())
+      await add(join(deployKeysFolder, path), homeFolder(path));
     const snapshots = await snapshot();
     try {
       for (const [path, copy] of Object.entries(snapshots)) await add(path, copy);

@@ -11,6 +11,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { environmentFile, serviceFile } from '../../server/service/service-client.ts';
+import { listDeployKeys, restoreDeployKeys } from '../backup-deploy-keys.ts';
 import {
   type BackupList,
   readBackupList,
@@ -50,7 +51,10 @@ export function addMaintenanceCommands(program: Command): void {
       '  ampmesh backup /backups/monday',
     ),
   )
-    .option('--agents', "also copy the keys and memories of this machine's agents; stop the agents first")
+    .option(
+      '--agents',
+      "also copy the keys and memories of this machine's agents, your own key and the passes of deployments; stop the agents first",
+    )
     .action(backUp);
   add(
     'restore <folder>',
@@ -116,11 +120,13 @@ async function backUp(given: string, flags: OperatorFlags & { readonly agents?: 
   const fileCount = Object.keys(files).length;
   if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
   print(
-    `Wrote ${countOf(fileCount, 'file')} to ${folder}. They contain the node's keys, so keep them private. To restore them:`,
+    `Wrote ${countOf(fileCount, 'file')} to ${folder}. They contain the node's keys${agents === undefined ? '' : ' and yours'}, so keep them private. To restore them:`,
     command('ampmesh', 'restore', folder),
   );
   if (agents === undefined && existsSync(folderOfAgents()))
     note(`The agents' keys and memories in ${folderOfAgents()} are not included. --agents adds them.`);
+  if (agents === undefined && listDeployKeys().length > 0)
+    note('Your own key and the passes, which deployments need, are not included. --agents adds them.');
   if (service !== undefined)
     note(`Your shared folders and the variables and secrets in ${environmentFile()} are not included.`);
 }
@@ -135,6 +141,7 @@ async function restore(
   const skipped = restoreAgents(data, folderOfAgents());
   if (skipped.length > 0)
     note(`These agents exist on this machine and were not replaced: ${skipped.join(', ')}.`);
+  for (const warning of restoreDeployKeys(data, folder)) note(`Warning: ${warning}`);
   // Restore the settings file only if it is missing.
   if (list.config !== undefined && data === list.data && !existsSync(list.config))
     cpSync(join(data, savedConfigFile), list.config);

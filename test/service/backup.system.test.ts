@@ -53,3 +53,27 @@ test('a backup inside a shared folder is not shared, and one with the agents wor
   expect(readFileSync(join(home, 'agents/office-0/key'), 'utf8')).toBe(key);
   await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
 });
+
+test('after a restore, a deployment runs again, and can be upgraded and removed', async () => {
+  const source = `import { defineAgent } from 'ampmesh/client';\nexport const clerk = defineAgent({ name: 'clerk' });`;
+  machine.write('shop/agents.ts', source);
+  await machine.run('deploy', 'allow');
+  await machine.run('deploy', 'shop');
+  await machine.run('down');
+  await machine.run('backup', 'wednesday', '--agents');
+
+  rmSync(home, { recursive: true });
+  await machine.run('restore', 'wednesday');
+  await machine.run('up', '--detach');
+  await machine.untilOutput(/"state": ?"ready"/, 'deploy', 'status', '--json');
+
+  machine.write('shop/prices.md', 'Tea costs 3.');
+  machine.write('shop/.env', 'A=1');
+  const upgrade = JSON.parse(await machine.run('deploy', 'shop', '--trial', '1s', '--json'));
+  expect(upgrade).toMatchObject({ ok: true, version: 2, omitted: [{ path: '.env', rule: 'secret-name' }] });
+  await machine.run('deploy', 'remove', 'shop');
+
+  writeFileSync(join(home, 'key'), 'another');
+  expect((await machine.try('restore', 'wednesday', '--data', 'copy')).said).toContain('home-deploy/key');
+  expect(readFileSync(join(home, 'key'), 'utf8')).toBe('another');
+});
