@@ -73,7 +73,7 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
     throw new AmpError('AMP-1502', 'This machine has no service yet. Run "ampmesh up" first.');
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
   const status =
-    node && (await readLocalView<{ meshId: string }>(accessOf(node, 'operator', undefined), '/status'));
+    node && (await readLocalView<{ meshId: string; isPersonal?: true }>(accessOf(node, 'operator', undefined), '/status'));
   if (status !== undefined && status.meshId !== link.mesh)
     throw new AmpError(
       'AMP-1502',
@@ -82,6 +82,10 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
       undefined,
       'Join the deployer\'s mesh first, with a link from "ampmesh invite".',
     );
+  if (status?.isPersonal === true) {
+    const todo = 'To trust it, run on an operator node: ampmesh access tighten MACHINE --undo';
+    throw new AmpError('AMP-1212', 'A personal machine cannot host deployments.', {}, undefined, todo);
+  }
   const usual = `deploy-${toName(link.from)}`;
   const name =
     parts.find(({ kind, target }) => kind === 'deployer' && target === link.deployer)?.name ??

@@ -294,8 +294,8 @@ export class QueueService implements ReplicatedService {
     if (overQuota !== undefined) return this.#refuseOverQuota(call, overQuota, atMs);
     this.#touched.add(queue);
     const refusal = judgeAccess(queue, call, atMs) ?? admitWorker(queue.book.rows, call.request, call.owner);
-    this.#init.onCall?.(call, refusal !== undefined);
     const answer = refusal ?? this.#runAt(queue, call, atMs);
+    this.#init.onCall?.(call, answer?.ok === false);
     if (answer !== undefined) this.#answer(call, answer);
   }
 

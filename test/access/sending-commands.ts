@@ -10,6 +10,7 @@ export const walkingCommands: Readonly<Record<string, readonly Invocation[]>> = 
     ['ask', 'Summarise these files', '--attach', 'Docs', '--agent', 'helper'],
     ['ask', 'Summarise these files again', '--attach', 'Docs', '--detach'],
   ],
+  deploy: [['deploy', 'Docs']],
   queue: [['queue', 'add', 'inbox', 'x', '--attach', 'Docs']],
   flow: [['flow', 'run', 'read.yaml', '--attach', 'Docs', '--detach']],
 };
@@ -17,7 +18,7 @@ export const walkingCommands: Readonly<Record<string, readonly Invocation[]>> = 
 export const otherCommands: Readonly<Record<string, readonly string[]>> = {
   'shares a folder with the code of `add`': ['share', 'agent', 'service', 'up', 'demo'],
   'attaches a folder with the code of `ask`': ['eval', 'trial'],
-  'sends a bundle': ['deploy', 'cluster'],
+  'sends a bundle with the code of `deploy`': ['cluster'],
   'sends only files that are named one by one': ['chat', 'mcp', 'open'],
   'sends a git repository, which does not pass the exit': ['build', 'task', 'land'],
   'sends no file':

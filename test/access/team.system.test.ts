@@ -35,8 +35,9 @@ const protectedFiles = {
   private: ['payroll/ida.md', 'Ida earns a salary of 71000 euros, code §.'],
   excluded: ['hr/warning.md', 'Tom got a written warning, case §.'],
   secrets: ['secrets.json', '{"database": "§"}'],
-  credential: ['setup.md', 'The printer takes password=§ at its panel.'],
-  table: ['links.csv', 'site,url\nwiki,/login?token=§\n'],
+  credential: ['setup.md', 'The printer takes password=ampt_§0123456789012345678901234567890 at its panel.'],
+  table: ['links.csv', 'site,url\nwiki,/login?token=ampt_§012345678901234567890123456789012345\n'],
+  pair: ['wifi.md', 'Join with password=§ today.'],
   hidden: ['.notes.md', 'A hidden note, §.'],
   answer: ['ampmesh-out/answer.md', 'A saved answer, §.'],
   node: ['backup/agent-token', 'A node’s token, §.'],
@@ -45,6 +46,7 @@ const protectedFiles = {
 const state = { name: 'cases', initial: { turns: [] as string[] } };
 const chat = defineSkill({ name: 'chat', description: 'Keeps a case file', state, audience: ['finance'] });
 const pay = defineSkill({ name: 'book_pay', description: 'Books a payment' });
+const stamp = defineSkill({ name: 'stamp', description: 'Stamps a form' });
 const project = `import { defineAgent, defineSkill } from 'ampmesh/client';
 const chat = defineSkill(${JSON.stringify(chat)});
 const pay = defineSkill(${JSON.stringify(pay)});
@@ -107,8 +109,11 @@ function findMarkers(text: string): readonly string[] {
 beforeAll(async () => {
   for (const [kind, [file, text]] of Object.entries(protectedFiles))
     office.write(`Docs/${file}`, text.replace('§', `zq${kind}`));
+  // In a bundle, a pair does not count as a credential.
+  office.write('Docs/.deployignore', 'wifi.md');
   office.write('Docs/backup/node.sqlite', 'x');
   office.write('Docs/canteen.md', 'The canteen opens at noon, zqopen says the cook.');
+  office.write('Docs/agents.ts', "import { defineAgent } from 'ampmesh/client';\nexport const idle = defineAgent({ name: 'idle' });");
   office.write('hrbot/agents.ts', project);
   office.write('read.yaml', 'steps:\n  read:\n    ask: Summarise the files\n');
   bobsModel = await scene.serve('mock');
@@ -155,6 +160,7 @@ test.each(
   // Any member can fetch a file from the sender's node.
   expect(findMarkers(readDisk(office, 'node/blobs/**') + readDisk(bob))).toEqual([]);
   expect(said).toContain('secrets.json');
+  expect(said).not.toMatch(/AMP-\d/);
 });
 
 test('Bob’s model and Bob’s searches get the open file, and no marker', async () => {
@@ -204,10 +210,15 @@ test('Bob’s copy of a deployed skill gets none of Dana’s calls, and his stat
   expect(findMarkers(JSON.stringify(status))).toEqual([]);
 });
 
-test('--with and --daily bind an agent file, a command, a queue worker and a folder', async () => {
+test('--with and --daily bind an agent file, a source file, a command, a queue worker and a folder', async () => {
   office.write(
     'legal.yaml',
     JSON.stringify({ can: 'Reviews contracts', model: { url: (await scene.serve('own')).url, name: 'own' } }),
+  );
+  office.write(
+    'clerk.ts',
+    `import { defineAgent, defineSkill } from 'ampmesh/client';
+export const clerk = defineAgent({ name: 'clerk', skills: [defineSkill(${JSON.stringify(stamp)}).handle(() => 'ok')] });`,
   );
   office.write('Menu/menu.md', 'Friday has soup.');
   await Promise.all([
@@ -239,12 +250,13 @@ test('--with and --daily bind an agent file, a command, a queue worker and a fol
       'a-z',
       'A-Z',
     ),
+    office.run('add', 'clerk.ts', '--with', 'finance'),
     office.run('add', 'Menu', '--daily', '1'),
   ]);
   const find = async (name: string) =>
     (await asDana.agent.listAgents()).find((one) => one.name?.includes(name) && one.capabilities.length > 0)
       ?.did;
-  await until(async () => (await Promise.all(['legal', 'echo', 'Menu'].map(find))).every(Boolean));
+  await until(async () => (await Promise.all(['legal', 'echo', 'clerk', 'Menu'].map(find))).every(Boolean));
 
   for (const [name, reply] of Object.entries({ legal: 'Tea', echo: 'Hello' })) {
     const request = { query: 'Hello', only: [(await find(name))!] };
@@ -255,6 +267,9 @@ test('--with and --daily bind an agent file, a command, a queue worker and a fol
       code: 'AMP-1406',
     });
   }
+
+  expect(await asDana.call(stamp, 'x')).toBe('ok');
+  await expect(asBob.call(stamp, 'x')).rejects.toMatchObject({ code: 'AMP-1212' });
 
   const queue = asDana.agent.queue('shout');
   await until(async () => (await queue.stats()).workers > 0);
@@ -268,6 +283,12 @@ test('--with and --daily bind an agent file, a command, a queue worker and a fol
     expect.objectContaining({ passages: expect.any(Array) }),
     expect.stringContaining('daily budget'),
   ]);
+});
+
+test('a personal machine is told that it cannot host deployments', async () => {
+  const link = await office.run('deploy', 'invite');
+  const { code, said } = await bob.try('deploy', 'allow', link.trim());
+  expect([code === 0, said]).toEqual([false, expect.stringContaining('personal machine')]);
 });
 
 test('the owner sees what Bob may do and has received, and an expectation stops a change', async () => {
@@ -292,7 +313,7 @@ test('the owner sees what Bob may do and has received, and an expectation stops 
     /store .* no /,
   ])
     expect(shown.said.replaceAll('│', '')).toMatch(row);
-  expect(log.said.replaceAll('│', '')).toMatch(/bob +canteen\.md[\s\S]*bob +queue @state\.cases +delete/);
+  expect(log.said.replaceAll('│', '')).toMatch(/bob .*canteen\.md[\s\S]*bob +queue @jobs +show +1 +1/);
   expect(tested).toMatchObject({ code: 0, out: expect.stringContaining('4 of 4') });
   for (const change of changes)
     expect(change).toMatchObject({ code: 2, said: expect.stringContaining('would break') });

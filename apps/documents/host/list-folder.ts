@@ -165,11 +165,6 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
   return { ...listing, files: listing.files.filter((file) => !copies.has(file)) };
 }
 
-/** Whether a folder with these entries is a node's data folder or its backup. Both hold the node's keys and tokens. */
-export function isNodeData(names: ReadonlySet<string>): boolean {
-  return names.has('node.sqlite') && (names.has('token') || names.has('agent-token'));
-}
-
 /** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */
 function isEditorFile(name: string, siblings: ReadonlySet<string>): boolean {
   const original = /^(.+)\.(bak|orig|old|save|tmp)$/i.exec(name)?.[1];
