@@ -11,6 +11,7 @@ from typing import Any
 
 from .approvals import ask_person
 from .connection import Connection
+from .environment import skill_tag
 from .incoming import Emit, Reported, describe_error
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
@@ -20,7 +21,18 @@ from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
-from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, mask_secrets, now_ms
+from .wire import (
+    AUDIENCE_TAG,
+    CALLS_TAG,
+    IDEMPOTENT_TAG,
+    NAMED_TAG,
+    TOOLS_TAG,
+    AmpError,
+    Message,
+    log,
+    mask_secrets,
+    now_ms,
+)
 
 TOOL_REQUEST, TOOLS_SKILL = "amp/1/shared-tools", "amp:tools"
 # A capability record has 4 KiB. Larger schemas are left out of it, and are still checked.
@@ -50,7 +62,9 @@ class SkillHandler:
         if (inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)) and not skill.is_stream:
             raise misuse(f"The handler of {skill.name} yields, so the skill needs `stream=True`.")
         self.skill, self.function, self.options = skill, function, {**skill.options, **options}
-        self.llm: str = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
+        rule = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
+        self.must_be_named: bool = rule == "named"
+        self.llm: str = "approve" if self.must_be_named else rule
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
         self.is_on_trial = False
@@ -169,10 +183,11 @@ class SkillHandler:
         fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
         marks[SOURCE_TAG] = self.skill.name.startswith(SOURCE_PREFIX)
-        tags = [f"skill:{self.skill.name}", *(tag for tag, is_set in marks.items() if is_set)]
+        marks[NAMED_TAG] = self.must_be_named
+        tags = [skill_tag(self.skill.name), *(tag for tag, is_set in marks.items() if is_set)]
         # For `ampmesh access show`. A record has up to 32 tags of 64 characters.
         audience = [f"with:{name}" for name in self.options.get("audience") or []]
-        if len(audience) <= 28 and all(len(tag) <= 64 for tag in audience):
+        if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
             tags += audience
         return {"tags": tags, **(schemas if fits else {})}
 
