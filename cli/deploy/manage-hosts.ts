@@ -73,7 +73,11 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
     throw new AmpError('AMP-1502', 'This machine has no service yet. Run "ampmesh up" first.');
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
   const status =
-    node && (await readLocalView<{ meshId: string; isPersonal?: true }>(accessOf(node, 'operator', undefined), '/status'));
+    node &&
+    (await readLocalView<{ meshId: string; isPersonal?: true }>(
+      accessOf(node, 'operator', undefined),
+      '/status',
+    ));
   if (status !== undefined && status.meshId !== link.mesh)
     throw new AmpError(
       'AMP-1502',

@@ -113,7 +113,10 @@ beforeAll(async () => {
   office.write('Docs/.deployignore', 'wifi.md');
   office.write('Docs/backup/node.sqlite', 'x');
   office.write('Docs/canteen.md', 'The canteen opens at noon, zqopen says the cook.');
-  office.write('Docs/agents.ts', "import { defineAgent } from 'ampmesh/client';\nexport const idle = defineAgent({ name: 'idle' });");
+  office.write(
+    'Docs/agents.ts',
+    "import { defineAgent } from 'ampmesh/client';\nexport const idle = defineAgent({ name: 'idle' });",
+  );
   office.write('hrbot/agents.ts', project);
   office.write('read.yaml', 'steps:\n  read:\n    ask: Summarise the files\n');
   bobsModel = await scene.serve('mock');
