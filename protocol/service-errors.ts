@@ -157,6 +157,6 @@ export const serviceErrors = {
   'AMP-2801': { name: 'bad-bundle', todo: 'Deploy the project again.' },
   'AMP-2802': {
     name: 'install-failed',
-    todo: 'Read the output with `ampmesh logs NAME`. The host needs npm, python3 or uv, and must reach the registry.',
+    todo: 'Read the output with `ampmesh logs NAME`. The host needs the project’s package manager, and must reach the registry.',
   },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;

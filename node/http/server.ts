@@ -230,7 +230,9 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   app.use((request, response) => {
     if (identify(guard, request, response) === undefined) return;
     const isModelRoute = /^\/(?:v1\/v1\/|chat\/completions$|responses$)/.test(request.path);
-    const hint = isModelRoute ? ' The base URL ends with /v1 for OpenAI’s clients, but not for Anthropic’s.' : '';
+    const hint = isModelRoute
+      ? ' The base URL ends with /v1 for OpenAI’s clients, but not for Anthropic’s.'
+      : '';
     response.status(404).json({ error: `There is nothing at this address.${hint}` });
   });
   app.use((error: unknown, _request: Request, response: Response, _next: NextFunction) =>

@@ -55,6 +55,9 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   concepts: 'extras/test/cli/readme.test.ts',
   cluster: 'test/cluster/launch.system.test.ts',
   deploy: 'test/deploy/deploy.system.test.ts',
+  replicas: 'test/launch/replicas.long.test.ts',
+  access: 'test/access/team.system.test.ts',
+  sources: 'test/sources/commands.system.test.ts',
 };
 
 /** By page, or as `page#heading` for a part that has a setup of its own. */

@@ -1,10 +1,11 @@
 /** A job's graph in a real browser, while agents on two nodes pool their facts. The notes are model-written. */
-import { startSourceMesh, time } from '../sources/source-mesh.ts';
+
 import { expect, onTestFinished, test } from 'vitest';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { type Agent, connectAgent, createAgentKey, serveModel } from '../../client/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { startSourceMesh, time } from '../sources/source-mesh.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 

@@ -1,5 +1,12 @@
 /** Collects the records that contain whole identifiers. */
-import { failureMark, toTemplate, hasWhole, isInWindow, rareHitsMax, type TimeWindow } from '../../../../protocol/sources/index.ts';
+import {
+  failureMark,
+  hasWhole,
+  isInWindow,
+  rareHitsMax,
+  type TimeWindow,
+  toTemplate,
+} from '../../../../protocol/sources/index.ts';
 import { type Collector, type Entry, toRecord } from '../scan.ts';
 
 /** Counting stops here in each file, which bounds the cost of a common identifier. */
@@ -25,7 +32,13 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
 
   function keep(groups: Map<string, Hits>, identifier: string, entry: Entry): void {
     const key = JSON.stringify([identifier, entry.file, entry.table]);
-    const hits: Hits = groups.get(key) ?? { identifier, entries: [], kinds: new Set(), failures: new Set(), count: 0 };
+    const hits: Hits = groups.get(key) ?? {
+      identifier,
+      entries: [],
+      kinds: new Set(),
+      failures: new Set(),
+      count: 0,
+    };
     groups.set(key, hits);
     hits.count += 1;
     hits.entries.push(entry);
@@ -38,7 +51,8 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
       firsts.add(entry);
     }
     if (hits.count > rareHitsMax) {
-      const isKept = (one: Entry, at: number) => firsts.has(one) || at >= hits.entries.length - sampleMax.last;
+      const isKept = (one: Entry, at: number) =>
+        firsts.has(one) || at >= hits.entries.length - sampleMax.last;
       for (const [at, one] of hits.entries.entries()) if (!isKept(one, at)) keptChars -= one.text.length;
       hits.entries = hits.entries.filter(isKept);
     }

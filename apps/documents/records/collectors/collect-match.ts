@@ -24,7 +24,9 @@ export function createWordMatcher(query: string) {
         ? stem(word)
         : word.slice(0, Math.max(3, stem(word).length - 1));
       // A number matches only whole, and a word also inside a name such as `readTimeout`.
-      const pattern = /\d/.test(word) ? String.raw`(?<![a-z\d]|\d[.,])${word}(?![a-z\d])` : `(?<![a-z])${prefix}`;
+      const pattern = /\d/.test(word)
+        ? String.raw`(?<![a-z\d]|\d[.,])${word}(?![a-z\d])`
+        : `(?<![a-z])${prefix}`;
       return { prefix, pattern: new RegExp(pattern, 'i'), weight: /\d/.test(word) ? 1 : weightOf(word) };
     });
   const total = terms.reduce((sum, { weight }) => sum + weight, 0);

@@ -1,5 +1,10 @@
 /** Compares a command's output that describes a state, as `kubectl describe` does, with its earlier outputs. */
-import { failureMark, isInWindow, type SourceReply, type TimeWindow } from '../../../../protocol/sources/index.ts';
+import {
+  failureMark,
+  isInWindow,
+  type SourceReply,
+  type TimeWindow,
+} from '../../../../protocol/sources/index.ts';
 import { findingsMax } from './collect-changes.ts';
 
 export interface Snapshot {

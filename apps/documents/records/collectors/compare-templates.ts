@@ -1,6 +1,5 @@
 /** Compares the kinds of record in a window with those before it. */
-import { failureMark } from '../../../../protocol/sources/index.ts';
-import { type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
+import { failureMark, type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
 import { type Entry, toRecord } from '../scan.ts';
 
 const templatesMax = 20_000;

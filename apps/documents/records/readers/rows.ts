@@ -13,7 +13,8 @@ const timedShareMin = 0.8;
 const timeCharsMax = 64;
 const labelCharsMax = 64;
 /** In a table, the name of a column is enough. The scanner would let a hash or a weak password pass. */
-const secretColumn = /passw(?:or)?d(?:_?(?:hash|digest|salt))?$|(?:secret|token|(?:api|private|session)_?key)(?:_?(?:hash|digest))?$/i;
+const secretColumn =
+  /passw(?:or)?d(?:_?(?:hash|digest|salt))?$|(?:secret|token|(?:api|private|session)_?key)(?:_?(?:hash|digest))?$/i;
 
 /** The first column whose cells have a date and a time of day. */
 export function findTimeColumn(

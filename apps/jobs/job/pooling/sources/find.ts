@@ -1,6 +1,11 @@
 /** What a source has given, before it becomes a fact: one passage, or the chosen records of one file. */
 import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
-import { failureMark, findIdentifiers, type SourceRecord, toTemplate } from '../../../../../protocol/sources/index.ts';
+import {
+  failureMark,
+  findIdentifiers,
+  type SourceRecord,
+  toTemplate,
+} from '../../../../../protocol/sources/index.ts';
 import { citeRecords, type SourceAnswer, tableName } from '../../../../documents/client/index.ts';
 import { listTerms, scoreNote, type Terms } from '../match-clue.ts';
 import { type Clue, focusOn, listClues, listWords, noteCharsMax } from './list-clues.ts';
@@ -32,7 +37,10 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     record,
     template: toTemplate(record.text),
     identifiers: findIdentifiers(record.text),
-    worth: scoreNote([listTerms(record.text)], question) + 2 * Number(failureMark.test(record.text)) + (position === records.length - 1 ? 0.5 : 0),
+    worth:
+      scoreNote([listTerms(record.text)], question) +
+      2 * Number(failureMark.test(record.text)) +
+      (position === records.length - 1 ? 0.5 : 0),
   }));
   const seen = new Set<string>();
   const rate = ({ worth, template, identifiers }: (typeof rated)[number]) =>

@@ -63,7 +63,9 @@ export function listWords(text: string, link: string | undefined): Clue[] {
   const body = text.replaceAll(/^#+ .*$/gm, '');
   if (findIdentifiers(body).some((one) => one !== link)) return [];
   const words = [...body.matchAll(plainWord)].map(([, word]) => word!).filter((word) => weightOf(word) === 1);
-  return [...new Set(words)].slice(-cluesMax.words).map((word) => ({ text: word, isName: true, form: 'word' }));
+  return [...new Set(words)]
+    .slice(-cluesMax.words)
+    .map((word) => ({ text: word, isName: true, form: 'word' }));
 }
 
 function listNames(text: string, kind: Parameters<typeof listClues>[1]): readonly string[] {

@@ -2,7 +2,7 @@
  * One step of following clues through the sources: it looks up the clues of new facts everywhere, and returns the most
  * promising results. The others wait for a later step.
  */
-import { findValues } from './find-values.ts';
+
 import type { PooledFact } from '../../../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, rareHitsMax, toTemplate } from '../../../../../protocol/sources/index.ts';
 import {
@@ -13,6 +13,7 @@ import {
 } from '../../../../documents/client/index.ts';
 import { listTerms, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords, isSameFile } from './find.ts';
+import { findValues } from './find-values.ts';
 import type { Clue } from './list-clues.ts';
 import type { JobSources } from './open-sources.ts';
 
@@ -67,11 +68,13 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const all = facts.flatMap((fact, from) => {
       if (from < first) return [];
       const { clues, strength, focus } = recall(fact);
-      return clues.filter(({ form }) => form === undefined || sources.hasRecords).map((clue) => ({
-        ...clue,
-        from,
-        strength: strength * focus * (clue.isName ? factors.name : clue.form ? factors.address : 1),
-      }));
+      return clues
+        .filter(({ form }) => form === undefined || sources.hasRecords)
+        .map((clue) => ({
+          ...clue,
+          from,
+          strength: strength * focus * (clue.isName ? factors.name : clue.form ? factors.address : 1),
+        }));
     });
 
     const leads: Lead[] = [];
@@ -158,7 +161,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       if ((lead.isName || lead.form) && isSameFile(parent, origin)) return [];
       const isCommon = count > (lead.isName ? nameRecordsMax[isLog ? 'log' : 'table'] : rareHitsMax);
       // A person who writes down an identifier or a value means it, so a sample of its lines is shown.
-      const isMeant = !recall(parent).isLog && (!lead.isName || lead.form === 'word') && (isLog || !parent.isRecord);
+      const isMeant =
+        !recall(parent).isLog && (!lead.isName || lead.form === 'word') && (isLog || !parent.isRecord);
       if (isCommon && !isMeant) {
         if (!sources.isPrivate(answer) || answer.owner === parent.owner)
           drop(facts, lead, `too common in ${answer.name}`);
