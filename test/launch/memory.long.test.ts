@@ -40,7 +40,8 @@ test('deployed agents take at most 1.4 times the memory of added ones', async ()
     await machine.run('up', ...(await ownPortFlags()));
     if (name === 'deploy') await machine.run('deploy', 'allow');
     await launchers[name].start(machine, 'incident');
-    await machine.run('ask', 'Why does checkout keep failing with a timeout?');
+    const { said } = await machine.try('ask', 'Why does checkout keep failing with a timeout?');
+    expect(said).toContain('Kestrel');
     return (await machine.status()).service!.pid;
   }
 

@@ -169,7 +169,7 @@ test('one replica of an LLM agent answers a question, and the status shows its c
   await machine.run('ask', '--agent', 'birder', 'Which bird has a red breast?');
   const listUsage = async () => (await survey(machine)).deployments[0]!.replicas.flatMap((one) => one.llm);
   await expect.poll(listUsage).toMatchObject([{ agent: 'birder-0', calls: llm.calls.length }]);
-  expect(await machine.run('deploy', 'status')).toMatch(/birder-0 +\d+ +\d+ +0\.\d+/);
+  expect(await machine.run('deploy', 'status')).toMatch(/birder-0\W+\d+\W+\d+\W+0\.\d+/);
 });
 
 test('code agents vote once, handle a topic once, and find each other once', async () => {
