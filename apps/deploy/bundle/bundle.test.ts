@@ -19,6 +19,7 @@ import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
 import { readEnvFile } from './env-file.ts';
 import { installDependencies } from './install.ts';
+import { findLock } from './locks/managers.ts';
 import { mayHoldSecrets, type Omitted } from './omitted.ts';
 import { readProject, refuseSecretsIn } from './read-project.ts';
 
@@ -251,6 +252,18 @@ describe('what is deployed is what the developer ran', () => {
 
     await install('python');
     await expect(install('httpx')).rejects.toThrow(refusal('AMP-2802', 'lacks poetry'));
+  });
+
+  test.each([
+    ['a-b==1', 'requirements.txt'],
+    ['c==1', 'poetry.lock'],
+  ])('beside Poetry, the requirements %s lead to %s', (requirements, lock) => {
+    const files: Record<string, string> = {
+      'pyproject.toml': '[tool.poetry.dependencies]\npython = "*"\nA_b = "*"',
+      'poetry.lock': '',
+      'requirements.txt': requirements,
+    };
+    expect(findLock((path) => files[path], 'python')?.name).toBe(lock);
   });
 
   test('a plain setting may equal its default in the code', async () => {

@@ -1,6 +1,7 @@
 /** Which lock files a project installs from. The deployer's checks and the host both decide with this. */
 import { posix } from 'node:path';
 import { packageJson, pnpmLock, pyproject, type ReadText, readManifest } from './manifests.ts';
+import { lacksPoetryDependency } from './stale-locks.ts';
 
 /** In each list, the first that exists applies. pnpm and Poetry come last, because hosts of 0.6.0 know only the others. */
 export const lockFiles = {
@@ -37,9 +38,11 @@ export function hasDependencies(read: ReadText, ecosystem: Ecosystem, folder = '
   return [...project.dependencies, ...Object.keys(tool.poetry.dependencies)].some((one) => one !== 'python');
 }
 
-/** A host needs no pnpm or Poetry for a project that has only development dependencies. */
+/** A host needs no pnpm or Poetry for a project that has only development dependencies. Stale requirements yield to Poetry. */
 function isNeeded(read: ReadText, { name, folder }: Lock): boolean {
   if (name === 'poetry.lock') return hasDependencies(read, 'python', folder);
+  if (name.startsWith('requirements') && read(posix.join(folder, 'poetry.lock')) !== undefined)
+    return !lacksPoetryDependency(read, posix.join(folder, name));
   if (name !== 'pnpm-lock.yaml') return true;
 
   const { importers } = readManifest(read, posix.join(folder, name), pnpmLock);

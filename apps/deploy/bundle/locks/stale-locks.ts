@@ -15,6 +15,8 @@ interface Requirement {
 
 /** With one of these, uv records no range of versions. */
 const sourceFields = ['git', 'url', 'path', 'directory', 'editable', 'virtual'];
+/** Such a requirement installs the project's own dependencies, or another list. */
+const indirectLine = /^(-r|--requirement|(-e +)?\.(\[|\/?\s*$))/m;
 
 /** Returns warnings. @throws AmpError AMP-1502 if a dependency was added or changed */
 export function checkUvLock(read: ReadText): readonly string[] {
@@ -53,8 +55,7 @@ function checkUvPackage(read: ReadText, locked: UvPackage): readonly string[] {
 /** Returns warnings, because a project may keep two different lists on purpose. */
 export function checkRequirements(read: ReadText, lock: string): readonly string[] {
   const readList = (path: string) => (read(path) ?? '').split('\n').flatMap(parseRequirement);
-  // Such a line installs a package's own dependencies, or another list.
-  if (/^(-r|--requirement|(-e +)?\.(\[|\/?\s*$))/m.test(read(lock)!)) return [];
+  if (indirectLine.test(read(lock)!)) return [];
 
   const locked = readList(lock);
   const isLocked = ({ name, specifier }: Requirement) =>
@@ -71,6 +72,21 @@ export function checkRequirements(read: ReadText, lock: string): readonly string
   return [
     `Hosts install from ${lock}, which may be stale. It lacks ${listNames(changed)}, or has another version.`,
   ];
+}
+
+/** Whether a requirements file lacks a package that Poetry would install on every system. */
+export function lacksPoetryDependency(read: ReadText, path: string): boolean {
+  if (indirectLine.test(read(path)!)) return false;
+
+  const { project, tool } = readManifest(read, posix.join(path, '../pyproject.toml'), pyproject);
+  const { dependencies } = tool.poetry;
+  const wanted = [
+    ...project.dependencies.filter((one) => !one.includes(';')),
+    ...Object.keys(dependencies).filter((name) => typeof dependencies[name] === 'string'),
+  ];
+
+  const listed = ['python', 'ampmesh', ...read(path)!.split('\n')].flatMap(parseRequirement);
+  return wanted.flatMap(parseRequirement).some(({ name }) => !listed.some((one) => one.name === name));
 }
 
 /** Reads a requirement of PEP 508. Returns nothing for an option, a path or a comment. */
