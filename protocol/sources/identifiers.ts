@@ -42,6 +42,9 @@ export function indexOfWhole(text: string, wanted: string): number {
   if (needle === '') return -1;
 
   for (let at = lower.indexOf(needle); at >= 0; at = lower.indexOf(needle, at + 1)) {
+    // People shorten a UUID to its first eight digits.
+    if (needle.length === 8 && wholeUuid.test(lower.slice(at, at + 36))) return at;
+
     const before = lower.slice(Math.max(0, at - 3), at);
     const after = lower.slice(at + needle.length, at + needle.length + 3);
     // In a line of JSON, an escape such as `\n` may stand right before the token. People omit a long number's prefix.

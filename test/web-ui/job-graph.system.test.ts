@@ -119,6 +119,8 @@ test.runIf(hasChromium)('without an LLM, the page has the chain of records and t
   const [chain, timeline] = (await graph.textContent())!.split('Records by time');
   expect(chain).toMatch(/got no reply.*drops large frames/s);
   expect(chain).toContain(markup);
+  await page.getByRole('region', { name: 'The answer', exact: true }).getByText('Checked:').waitFor();
+  expect(await graph.textContent()).not.toContain('Missing');
   expect(timeline).toMatch(/drops large frames.*got no reply/s);
   expect([...faults, ...(await inspectView(page, 'records', { checksPhone: true }))]).toEqual([]);
 });

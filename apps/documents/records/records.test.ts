@@ -54,6 +54,13 @@ describe('identifiers', () => {
     expect(findIdentifiers(text)).toEqual(['R4', 'sw-7', 'blk_-691', '10.4.0.17', '4471123', 'a-b-c']);
   });
 
+  test('match in the short forms that people write', () => {
+    expect(hasWhole('req-be793e89-2cc3-4f99-9884-9c6a624a84bc', 'be793e89')).toBe(true);
+    expect(['blk_-7712345', '17712345', '1-7712345'].filter((one) => hasWhole(one, '7712345'))).toEqual([
+      'blk_-7712345',
+    ]);
+  });
+
   test('match only whole', () => {
     expect(
       ['sw-70', 'old-sw-7', 'sw-7.1', 'SW-7.', '/sw-7.conf'].filter((one) => hasWhole(one, 'sw-7')),

@@ -1,4 +1,5 @@
 /** A job as it stood at one moment, worked out from its entries as its members do it. */
+import { passagesPart } from '../../../apps/documents/client/passage.ts';
 import { composeAnswer, reportTeam } from '../../../apps/jobs/answer/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { judgeJob } from '../../../protocol/job/job-over.ts';
@@ -16,8 +17,11 @@ export function momentOf(story: JobStory, atMs: number) {
   const view = viewJob(entries);
   const contributions = listCurrent(view);
   const offers = notes.filter(({ kind }) => kind === 'offer');
+  const over = judgeJob(view, { deadlineAtMs: atMs }, atMs).over!;
   const answer = composeAnswer({
-    ...judgeJob(view, { deadlineAtMs: atMs }, atMs).over!,
+    ...over,
+    // Quoted passages need no review.
+    unmet: over.unmet.filter(({ id, why }) => !(why === 'not-reviewed' && id.startsWith(passagesPart))),
     view,
     contributions,
     offers: offers.map(({ agent, confidence = 0, similarity, text = '', spent }) => ({

@@ -49,5 +49,6 @@ export function narrowToRows(evidence: Evidence, identifier: string): Evidence {
   const header = lines.findIndex((line) => /^[^#]/.test(line));
   const rows = lines.filter((line, at) => at === header || hasWhole(line, identifier));
   const { version: _, passageCount: __, ...rest } = evidence;
-  return { ...rest, text: rows.join('\n'), isRecord: true };
+  const place = rest.place?.replace(/\bline (?=\d+$)/, 'at or after line ');
+  return { ...rest, ...(place !== undefined && { place }), text: rows.join('\n'), isRecord: true };
 }

@@ -24,7 +24,7 @@ export interface Start {
 const startsMax = { passages: 3, lookups: 4, matches: 3, changes: 9 } as const;
 /** The share of the question's words that a record needs. Fewer are enough for a rare record, or within a window. */
 const wordShareMin = { usual: 0.6, narrow: 0.4 } as const;
-const fewRecordsMax = 3;
+const fewRecordsMax = 10;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
 const exampleCharsMax = 500;

@@ -51,9 +51,11 @@ export async function followSources(
   );
   const ofPassages = listPassageStarts(passages, question, first.isWeak);
   const ofClaims = listPassageStarts(first.claims, question, true);
-  const all = first.isWeak
-    ? [...ofRecords.starts, ...ofPassages, ...ofClaims]
-    : [...ofPassages, ...ofRecords.starts, ...ofClaims];
+  // Documents ignore the window, so records come first in one.
+  const all =
+    first.isWeak || hasBound(sources.window)
+      ? [...ofRecords.starts, ...ofPassages, ...ofClaims]
+      : [...ofPassages, ...ofRecords.starts, ...ofClaims];
   const starts = all
     .filter(({ find }, at) => all.findIndex((one) => one.find.fact.text === find.fact.text) === at)
     .slice(0, factsMax);

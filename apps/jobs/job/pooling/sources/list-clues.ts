@@ -28,10 +28,13 @@ const mixedCase = /(?<![\w.-])[A-Za-z]{0,30}(?:[a-z][A-Z]|[A-Za-z]_[A-Za-z])[A-Z
 const absolutePath = /(?<![\w/:.])(?:\/[\w-]{1,40}(?:\.\w{1,12})?){2,8}/g;
 const plainWord = /(?<!\S)['"`“(]?(\p{Ll}{3,20})(?=['"`”)]?[.,;!?]?(?:\s|$))/gu;
 const itemsMin = 3;
+/** Every machine has these addresses. */
+const ownAddress = /^(?:127\.0\.0\.1|0\.0\.0\.0)$/;
 
 /** In `prose`, only identifiers count, because the search has followed the names of long passages. */
 export function listClues(text: string, kind: 'log' | 'row' | 'note' | 'prose'): Clue[] {
   const identifiers = findIdentifiers(text)
+    .filter((one) => !ownAddress.test(one))
     .sort((a, b) => b.length - a.length)
     .slice(0, cluesMax.identifiers);
   const names = [...new Set(listNames(text, kind))]
@@ -40,7 +43,8 @@ export function listClues(text: string, kind: 'log' | 'row' | 'note' | 'prose'):
     .slice(0, cluesMax.names);
 
   return [
-    ...identifiers.map((one) => ({ text: one, isName: false })),
+    // A bare number in a log may be a size or a time.
+    ...identifiers.map((one) => ({ text: one, isName: kind === 'log' && /^\d{6,13}$/.test(one) })),
     ...names.map((one) => ({ text: one, isName: true })),
     // A log names its own classes and files in every line.
     ...listAddresses(text, kind).map((one): Clue => ({ text: one, isName: kind === 'log', form: 'address' })),
