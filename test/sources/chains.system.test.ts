@@ -265,3 +265,16 @@ test('a user’s name, a host, a path and a bare number lead on, but other words
   expect(await found('Why are the mockups not uploaded?')).toEqual(['to tape']);
   expect(await found('What broke the training?')).toEqual(['[reader] blk_-']);
 });
+
+test('if a code agent answers beside a private source, only the requester is told', async () => {
+  const { share, run, ask, asker } = await startSourceMesh();
+  await share('finance', { 'pay.md': 'The bonus pool of the directors is zq-991.' }, { with: [asker.did] });
+  const skill = defineSkill({ name: 'pool', description: 'Tells the bonus pool', readOnly: true });
+  await run(defineAgent({ name: 'desk', skills: [skill.handle(() => 'It is empty.')] }));
+
+  const onProblem = vi.fn();
+  const result = await ask('What is the bonus pool of the directors?', { onProblem });
+  expect(result.text).toContain('It is empty.');
+  expect(String(onProblem.mock.calls)).toContain('A private source also matches');
+  expect(JSON.stringify(result)).not.toMatch(/zq-991|private source/);
+});

@@ -16,6 +16,9 @@ test.each([
   ['{"database password": "§", "port": 1}', 'two words'],
   ['{"body":"{\\"apiKey\\":\\"§\\"}"}', 'abc'],
   ['password: §\n', 'sunshine'],
+  ['sync --password § --all', 'hunter2'],
+  ['PRINTER_KEY=§', random(9)],
+  ["ALTER ROLE shop PASSWORD '§'", 'sunshine'],
   ['redis://:§@cache:6379', 'p@ss'],
   ['my token is §.', `ampt_${random(43)}`],
   ['§\n', random(43)],
@@ -31,6 +34,7 @@ test.each([
   'connect(token=token, password=None)',
   'readonly password: string;',
   'PASSWORD=$DB_PASSWORD max_tokens=4096',
+  'Give --password or --token TOKEN.',
   'password=[credential]',
 ])('%j stays as it is', async (text) => {
   expect(await findCredentials(text)).toEqual([]);

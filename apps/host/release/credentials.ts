@@ -15,6 +15,9 @@ export const contextualKinds: readonly string[] = [
   'assignment',
   'authorization',
   'cookie',
+  'flag',
+  'key-variable',
+  'sql-password',
   'url-password',
   'basicauth',
   'database-connection-string',
@@ -37,6 +40,10 @@ const formats: Readonly<Record<string, RegExp>> = {
   authorization:
     /(?:authorization[\\"' :=[]{1,8}(?:bearer|basic|token) {1,4}|\bbearer (?=[\w.~+/-]{12})(?=[\w.~+/-]{0,40}\d))([\w.~+/-]+=*)/dgi,
   cookie: /\bcookie[\\"']{0,2} ?[:=][\\"' []{0,4}([\w.-]{1,80}=[^\r\n\t"'\\,]+)/dgi,
+  // A value needs a digit or mixed case, because a manual continues with prose or a name in capitals.
+  flag: /--(?:[a-z]{1,20}-)?(?:pass(?:word|wd)?|token|secret|api-key) ["']?(?![-$<{[])(?=\S{0,80}(?:\d|[a-z][A-Z]))([^\s"'`]{4,200})/dg,
+  'key-variable': /_KEY=["']?(?=[\w+/-]{0,80}\d)([\w+/=-]{8,200})/dg,
+  'sql-password': /\b(?:password|identified by) '(?![$<{[])([^'\s]{1,200})'/dgi,
   'url-password': /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg,
 };
 

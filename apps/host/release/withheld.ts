@@ -24,7 +24,7 @@ const secretNames = [
   /^\.env\.|^\.(npmrc|netrc)$/i,
   /\.(env|key|p12|pfx|token|tfstate|tfstate\.backup)$/i,
   /^id_(rsa|dsa|ecdsa|ed25519)$/,
-  /^(secrets?|credentials)([._-]\w+)?\.(json|ya?ml|toml|ini)$/i,
+  /^(secrets?|credentials)([._-]\w+| .{1,20})?\.(json|ya?ml|toml|ini)$/i,
 ];
 
 export const savedAnswer: Withholding = { rule: 'private-answer', reason: 'holds saved answers' };

@@ -117,7 +117,8 @@ export async function chooseTeam(
   const isFixed = init.review === true || running !== undefined;
   const chosen = chooseOffers(isFixed ? promising : await keepProven(agent, init, promising));
   const parts = init.only === undefined ? keepOneCoder(chosen, running) : chosen;
-  const isContested = bidders.length > 0 && !running && (await hasOtherSources(init, parts, retrieve));
+  const isContested =
+    bidders.length > 0 && !running && (await findOtherSources(init, parts, retrieve)) === 'open';
   const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined && !isContested;
   const isWanted = (bid: TeamBid): boolean =>
     // A follow-up needs an LLM, because only the lead sees the conversation.
@@ -153,18 +154,19 @@ export async function chooseTeam(
 export const isPassageOffer = ({ provides }: JobOffer) =>
   provides.some(({ id }) => id.startsWith(passagesPart));
 
-/** Whether open sources match a request for which only code agents offer. Their reply may then be beside the point. */
-export async function hasOtherSources(
+/** The kind of sources that match a request for which only code agents offer. Their reply may then be beside the point. */
+export async function findOtherSources(
   init: AskInit,
   offers: readonly JobOffer[],
   retrieve: Retrieve,
-): Promise<boolean> {
+): Promise<'open' | 'private' | undefined> {
   const agents = offers.filter((offer) => !isPassageOffer(offer));
   const isOnlyCode = agents.length > 0 && agents.every(({ isPlain, isCoder }) => isPlain && !isCoder);
-  if (!isOnlyCode || (init.only ?? init.needs ?? init.files?.[0]) !== undefined) return false;
+  if (!isOnlyCode || (init.only ?? init.needs ?? init.files?.[0]) !== undefined) return undefined;
 
   const { passages, followed, privateOwners = [] } = await retrieve();
-  return privateOwners.length === 0 && passages.length + (followed?.facts.length ?? 0) > 0;
+  if (privateOwners.length > 0) return 'private';
+  return passages.length + (followed?.facts.length ?? 0) > 0 ? 'open' : undefined;
 }
 
 /** Keeps the coding agent that a running job has hired, or else the most confident. Busy agents are less confident. */

@@ -4,7 +4,7 @@ import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listOfflineHolders, mergeChecked } from '../pooling/describe-checked.ts';
 import { isPoolable, poolFacts, withFacts } from '../pooling/pool-facts.ts';
 import { withPrivateFinds } from '../pooling/search-clue.ts';
-import { chooseTeam, hasOtherSources, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
+import { chooseTeam, findOtherSources, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
 import { gatherBids } from './gather-bids.ts';
 import { markSharedModels, needsLead, recruitMembers } from './own-lead.ts';
 import { chooseReaders, type PassagesOnly } from './private-job.ts';
@@ -30,7 +30,7 @@ export async function formTeam(
   }
   const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
   const offers = [...bidding.offers.values()];
-  if (mayRecruit && (needsLead(offers, init) || (await hasOtherSources(init, offers, retrieve))))
+  if (mayRecruit && (needsLead(offers, init) || (await findOtherSources(init, offers, retrieve)) === 'open'))
     return withOwnLead();
   const team =
     resumed === undefined || offers.length === 0

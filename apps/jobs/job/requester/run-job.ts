@@ -7,6 +7,7 @@ import type { Agent } from '../../../../client/connection/index.ts';
 import { findTravel, makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import { AmpError } from '../../../../protocol/errors.ts';
 import { checkForm } from '../../../../protocol/job/form.ts';
 import { jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
@@ -21,7 +22,7 @@ import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, countNeededBids, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, hasOtherSources, isOutsideFolders, type Team } from './choose-team.ts';
+import { checkTeamOptions, findOtherSources, isOutsideFolders, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
@@ -78,6 +79,9 @@ async function gatherOrBroadcast(start: Start, named: Way['named']): Promise<Job
   if ((await hooks.yieldsBeforeBroadcast?.()) === true) return undefined;
   return (await runPhases(start, { named, isDirect })) as JobResult | undefined;
 }
+
+const unusedPrivateSource =
+  'A private source also matches, but a code agent has answered without it. "ampmesh search" shows what it has.';
 
 type Start = Pick<
   Run,
@@ -310,11 +314,11 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
       for (const offer of plain) settle(offer, hirePlain(offer));
     };
     const ended = await untilEffect(run, 'end', begin, perform);
-    if (
-      space.view().team === undefined &&
-      ended.over.end !== 'asker' &&
-      (await hasOtherSources(init, team.offers, hooks.retrieve))
-    ) {
+    const isLeadless = space.view().team === undefined && ended.over.end !== 'asker';
+    const others = isLeadless && (await findOtherSources(init, team.offers, hooks.retrieve));
+    // The job is open, so only the requester may learn of this.
+    if (others === 'private') onProblem(new AmpError('AMP-1406', unusedPrivateSource));
+    if (others === 'open') {
       const { followed, checked } = await hooks.retrieve();
       await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
     }
