@@ -13,6 +13,7 @@ import { renderError } from '../runtime/presence/index.ts';
 import { addressOf, type Guard, tooManyWrong } from './guards.ts';
 import { watchHeartbeat } from './heartbeat.ts';
 import { socketBytesMax, tooLong } from './long-content.ts';
+import { isSameHost } from './same-host.ts';
 import { runSession } from './session.ts';
 
 export const agentPath = '/amp/mesh';
@@ -137,6 +138,7 @@ export function createGateway(
       {
         mesh: init.mesh,
         meshName: init.meshName,
+        isSameHost: isSameHost(request),
         embedder: init.embedder,
         joinTimeoutMs,
         messagesPerSecondMax: init.messagesPerSecondMax ?? 20_000,

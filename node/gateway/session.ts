@@ -49,6 +49,7 @@ export interface SessionComponents {
 export interface SessionInit {
   readonly mesh: string;
   readonly meshName: string;
+  readonly isSameHost: boolean;
   readonly embedder?: string | undefined;
   readonly joinTimeoutMs: number;
   readonly messagesPerSecondMax: number;
@@ -115,6 +116,7 @@ export function runSession(
 
   const link: AgentLink = {
     address,
+    isSameHost: init.isSameHost,
     get access() {
       return access;
     },

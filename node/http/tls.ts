@@ -58,6 +58,7 @@ export function addTls(server: Server, options: TlsOptions): void {
   });
 }
 
-function isFromThisMachine({ remoteAddress = '', localAddress }: Socket): boolean {
+/** Whether the other end of a connection is on this host. */
+export function isFromThisMachine({ remoteAddress = '', localAddress }: Socket): boolean {
   return remoteAddress === localAddress || /^(::ffff:)?127\./.test(remoteAddress);
 }

@@ -23,6 +23,12 @@ const writer = write.handle((text, _self, work) => {
   work.state.text += text;
   return String(work.state.text.length);
 });
+const block = defineSkill({ name: 'block', description: 'Blocks, and returns its attempt', state });
+const blocker = block.handle((_text, _self, work) => {
+  // Longer than the lease. The nodes are other processes, and keep running.
+  if (work.fencing === 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 8_000);
+  return String(work.fencing);
+});
 const queueName = '@state.diary';
 const stateKey = await createAgentKey();
 
@@ -35,7 +41,7 @@ describe.each(await listStores())('in %s', (kind) => {
   async function start(node: number, name: string, own = stateKey): Promise<RunningAgent> {
     const { agentUrl: url, agentToken: token } = mesh.nodes[node]!;
     const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
-    const definition = defineAgent({ name, skills: name === 'caller' ? [] : [writer] });
+    const definition = defineAgent({ name, skills: name === 'caller' ? [] : [writer, blocker] });
     agents.push(...(await startAgents([definition], { connect, stateKey: own, onWarning: () => undefined })));
     return agents.at(-1)!;
   }
@@ -62,6 +68,10 @@ describe.each(await listStores())('in %s', (kind) => {
     await mesh.nodes[0]!.kill();
     await start(1, 'second');
     expect(await writeAll()).toEqual(['12', '600000']);
+  });
+
+  test('a handler that blocks its event loop runs once', async () => {
+    expect(await caller.call(block, '', { key: 'short' })).toBe('1');
   });
 
   test('another agent sees neither states nor calls', async () => {

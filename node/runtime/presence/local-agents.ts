@@ -32,6 +32,8 @@ export interface AgentLink {
   readonly access?: Access;
   /** The IP address of a real connection. */
   readonly address?: string;
+  /** The agent runs on this node's host, so its death closes the connection at once. @default false */
+  readonly isSameHost?: boolean;
 }
 
 /** Sends a message on behalf of a local agent, as if the agent had sent it. */

@@ -31,6 +31,7 @@ import type { TokenService } from '../tokens/index.ts';
 import { type Caller, createCallReader } from './call-reader.ts';
 import { CallRelay, type RelayAnswer } from './call-relay.ts';
 import { explainOutage, type Isolation, onlyCopyWarning, turnedAway } from './explain-outage.ts';
+import { KeyedLeases } from './keyed-leases.ts';
 import { describeCaller } from './local-callers.ts';
 import { PartitionService } from './partitions/partition-service.ts';
 import type { PartitionParts } from './partitions/parts.ts';
@@ -73,6 +74,7 @@ export class KeeperService implements TimerOwner {
   /** The queues to which a worker's connection has given the rule of its part. */
   readonly #ruledQueues = new WeakMap<AgentLink, readonly unknown[]>();
   readonly #relay: CallRelay;
+  readonly #leases: KeyedLeases;
   readonly #files: ReplicatedFiles;
   readonly machine: KeeperMachine<QueueService>;
   readonly #onDetachedWork: (() => void) | undefined;
@@ -96,6 +98,9 @@ export class KeeperService implements TimerOwner {
     this.#onDetachedWork = init.onDetachedWork;
     this.#init = init;
     this.#relay = new CallRelay(core);
+    this.#leases = new KeyedLeases(core.clock, (agent, message, onAnswer) =>
+      this.#submit(describeCaller(agent, tokens, core.clock.nowMs()), message, onAnswer),
+    );
     const fetch: FetchReplicatedFile =
       init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
     const fetchFile: FetchReplicatedFile = (...args) => this.isStopped || fetch(...args);
@@ -152,12 +157,17 @@ export class KeeperService implements TimerOwner {
     const caller = describeCaller(agent, this.#tokens, this.#core.clock.nowMs());
     const { role } = caller;
     const request = readQueueRequest(message);
-    const allowed = request.ok ? judgeCall({ role, request: request.value }) : request;
+    if (!request.ok) return sendError(agent, request.refusal, message.request);
+    const allowed = judgeCall({ role, request: request.value });
     if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
     if (message.do === 'recover' && this.machine.group !== undefined && !this.machine.mayRecover)
       return sendError(agent, nothingToRecover, message.request);
     const { link } = agent;
-    const reply = (answer: RelayAnswer) => this.#reply(agent, link, message, answer);
+    const updateLeases = this.#leases.observe(agent, message, request.value);
+    const reply = (answer: RelayAnswer): void => {
+      updateLeases?.(answer);
+      this.#reply(agent, link, message, answer);
+    };
     const rule = message.do === 'claim' ? link?.access?.part : undefined;
     if (rule === undefined || this.#ruledQueues.get(link!)?.includes(message.queue))
       return this.#submit(caller, message, reply);
@@ -197,6 +207,7 @@ export class KeeperService implements TimerOwner {
   /** Handles an agent's disconnection, so that the leader stops leasing tasks to it. */
   forget(agent: string): void {
     const leader = this.machine.group?.leader;
+    this.#leases.forget(agent);
     this.partitions.router.forget(({ caller }) => caller.attachment.agent === agent, agent);
     if (this.#relay.forget(agent) && leader !== undefined)
       this.#send(leader, { word: { kind: 'gone', agent }, lines: [] });
@@ -222,6 +233,7 @@ export class KeeperService implements TimerOwner {
     if (timer !== 'tick') return this.#openTurn();
     this.#isTicking = false;
     this.#files.tick(atMs);
+    this.#leases.tick(atMs);
     const isWanted = this.#tickRelay(atMs);
     this.partitions.tick(atMs);
     this.#step({ type: 'ticked', chance: this.#core.rng.uint32() / 2 ** 32, isWanted, atMs });
@@ -332,8 +344,9 @@ export class KeeperService implements TimerOwner {
     if (Number.isFinite(dueAtMs))
       timers.apply('keepers', { type: 'set-timer', timer: 'seal', dueAtMs }, this);
     if (this.machine.isLoading || this.partitions.host.isLoading) this.#openTurn();
-    // A node that is not a Raft voter and has no pending requests needs no tick.
-    if (this.#isTicking || (this.#relay.isIdle && !this.machine.isActive && this.partitions.isAtRest)) return;
+    // A node that is not a Raft voter and has no pending requests or leases needs no tick.
+    const isIdle = this.#relay.isIdle && this.#leases.isIdle;
+    if (this.#isTicking || (isIdle && !this.machine.isActive && this.partitions.isAtRest)) return;
     this.#isTicking = true;
     timers.apply('keepers', { type: 'set-timer', timer: 'tick', dueAtMs: atMs + keeperTickMs }, this);
   }

@@ -1,0 +1,133 @@
+/**
+ * Renews the leases of calls with a key for workers whose event loop is blocked. An open connection from the node's own
+ * host shows that the worker lives, because the operating system closes it when the process ends. The leader sees an
+ * ordinary `renew`, and refuses it after the call's deadline or cancellation.
+ */
+import type { ErrorCode } from '../../../protocol/errors.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { Clock } from '../../../protocol/ports.ts';
+import { isStateQueue, type QueueRequest } from '../../../protocol/queue/requests.ts';
+import {
+  defaultSettingsOf,
+  type ReportAnswer,
+  type TaskClaimed,
+} from '../../../protocol/queue/task-record.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import type { RelayAnswer } from './call-relay.ts';
+
+type QueueMessage = EdgeMessageOf<'queue'>;
+type Attempt = Pick<TaskClaimed, 'id' | 'fencing'>;
+type OnAnswer = (answer: RelayAnswer) => void;
+type Submit = (agent: LocalAgent, message: QueueMessage, onAnswer: OnAnswer) => void;
+
+interface Lease {
+  readonly agent: LocalAgent;
+  readonly renewal: QueueMessage;
+  readonly leaseMs: number;
+  renewedAtMs: number;
+}
+
+/** Workers renew after a third of the lease, so the node sends nothing for one that is responsive. */
+const renewAfterShare = 0.4;
+/** The keepers have no majority or are busy, so the lease may still be valid. */
+const transientCodes: readonly ErrorCode[] = ['AMP-2001', 'AMP-2007'];
+/** Heuristic: far more than the agents of one host run at once. Further leases are renewed only by their workers. */
+const leasesMax = 100_000;
+
+export class KeyedLeases {
+  readonly #clock: Clock;
+  readonly #submit: Submit;
+  readonly #leases = new Map<string, Lease>();
+
+  constructor(clock: Clock, submit: Submit) {
+    this.#clock = clock;
+    this.#submit = submit;
+  }
+
+  get isIdle(): boolean {
+    return this.#leases.size === 0;
+  }
+
+  /** Observes an agent's request. If it can begin or end a lease, returns a function that must get the answer. */
+  observe(agent: LocalAgent, message: QueueMessage, request: QueueRequest): OnAnswer | undefined {
+    if (agent.link?.isSameHost !== true || !isStateQueue(request.queue)) return undefined;
+
+    const reports = listReports(request);
+    if (reports === undefined) return undefined;
+
+    // This also finds the leases of a worker that has reconnected.
+    if (request.do === 'renew') for (const attempt of reports) this.#track(agent, message, attempt);
+
+    return (answer) => {
+      for (const [index, attempt] of reports.entries())
+        if (hasEnded(request.do, answer, index)) this.#leases.delete(keyOf(agent, message, attempt));
+
+      // Claimed tasks follow the answers to the reports. A repeated claim does not extend their leases.
+      for (const task of (answer.items ?? []).slice(reports.length))
+        if (isClaimed(task) && !this.#leases.has(keyOf(agent, message, task)))
+          this.#track(agent, message, task);
+    };
+  }
+
+  /** Renews the leases that their workers have not renewed in time. */
+  tick(atMs: number): void {
+    for (const [key, lease] of this.#leases) {
+      if (atMs - lease.renewedAtMs < lease.leaseMs * renewAfterShare) continue;
+
+      lease.renewedAtMs = atMs;
+      this.#submit(lease.agent, lease.renewal, (answer) => {
+        if (hasEnded('renew', answer, 0)) this.#leases.delete(key);
+      });
+    }
+  }
+
+  /** Lets the leases of a disconnected agent expire. */
+  forget(agent: string): void {
+    for (const [key, lease] of this.#leases) if (lease.agent.did === agent) this.#leases.delete(key);
+  }
+
+  #track(agent: LocalAgent, message: QueueMessage, attempt: Attempt & { readonly leaseMs?: number }): void {
+    const key = keyOf(agent, message, attempt);
+    const known = this.#leases.get(key);
+    if (known === undefined && this.#leases.size >= leasesMax) return;
+
+    const { id, fencing } = attempt;
+    this.#leases.set(key, {
+      agent,
+      renewal: { ...message, do: 'renew', with: { tasks: [{ id, fencing }] } },
+      leaseMs: attempt.leaseMs ?? known?.leaseMs ?? defaultSettingsOf(message.queue!).leaseMs,
+      renewedAtMs: this.#clock.nowMs(),
+    });
+  }
+}
+
+/** Returns the attempts that a worker's request reports on, or `undefined` for any other request. */
+function listReports(request: QueueRequest): readonly Attempt[] | undefined {
+  switch (request.do) {
+    case 'claim':
+      return [];
+    case 'renew':
+    case 'finish':
+    case 'fail':
+    case 'release':
+      return request.with.tasks;
+    default:
+      return undefined;
+  }
+}
+
+/** Whether the answer to the report at `index` ends its attempt. */
+function hasEnded(verb: QueueRequest['do'], { refusal, items }: RelayAnswer, index: number): boolean {
+  if (refusal !== undefined) return !transientCodes.includes(refusal.code);
+  return verb !== 'renew' || (items?.[index] as ReportAnswer | undefined)?.refused !== undefined;
+}
+
+/** The relay does not validate the items of the leader's answer. */
+function isClaimed(item: unknown): item is Attempt & Pick<TaskClaimed, 'leaseMs'> {
+  const { id, fencing, leaseMs } = (item ?? {}) as Record<string, unknown>;
+  return typeof id === 'string' && typeof fencing === 'number' && typeof leaseMs === 'number';
+}
+
+function keyOf({ did }: LocalAgent, { queue }: QueueMessage, { id, fencing }: Attempt): string {
+  return `${did} ${queue} ${id} ${fencing}`;
+}
