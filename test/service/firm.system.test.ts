@@ -117,7 +117,8 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     expect(await office.run('add', 'vault/pay')).toContain('payroll has moved');
     await office.untilOutput(/91000/, 'search', 'What does Olga earn?', '--token-file', 'erik.token');
     cpSync(at('vault/pay'), at('other/contracts/wages'), { recursive: true });
-    await gpu.untilOutput(/91000/, 'search', 'What does Olga earn?');
+    await office.untilOutput(/wages.+, which is a copy from the private folder/, 'logs');
+    await expect.poll(search).not.toContain('91000');
     rmSync(at('vault/pay'), { recursive: true });
     await office.untilOutput(/wages.+, which seems to belong to the missing private folder/, 'logs');
     await expect.poll(search).not.toContain('91000');
