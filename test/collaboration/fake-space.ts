@@ -2,6 +2,7 @@
 
 import type { Agent, AgentEvents, Delivered, Saying } from '../../client/connection/agent-types.ts';
 import { makeId } from '../../client/connection/index.ts';
+import { WorkTracker } from '../../client/work-tracker.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -37,6 +38,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
       did,
       name: did.slice(-4),
       capabilities: [],
+      work: new WorkTracker(did.slice(-4)),
       on(name: string, listener: (...facts: never[]) => void) {
         const known = listeners.get(name) ?? new Set();
         listeners.set(name, known.add(listener));
