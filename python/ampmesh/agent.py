@@ -409,8 +409,8 @@ class Agent(Handlers):
         """
         listeners = Listeners(on_text, on_text_reset, on_activity)
         node = self._joined.node if self._joined else self._find()[0]
-        given = {"budget": budget, "vote": vote, "options": None if options is None else list(options)}
-        given |= {"since": since, "until": until}
+        labels = None if options is None else list(options)
+        given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until}
         settings = {name: one for name, one in given.items() if one is not None}
         if settings and to is not None:
             raise AmpError("AMP-1502", "`budget`, `vote` and `since` apply only to a team job, and not with `to`.")

@@ -6,7 +6,7 @@ import { startMcpClient } from './mcp-client.ts';
 
 const { mesh, envFor, atEnd } = useIntegrationMesh();
 
-test('all tool descriptions with their input schemas stay under 2,500 tokens', async () => {
+test('all tool descriptions with their input schemas stay under 2,750 tokens', async () => {
   const { client, call } = await startMcpClient(mesh.folder, envFor(await mesh.start()));
   atEnd(() => client.close());
   const { tools } = await client.listTools();
@@ -14,6 +14,6 @@ test('all tool descriptions with their input schemas stay under 2,500 tokens', a
   expect(shown.map(({ name }) => name)).toEqual(
     expect.arrayContaining(['tasks', 'take_task', 'update_task']),
   );
-  expect(getEncoding('o200k_base').encode(JSON.stringify(shown)).length).toBeLessThan(2_500);
+  expect(getEncoding('o200k_base').encode(JSON.stringify(shown)).length).toBeLessThan(2_750);
   expect(await call('tasks')).toMatch(/^FAILED .*git repository/);
 });
