@@ -43,6 +43,7 @@ interface AskFlags {
   readonly budget?: string;
   readonly agent?: string;
   readonly folders?: string;
+  readonly with?: readonly string[];
   readonly since?: string;
   readonly until?: string;
   readonly maxAge?: string;
@@ -103,6 +104,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .option(
+      '--with <names>',
+      'keep the question from other people: only these people and groups, you and the team’s servers get it',
+      splitLabels,
+    )
     .option(
       '--since <time>',
       'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it',
@@ -165,6 +171,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       'AMP-1502',
       '--columns needs --each line and --vote or --options, and cannot be used with --detach.',
     );
+  if (flags.with !== undefined && (isLabelling || flags.detach === true))
+    throw new AmpError('AMP-1502', '--with cannot be used with --detach, or with a vote on each item.');
   const seconds =
     readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : isLabelling ? '20d' : '1h'))! /
     1_000;
@@ -180,6 +188,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const team = {
     ...(since !== undefined && { since: new Date(since).toISOString() }),
     ...(until !== undefined && { until: new Date(until).toISOString() }),
+    ...(flags.with && { audience: flags.with }),
     conversation: earlier?.conversation,
     vote,
     options: flags.options,

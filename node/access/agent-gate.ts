@@ -46,11 +46,13 @@ export function gateAgent(
     return { requester: (machine.members(space)?.owners[0] ?? from) as Did, team: space };
   }
 
-  /** Returns `undefined` for a request from the same part, whose agents have the same rule. */
+  /** Returns `undefined` for a request from the same part, whose agents have the same token and rule. */
   async function judge(message: Incoming): Promise<Decision | undefined> {
     const { link } = agent;
     const { requester, team } = findRequester(message);
-    if (isDeepStrictEqual(peer.local.get(requester)?.link?.access?.part, rule)) return undefined;
+    const access = peer.local.get(requester)?.link?.access;
+    if (isDeepStrictEqual(access?.part, rule) && access?.openKey?.().did === link?.access?.openKey?.().did)
+      return undefined;
 
     const who = await senders.identify(requester);
     const work = `${requester} ${team ?? message.id}`;

@@ -27,6 +27,7 @@ export async function openAccessControl(
   const senders = await openSenders(peer, transport, meshId);
   const log = openRequestLog(peer, store, senders, onFatal);
   peer.tokens.observer = log;
+  peer.tokens.identifyByNode = senders.identify;
 
   return {
     close: log.close,

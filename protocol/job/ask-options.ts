@@ -23,6 +23,8 @@ export const askOptions = {
   /** The time window for logs and other records, as `readWindow` takes it. */
   since: z.string().max(64).optional().describe('Start of the time window for logs: ISO time, or 30m'),
   until: z.string().max(64).optional(),
+  /** The people and groups whose agents, folders and models may get the question. The job is then private. */
+  audience: z.array(z.string()).readonly().optional(),
   /** The LLM budget of the whole job, across all agents. */
   budget: z.strictObject({ tokens: limit, cost: limit, calls: limit }).exactOptional(),
 };

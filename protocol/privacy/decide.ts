@@ -10,7 +10,7 @@ export type AccessAction = (typeof accessActions)[number];
 
 export interface Resource extends AudienceRule {
   /** `work` is what the keepers store for everybody: jobs, workflow runs, state and deployments. */
-  readonly kind: 'folder' | 'agent' | 'skill' | 'tools' | 'model' | 'queue' | 'work';
+  readonly kind: 'folder' | 'agent' | 'skill' | 'tools' | 'model' | 'queue' | 'question' | 'work';
   readonly name: string;
   /** The agent that serves it. A guest's token names folders and agents by this. */
   readonly did?: string | undefined;
@@ -69,10 +69,19 @@ export function decide(who: Identity, action: AccessAction, resource: Resource):
 /** An owner is not in the audience automatically. A queue differs: its owner runs its tasks, and trusted machines store them. */
 function decideUse(who: Identity, resource: Resource): Decision {
   if (resource.audience === undefined) return allow('open');
+  if (resource.kind === 'question') return decideReceiver(who, resource);
   if (who.actsForOthers === true) return deny('acts-for-others');
   if (resource.kind === 'queue' && isOwner(who, resource)) return allow('owner');
   if (resource.kind === 'queue' && isTrustedMachine(who)) return allow('trusted-machine');
   return isInAudience(resource, who) ? allow('audience') : deny('not-in-audience');
+}
+
+/** A question reaches its requester, its audience, and the trusted machines that belong to nobody. */
+function decideReceiver(who: Identity, question: Resource): Decision {
+  if (who.machineOwner !== undefined && who.machineOwner !== who.person) return deny('not-in-audience');
+  if (isOwner(who, question)) return allow('owner');
+  if (isTrustedMachine(who) && who.person === undefined) return allow('trusted-machine');
+  return isInAudience(question, who) ? allow('audience') : deny('not-in-audience');
 }
 
 function isNamedForGuest({ limits }: Identity, { kind, did = '' }: Resource): boolean {

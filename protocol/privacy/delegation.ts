@@ -1,6 +1,8 @@
 /** The signed, expiring statement with which the members of a job act with their requester's permissions. */
+
 import * as z from 'zod';
 import type { SignatureDomain } from '../canonical.ts';
+import { encodeDid } from '../did.ts';
 import * as f from '../message-fields.ts';
 import { attachmentSchema } from '../records.ts';
 import { credentialSchema, signatureField } from './identity.ts';
@@ -20,6 +22,11 @@ export const privateOwnersSchema = z
   )
   .max(64);
 export type PrivateOwner = z.infer<typeof privateOwnersSchema>[number];
+
+/** Labels the job of a question that has an audience. Older releases accept only a DID here, and no agent has this one. */
+export const audienceLabel: PrivateOwner = { agent: encodeDid(new Uint8Array(32).fill(1)), epoch: 0 };
+
+export const isAudienceLabel = ({ agent }: Pick<PrivateOwner, 'agent'>) => agent === audienceLabel.agent;
 
 /** An LLM agent that is to read private text. */
 export const readerSchema = z.strictObject({ credential: credentialSchema, isHosted: z.boolean() });

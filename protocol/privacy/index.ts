@@ -14,6 +14,7 @@ export {
 } from './audience.ts';
 export { type AccessAction, accessActions, type Decision, decide, type Resource } from './decide.ts';
 export {
+  audienceLabel,
   type Delegation,
   delegationDomain,
   delegationLifetimeMsMax,
@@ -21,6 +22,7 @@ export {
   epochTag,
   type Grant,
   grantSchema,
+  isAudienceLabel,
   isPrivateJob,
   mergeOwners,
   type PrivateOwner,

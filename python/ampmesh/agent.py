@@ -398,6 +398,7 @@ class Agent(Handlers):
         options: Sequence[str] | None = None,
         since: str | None = None,
         until: str | None = None,
+        audience: list[str] | None = None,
         on_text: Callable[[str], object] | None = None,
         on_text_reset: Callable[[], object] | None = None,
         on_activity: Callable[[str], object] | None = None,
@@ -411,9 +412,9 @@ class Agent(Handlers):
         node = self._joined.node if self._joined else self._find()[0]
         labels = None if options is None else list(options)
         given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until}
-        settings = {name: one for name, one in given.items() if one is not None}
+        settings = {name: one for name, one in {**given, "audience": audience}.items() if one is not None}
         if settings and to is not None:
-            raise AmpError("AMP-1502", "`budget`, `vote` and `since` apply only to a team job, and not with `to`.")
+            raise AmpError("AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`.")
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(

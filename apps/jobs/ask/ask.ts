@@ -27,7 +27,7 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
-  const isPlain = route.isPlain === true || isGuest || init.folders !== undefined;
+  const isPlain = route.isPlain === true || isGuest || (init.folders ?? init.audience) !== undefined;
   if (isPlain && init.isShared === true)
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   const cache = isPlain ? undefined : await readCache(agent, init);

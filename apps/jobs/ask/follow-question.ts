@@ -1,6 +1,8 @@
 /** The second half of retrieval: follows the question and its best passages through all sources. */
+
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
+import { isAudienceLabel } from '../../../protocol/privacy/index.ts';
 import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
 import { type AskInit, followSources, graphName, openSources, searchText } from '../job/index.ts';
@@ -21,7 +23,7 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
 
   // A follow-up may repeat words of a private answer, so its clues go only to that answer's sources.
   const inherited = (init.conversation ?? []).flatMap(({ privateOwners = [] }) =>
-    privateOwners.map((one) => one.agent),
+    privateOwners.filter((one) => !isAudienceLabel(one)).map((one) => one.agent),
   );
   const among =
     inherited.length > 0 ? inherited.filter((did) => first.only?.includes(did) ?? true) : first.only;

@@ -4,15 +4,17 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { mergeOwners } from '../../../protocol/privacy/index.ts';
+import { audienceLabel, isAudienceLabel, mergeOwners } from '../../../protocol/privacy/index.ts';
 import { askToAdmit, listOwners } from '../../documents/client/index.ts';
 import type { AskInit } from '../job/index.ts';
+import { applyAudience, inheritAudience } from './audience.ts';
 
 /** A guest asks only the agents that its token names. Earlier answers that may no longer be used are left out. */
 export async function applyPermissions<Init extends AskInit>(agent: Agent, given: Init) {
-  const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, given));
+  const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, inheritAudience(given)));
   const limits = (await readRequesterIdentity(agent))?.identity.limits;
-  if (limits === undefined) return { init, isGuest: false };
+  if (limits === undefined) return { init: await applyAudience(agent, init), isGuest: false };
+  if (init.audience !== undefined) throw new AmpError('AMP-1212', 'A guest cannot choose an audience.');
   const online = await agent.listAgents(limits.agents as Did[]);
   const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
   return {
@@ -34,12 +36,14 @@ async function withFolderDids<Init extends AskInit>(agent: Agent, init: Init): P
 async function withoutOutdatedTurns<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
   const { conversation = [] } = init;
   const owners = mergeOwners(conversation.flatMap((turn) => turn.privateOwners ?? []));
-  const epochs = new Map<string, number>();
+  const epochs = new Map<string, number>([[audienceLabel.agent, audienceLabel.epoch]]);
   await Promise.all(
-    owners.map(async (owner) => {
-      const reply = await askToAdmit(agent, owner.agent as Did, []);
-      if (typeof reply !== 'string' && reply.isRefused !== true) epochs.set(owner.agent, reply.epoch ?? 0);
-    }),
+    owners
+      .filter((owner) => !isAudienceLabel(owner))
+      .map(async (owner) => {
+        const reply = await askToAdmit(agent, owner.agent as Did, []);
+        if (typeof reply !== 'string' && reply.isRefused !== true) epochs.set(owner.agent, reply.epoch ?? 0);
+      }),
   );
   const kept = conversation.filter(({ privateOwners = [] }) =>
     privateOwners.every((owner) => owner.epoch >= (epochs.get(owner.agent) ?? Infinity)),

@@ -82,8 +82,9 @@ async function findPassages(
 ): Promise<Retrieved & { search?: FirstSearch }> {
   // For a guest, `only` names the LLM agents, and the token names the folders.
   const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+  const only = isGuest ? undefined : (init.audienceFolders ?? init.only);
   // The fallback's question was open to all folders, and its answer must still report that search's gaps.
-  const among = isGuest || init.chosen === 'by-guess' ? undefined : init.only;
+  const among = init.chosen === 'by-guess' ? undefined : only;
   const scope = { owners: init.folders, among, signal: init.signal, directory: {} };
   const limits = { ...candidatePassages, ...scope, skipsRecords: true };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
@@ -91,7 +92,7 @@ async function findPassages(
     return undefined;
   });
   if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
-  const isAllowed = (owner: { readonly agent: Did }) => isGuest || (init.only?.includes(owner.agent) ?? true);
+  const isAllowed = (owner: { readonly agent: Did }) => only?.includes(owner.agent) ?? true;
   const allowed = result.passages.filter(isAllowed);
   // Owners that share answers only are asked as members. A request with files is about those files.
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
@@ -108,6 +109,6 @@ async function findPassages(
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
-    search: { text, result, used, references, scope, isGuest, only: isGuest ? undefined : init.only },
+    search: { text, result, used, references, scope, isGuest, only },
   };
 }

@@ -28,6 +28,6 @@ export interface Runner {
 
 /** A private job is never detached: other nodes would store it, and their runner lacks the requester's permissions. */
 export async function mayDetach(agent: Agent, init: AskInit): Promise<boolean> {
-  if (init.isPrivate === true || init.folders !== undefined) return false;
+  if (init.isPrivate === true || (init.folders ?? init.audience) !== undefined) return false;
   return !init.conversation?.some((turn) => turn.privateOwners) && !(await hasOwnPermissions(agent));
 }

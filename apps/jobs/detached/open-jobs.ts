@@ -62,6 +62,11 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
     retry,
     rollback,
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
+      if (order.audience !== undefined)
+        throw new AmpError(
+          'AMP-1502',
+          'A question with an audience cannot be detached, because other nodes would store it.',
+        );
       if (order.conversation?.some((turn) => turn.privateOwners !== undefined))
         throw new AmpError(
           'AMP-1502',

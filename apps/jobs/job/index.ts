@@ -50,6 +50,7 @@ export { createDraftReader } from './requester/follow-draft.ts';
 export { isDeclined } from './requester/hire.ts';
 export type { JobSpending } from './requester/job-budget.ts';
 export { createJobLog, type JobLog } from './requester/job-log.ts';
+export { openAudience } from './requester/question-audience.ts';
 export { keepProven } from './requester/rank-offers.ts';
 export type { JobHooks, RunningJob } from './requester/run.ts';
 export { runJob } from './requester/run-job.ts';

@@ -21,7 +21,13 @@ import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
-import { answerCredential, answerIdentify, answerPeople, isInAnnouncedAudience } from './identity-queries.ts';
+import {
+  answerCredential,
+  answerIdentify,
+  answerPeople,
+  identifyLater,
+  isInAnnouncedAudience,
+} from './identity-queries.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
@@ -48,7 +54,7 @@ export function answerQuery(
   { permissions, threads, commons }: RecentMessageSources,
   agent: LocalAgent,
   query: Query,
-): Checked<Found> {
+): Checked<Found | undefined> {
   const limit = Math.min(query.limit ?? 100, 1_000);
   switch (query.what as QueryKind) {
     case 'agents':
@@ -62,6 +68,7 @@ export function answerQuery(
     case 'credential':
       return answerCredential(components, agent, query.filter);
     case 'identify':
+      if (query.filter?.asksNodes === true) return identifyLater(components, agent, query);
       return answerIdentify(components, agent, query.filter);
     case 'ballot': {
       const signed = answerBallotQuery(components, agent, query.filter);

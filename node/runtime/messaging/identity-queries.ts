@@ -1,4 +1,5 @@
 /** Signs credentials and delegations for local agents, and verifies those of other agents. */
+
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
@@ -6,6 +7,7 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import {
   credentialSchema,
   type Delegation,
@@ -79,6 +81,28 @@ export function answerIdentify(parts: Parts, asker: LocalAgent, filter: unknown)
       machine: machineOf(agent as Did),
     })),
   });
+}
+
+/** Like {@link answerIdentify}, for agents that have shown no credential. The reply follows once their nodes have answered. */
+export function identifyLater(
+  parts: Parts,
+  asker: LocalAgent,
+  { filter, request, what }: EdgeMessageOf<'query'>,
+): Checked<undefined> {
+  const unproven = answerIdentify(parts, asker, filter);
+  const { identifyByNode } = parts.tokens;
+  if (!unproven.ok) return unproven;
+  if (identifyByNode === undefined)
+    return refuse('AMP-1005', 'A simulated node cannot ask for credentials.', 'filter');
+
+  const proven = (unproven.value.items as readonly Identity[]).map(async ({ agent, machine }) => {
+    const { signer } = await identifyByNode(agent as Did);
+    return { ...resolve(parts, agent, signer), machine };
+  });
+  void Promise.all(proven).then((items) =>
+    asker.link?.send(JSON.stringify({ type: 'found', request, what, complete: true, items })),
+  );
+  return accept(undefined);
 }
 
 /** Returns each known name of `filter.names` with the keys that it currently stands for. */

@@ -71,6 +71,8 @@ export class TokenService {
   readonly identities: Identities;
   /** Simulated nodes keep no access log. */
   observer: RequestObserver | undefined;
+  /** Asks an agent's node for whom it acts, and never rejects. Simulated nodes lack it. */
+  identifyByNode: ((agent: Did) => Promise<Identity>) | undefined;
   /** Erases private jobs from this node's files, and returns whether none is left. */
   onPurge: (() => boolean) | undefined;
   readonly #rollCall: ConfirmedSender;

@@ -5,7 +5,7 @@ import { makeId } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
-import { privateOwnersOf } from '../../../../protocol/privacy/index.ts';
+import { audienceLabel, privateOwnersOf } from '../../../../protocol/privacy/index.ts';
 import { findOwners } from '../find-owners.ts';
 import { toPointer } from './findings.ts';
 import { noteCharsMax, type Pointer, pointersMax } from './note.ts';
@@ -54,6 +54,11 @@ export async function correctAnswer(agent: Agent, basis: AnswerBasis, text: stri
 }
 
 async function chooseOwners(agent: Agent, { question, sources, privateOwners }: AnswerBasis) {
+  if (privateOwners.includes(audienceLabel.agent))
+    throw new AmpError(
+      'AMP-1502',
+      'That question has an audience, and a correction would show it to all readers of the folder.',
+    );
   if (privateOwners.length > 1)
     throw new AmpError(
       'AMP-1502',

@@ -210,6 +210,7 @@ function writeBrief(
     ...(followed?.facts.length && { facts: [...followed.facts] }),
     ...(checked && { checked }),
     ...(init.folders && { folders: [...init.folders] }),
+    ...(init.audienceFolders && { folders: [...init.audienceFolders] }),
     ...(voting && { voting, ...(bids.length > 1 && { vote: bids.length }) }),
     ...(options && { options: [...options] }),
     ...(isTrial && { isTrial }),

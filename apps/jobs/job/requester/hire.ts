@@ -4,7 +4,13 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { makeId, notItsDomain, waitFor, watchPresence } from '../../../../client/internal.ts';
+import {
+  makeId,
+  notItsDomain,
+  readRequesterIdentity,
+  waitFor,
+  watchPresence,
+} from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -152,11 +158,14 @@ async function workOff(
   const { query, conversation, baseCommit, budget } = init;
   // A coding agent starts a new session for each task, so a follow-up needs the earlier turns.
   const content = isCoder === true && conversation !== undefined ? { task: query, conversation } : query;
+  // A skill with an audience needs to know who asks.
+  const credential = (await readRequesterIdentity(agent))?.credential;
   const task = makeId();
   for (let fencing = 1; ; fencing += 1) {
     const watch = watchAttachment(agent, did, init.signal);
     try {
       return await requestTask(agent, did, content, {
+        ...(credential && { callFacts: { credential } }),
         baseCommit,
         onNotice,
         // XXX is the code of ISO 4217 for no currency.
@@ -181,8 +190,8 @@ async function workOff(
   }
 }
 
-/** An award has 4 KiB for what is added to it. */
-const knownBytesMax = 3_800;
+/** An award has 4 KiB for what is added to it, including a credential. */
+const knownBytesMax = 3_400;
 const conversationBytesMax = 12_000;
 
 /** The first claims, as many as fit. */

@@ -25,7 +25,7 @@ const trialModelsMax = 12;
 
 /** Whether the node may start a lead. If not, `troubles` names the servers that would have served and are down. */
 export async function checkOwnLead(agent: Agent, init: AskInit) {
-  const isChoiceOpen = (init.only ?? init.needs) === undefined;
+  const isChoiceOpen = init.needs === undefined && (init.only === undefined || init.audience !== undefined);
   const all = await (isChoiceOpen ? listModels(agent, { wantsDown: true }) : Promise.resolve([])).catch(
     (problem: unknown) => {
       init.onProblem?.(problem);

@@ -14,6 +14,8 @@ import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.t
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
+  audienceLabel,
+  isAudienceLabel,
   mergeOwners,
   type PrivateOwner,
   privateTeamMax,
@@ -27,6 +29,7 @@ import { type AskInit, countNeededBids, type JobResult, searchText } from './ask
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
+import { admitToQuestion } from './question-audience.ts';
 import type { Run } from './run.ts';
 
 /** No LLM may read the passages and facts, or there is none, so the requester gets them as they are. */
@@ -58,6 +61,7 @@ export async function chooseReaders(
   const hooks = { retrieve: job.retrieve, running: undefined };
   const open = made.length === 0 ? undefined : await chooseTeam(agent, init, made, hooks);
   const inherited = (init.conversation ?? []).flatMap((turn) => turn.privateOwners ?? []);
+  if (init.audience !== undefined) inherited.push(audienceLabel);
   const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassageOffer);
   if (!needsPassages && inherited.length === 0) return open;
 
@@ -81,7 +85,7 @@ export async function chooseReaders(
     return isGuest && passages.length > 0 ? { ...found, reasons: [] } : undefined;
   }
 
-  const { admitted, reasons, models, wantedReader } = await admitBidders(agent, owners, made);
+  const { admitted, reasons, models, wantedReader } = await admitBidders(agent, init, owners, made);
   if (admitted.length === 0) return { ...found, reasons, wantedReader };
   if (init.isByzantine === true)
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
@@ -101,12 +105,23 @@ export async function chooseReaders(
 }
 
 /** Asks each owner which of the LLM agents, and which servers of their shared models, may read its passages. */
-async function admitBidders(agent: Agent, owners: readonly PrivateOwner[], made: readonly JobOffer[]) {
+async function admitBidders(
+  agent: Agent,
+  { audience = [] }: AskInit,
+  owners: readonly PrivateOwner[],
+  made: readonly JobOffer[],
+) {
   const bidders = made.filter(({ bid }) => bid !== undefined);
   const used = await findUsedModels(agent, bidders);
   const servers = toServerReaders(used).slice(0, modelServersMax);
   const readers = [...servers, ...bidders.flatMap((offer) => toReader(offer) ?? [])].slice(0, candidatesMax);
-  const replies = await Promise.all(owners.map((owner) => askToAdmit(agent, owner.agent as Did, readers)));
+  const replies = await Promise.all(
+    owners.map((owner) =>
+      isAudienceLabel(owner)
+        ? admitToQuestion(agent, audience, readers)
+        : askToAdmit(agent, owner.agent as Did, readers),
+    ),
+  );
   function findFault(reader: Reader): string | undefined {
     const at = readers.findIndex((one) => toReaderKey(one) === toReaderKey(reader));
     const faults = replies.map((reply) => {
@@ -205,7 +220,9 @@ export async function answerWithPassages(
     wantedReader &&
     `To allow it, the folder's owner runs: ampmesh access set "${folder}" --readers ${wantedReader}`;
   const reason = [
-    'No LLM agent may read the private folder.',
+    owners.length > 0 && owners.every(isAudienceLabel)
+      ? 'The question’s audience has no LLM.'
+      : 'No LLM agent may read the private folder.',
     ...reasons.slice(0, 8),
     ...(remedy ? [remedy] : []),
   ].join(' ');

@@ -34,7 +34,8 @@ export type Detour =
 /** Whether the request allows a job without a space. */
 export async function mayBeDirect(agent: Agent, init: AskInit, hooks: JobHooks): Promise<boolean> {
   if (agent.nodeFeatures?.includes(directJobsFeature) !== true) return false;
-  if ((init.onSpace ?? init.budget ?? hooks.detached ?? hooks.resumed) !== undefined) return false;
+  if ((init.onSpace ?? init.budget ?? init.audience ?? hooks.detached ?? hooks.resumed) !== undefined)
+    return false;
   if (init.review === true || init.isByzantine === true || (init.each && init.vote === undefined))
     return false;
   // A guest has no calls.

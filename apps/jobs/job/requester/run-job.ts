@@ -104,7 +104,7 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
   const wantsOwnLead = isOpen && (!gathered || init.vote !== undefined || gathered[0]!.bid?.credential);
   const [audience, { hasOwnLead, troubles }] = await Promise.all([
     isOpen && !gathered ? findAudience(agent, init) : ({} as Audience),
-    wantsOwnLead ? checkOwnLead(agent, init) : { hasOwnLead: false, troubles: [] },
+    wantsOwnLead || init.audience ? checkOwnLead(agent, init) : { hasOwnLead: false, troubles: [] },
   ]);
   const travel = gathered ? undefined : await findTravel(agent, init.only ?? audience.expected ?? []);
   const run = startRun(start, { hasOwnLead, travel, known: gathered ?? resumed?.offers, ...audience });

@@ -7,6 +7,7 @@ import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
+import { privateMark } from '../../../../protocol/privacy/index.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
 import { describeChecked } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
@@ -38,7 +39,7 @@ export async function sendRequest(
     const ttlMs = Math.max(1_000, init.deadlineMs ?? askDeadlineMs);
     await agent.broadcast(init.query, { ...rest, ...(Object.keys(ext).length > 0 && { ext }), id, ttlMs });
   }
-  const ext = { ...marks, chosen: init.chosen ?? 'by-name' };
+  const ext = { ...marks, chosen: init.chosen ?? 'by-name', ...(init.audience && { [privateMark]: true }) };
   for (const to of init.only ?? []) await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
 }
 
