@@ -93,7 +93,10 @@ function countNewTasks(book: QueueStateMachine, { request, ticket }: QueueCall):
 }
 
 function chargeTasks(book: QueueStateMachine, call: QueueCall, who: Identity, atMs: number): Decision {
-  const resource = resourceOf(book);
+  const queue = resourceOf(book);
+  // A call with a key has the rule of its skill, which admits neither the owner nor trusted machines as such.
+  const isSkill = isStateQueue(book.name) && call.partAudience?.join() !== queue.audience?.join();
+  const resource: Resource = isSkill ? { ...queue, kind: 'skill' } : queue;
   const count = resource.daily === undefined ? 0 : countNewTasks(book, call);
   if (count === 0) return decide(who, 'use', resource);
 

@@ -30,6 +30,8 @@ export interface QueueCall {
   readonly role: QueueRole;
   /** Whether the caller's node is a personal machine. */
   readonly isPersonal: boolean;
+  /** The audience of the part to which the caller belongs. */
+  readonly partAudience?: readonly string[] | undefined;
   /** Looks up the caller's person and groups, which most requests do not need. */
   readonly identify: () => Identity;
   /** The same each time that the request is repeated. */

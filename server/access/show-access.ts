@@ -20,7 +20,7 @@ export function showAccess(
 ): ShownAccess {
   const queues = resources.filter(({ kind }) => kind === 'queue');
   const questions: readonly (readonly [AccessAction, readonly RunningPart[]])[] = [
-    ['use', resources],
+    ['use', resources.filter(({ kind, name }) => kind !== 'queue' || !isStateQueue(name))],
     // The workers of a state need its key.
     ['serve', [...reserved, ...queues.filter(({ name }) => !isStateQueue(name))]],
     ['store', [sharedWork]],

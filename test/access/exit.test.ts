@@ -1,4 +1,5 @@
 /** The exit on real files: a share and an attached folder leave out the same things. */
+
 import {
   cpSync,
   mkdirSync,
@@ -11,6 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { releaseAttachments } from '../../apps/documents/files/attachments.ts';
 import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
@@ -110,6 +112,18 @@ test('copies of private and excluded files are withheld, and other files of thei
   write('Copy/pay/ida.md');
   write('Copy/hr/warning.md');
   expect(share('Copy')).toEqual(['canteen.md', 'hr/warning.md', 'pay/ida.md']);
+});
+
+test('one file copied out of a private folder is withheld, but a public form copied into it is not', async () => {
+  for (const file of ['tom.md', 'kim.md', 'lee.md', 'max.md']) write(`Docs/pay/${file}`);
+  // The system's file times advance in steps of a few milliseconds.
+  await sleep(30);
+  cpSync(at('Docs/canteen.md'), at('Docs/pay/canteen.md'));
+  share('Docs/pay', [], { audience: ['finance'] });
+  cpSync(at('Docs/pay/tom.md'), at('Docs/tom.md'));
+
+  expect(share('Docs', ['hr/'])).toEqual(['canteen.md']);
+  expect(share('Docs', ['hr/', '!tom.md'])).toEqual(['canteen.md', 'tom.md']);
 });
 
 test('a private file, also behind a link, goes only to receivers who may all read it', async () => {

@@ -4,7 +4,14 @@ import { beforeAll, expect, test } from 'vitest';
 import { askToAdmit } from '../../apps/documents/client/owner-protocol.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { actOnlyForOthers, makeId, readOwnIdentity } from '../../client/connection/index.ts';
-import { type Agent, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import {
+  type Agent,
+  ask,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  startAgents,
+} from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
@@ -24,7 +31,10 @@ const tokenOf = (name: string) => tokens[name] ?? mesh.nodes[placeOf[name]!]!.ag
 
 type Rule = { with?: string[] | undefined; daily?: number };
 
-async function serveSkill(at: number, name: string, rule: Rule, audience?: string[]) {
+const keyedSkill = (name: string) =>
+  defineSkill({ name: `${name}_keyed`, description: 'Counts', state: { name } });
+
+async function serveSkill(at: number, name: string, rule: Rule, audience?: string[], hasState = false) {
   const inputs: string[] = [];
   const skill = defineSkill({ name, description: `Runs ${name}`, ...(audience && { audience }) });
   const handler = skill.handle((text) => String(inputs.push(text)));
@@ -33,7 +43,8 @@ async function serveSkill(at: number, name: string, rule: Rule, audience?: strin
     nodes: [{ url, token: attachPartRule(agentToken, rule) }],
     key: await createAgentKey(),
   });
-  const [running] = await startAgents([defineAgent({ name: `${name}_at${at}`, skills: [handler] })], {
+  const skills = [handler, ...(hasState ? [keyedSkill(name).handle(() => 'ok')] : [])];
+  const [running] = await startAgents([defineAgent({ name: `${name}_at${at}`, skills })], {
     connect,
   });
   const { did } = running!.agent;
@@ -42,7 +53,7 @@ async function serveSkill(at: number, name: string, rule: Rule, audience?: strin
   await until(() =>
     mesh.nodes.every(({ peer }) => peer.nodeOf(did) && peer.capabilities.capabilitiesOf(did).length >= 3),
   );
-  return { did, inputs, stop: () => running!.stop(0) };
+  return { did, inputs, self: running!, stop: () => running!.stop(0) };
 }
 
 async function call(caller: Agent, did: Did, skill: string) {
@@ -192,6 +203,22 @@ test('an agent’s rule covers calls and tasks, counts for each person, and is i
     [2, 2],
   ]);
   expect(new Set(log.map(({ kind }) => kind))).toContain('model');
+});
+
+test('a call with a key obeys the part’s audience, also from a trusted machine', async () => {
+  const { self } = await serveSkill(office, 'ledger', { with: ['erik'] }, undefined, true);
+  expect(await self.call(keyedSkill('ledger'), 'x', { key: 'k' })).toBe('ok');
+
+  const add = (name: string) => succeeds(clients[name]!.queue('@state.ledger').add('x', { key: name }));
+  await self.stop(0);
+  expect(await Promise.all(['erik', 'dana', 'bob'].map(add))).toEqual([true, false, false]);
+});
+
+test('a question reaches a skill that has an audience, but only from that audience', async () => {
+  const { did, inputs } = await serveSkill(office, 'audit', {}, ['erik']);
+  for (const name of ['erik', 'bob'])
+    await ask(clients[name]!, { query: name, only: [did], firstOfferMs: 60_000 });
+  expect(inputs).toEqual(['erik']);
 });
 
 test('a worker’s rule becomes that of its queue, and a repeated task is not charged', async () => {

@@ -13,14 +13,23 @@ export interface SizedFile {
 /** Files of one name and size count as equal if they start with the same bytes. */
 const comparedBytes = 65_536;
 
-/** One file in common is no copy: a private folder often also has a public form or handbook. */
+/** A private folder often also has a public form or handbook, so a single file is a copy only if it is the younger one. */
 export function findCopiedFiles<File extends SizedFile>(
   share: RegisteredShare,
   files: readonly File[],
 ): File[] {
-  if (!hasMostFiles(share, files)) return [];
+  const isWhole = hasMostFiles(share, files);
   const originals = Map.groupBy(listOriginals(share), (path) => basename(path));
-  return files.filter((file) => originals.get(basename(file.path))?.some((path) => isSameFile(path, file)));
+  return files.filter((file) =>
+    originals
+      .get(basename(file.path))
+      ?.some((path) => (isWhole || createdMs(path) < createdMs(file.path)) && isSameFile(path, file)),
+  );
+}
+
+function createdMs(path: string): number {
+  const info = statSync(path, { throwIfNoEntry: false });
+  return info === undefined ? Number.NaN : info.birthtimeMs || info.ctimeMs;
 }
 
 /** Without the originals there is nothing to compare, so this returns all files of the subfolders that resemble the share. */

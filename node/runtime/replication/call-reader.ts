@@ -29,6 +29,7 @@ const callerSchema = z.object({
   /** `true` stands for a built-in token, whose key is that of the node. Release 0.6.0 sends neither. */
   credential: z.union([z.literal(true), credentialSchema]).optional(),
   actsForOthers: z.boolean().optional(),
+  partAudience: z.array(z.string()).readonly().optional(),
 });
 export type Caller = z.infer<typeof callerSchema>;
 /** Cache size for verified callers and permits. Heuristic: more than the number of workers in a large mesh. */
@@ -109,6 +110,7 @@ export function createCallReader(
       owner: owner?.did ?? agent,
       role,
       isPersonal,
+      partAudience: caller.partAudience,
       identify: () => ({
         ...identities.resolve(agent, caller.signer, home),
         actsForOthers: caller.actsForOthers,

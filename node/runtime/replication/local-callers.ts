@@ -22,6 +22,7 @@ export function describeCaller(agent: LocalAgent, { identities }: TokenService, 
     },
     credential: link && (credentials.get(link) ?? true),
     actsForOthers,
+    partAudience: link?.access?.part?.audience,
   };
 }
 
