@@ -1,4 +1,5 @@
 /** `ampmesh access tighten`: makes machines that have already joined personal. */
+
 import { findByNameOrDid } from '../../node/operator/find-named.ts';
 import type { MeshChanged, MeshMember, MeshMembers } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -6,10 +7,12 @@ import { AmpError } from '../../protocol/errors.ts';
 import { confirm } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
+import { applySecrets, describeSecrets, planSecrets } from './tighten-secrets.ts';
 
 interface TightenFlags extends OperatorFlags {
   readonly person?: string;
   readonly undo?: boolean;
+  readonly secrets?: boolean;
   readonly yes?: boolean;
 }
 
@@ -25,18 +28,20 @@ const effects = [
 ];
 
 export async function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
-  const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
+  const secrets = machine === undefined ? await planSecrets() : undefined;
+  const { nodes } = flags.secrets ? { nodes: [] } : await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
   const after = nodes.map((one) =>
     machines.some(({ did }) => did === one.did) ? { ...one, isPersonal: !flags.undo } : one,
   );
-  const warnings = describeWeakSpots(after);
+  const warnings = flags.secrets ? [] : describeWeakSpots(after);
   if (flags.json !== true) printPreview(machines, after, flags);
   if (flags.json !== true) for (const warning of warnings) print(warning);
+  if (flags.json !== true && secrets !== undefined) print(...describeSecrets(secrets));
 
   const mayAsk = flags.json !== true && process.stdin.isTTY;
-  const isApplied =
-    machines.length > 0 && (flags.yes === true || (mayAsk && (await confirm('Apply this?')))) === true;
+  const hasChanges = machines.length > 0 || secrets !== undefined;
+  const isApplied = hasChanges && (flags.yes === true || (mayAsk && (await confirm('Apply this?')))) === true;
   const unheard = new Map<string, MeshChanged['unheard'][number]>();
   for (const { did: node, person } of isApplied ? machines : []) {
     const wanted = { change: 'assign', node, person: flags.undo ? undefined : person };
@@ -44,9 +49,12 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
     for (const one of changed.unheard) unheard.set(one.did, one);
   }
 
-  if (flags.json === true) print(json({ machines, warnings, isApplied, unheard: [...unheard.values()] }));
+  if (isApplied && secrets !== undefined) await applySecrets(secrets);
+
+  if (flags.json === true)
+    print(json({ machines, secrets, warnings, isApplied, unheard: [...unheard.values()] }));
   else if (isApplied) printUnheard([...unheard.values()]);
-  else note(`Nothing was changed.${machines.length > 0 ? ' To apply this, add --yes.' : ''}`);
+  else note(`Nothing was changed.${hasChanges ? ' To apply this, add --yes.' : ''}`);
 }
 
 function chooseMachines(

@@ -61,6 +61,12 @@ export function addAccessCommand(program: Command): void {
     )
     .option('--person <name>', 'whose machine it is')
     .addOption(new Option('--undo', 'make the machine trusted again').conflicts('person'))
+    .addOption(
+      new Option('--secrets', 'change no machine; only give each part here its own secrets').conflicts([
+        'person',
+        'undo',
+      ]),
+    )
     .option('--yes', 'apply the change without asking')
     .action(tighten);
   withOperatorFlags(access.command('log [name]', { isDefault: true }))

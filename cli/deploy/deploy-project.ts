@@ -23,6 +23,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { parseEnvironment } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { hasOwnSecrets, readProjectStateKey } from '../../server/service/part-secrets.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { openPersonKey } from '../person-key.ts';
@@ -86,7 +87,7 @@ export async function prepareDeployment(paths: readonly string[], flags: DeployF
     const plan = await change(async (draft) => {
       const deployment = Object.assign(openDeployment(draft, name), placement);
       if (flags.environment !== undefined) setEnvironment(deployment, environment);
-      const stateKey = await readStateKeyText(deployment.environment);
+      const stateKey = await readStateKeyText(folder, deployment.environment);
       if (listAdmitted(draft, deployment).length === 0) throw describeMissingHosts(deployment);
       const [latest] = deployment.releases;
       const before = await readOwnSecrets(key, latest);
@@ -157,9 +158,11 @@ function setEnvironment(deployment: Deployment, environment: string): void {
 }
 
 /** All replicas need one key for their state. With the user's own, they continue the state of `agent dev`. */
-async function readStateKeyText(environment = ''): Promise<string> {
+async function readStateKeyText(folder: string, environment = ''): Promise<string> {
   const given = environment === '' ? process.env.AMPMESH_STATE_KEY : undefined;
-  return given || (await openPersonKey(join('agents', stateKeyFileOf(environment)))).export();
+  if (given) return given;
+  if (environment !== '' || hasOwnSecrets()) return readProjectStateKey(folder, environment);
+  return (await openPersonKey(join('agents', stateKeyFileOf(environment)))).export();
 }
 
 /** A read-only project can still be deployed, so a failure is only a warning. */

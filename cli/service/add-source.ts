@@ -21,7 +21,7 @@ import { note } from '../screen.ts';
 import { readToolShare, type ShareFlags } from '../share-flags.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
 
-type SourceFlags = FolderFlags & ShareFlags & { readonly mcp?: string };
+type SourceFlags = FolderFlags & ShareFlags & { readonly mcp?: string; readonly env: readonly string[] };
 
 const ownFlags = ['source', 'mcp', 'name', 'with', 'readers', 'hosted', 'timeout', 'env', 'force', 'json'];
 const shellSigns = ['|', '&&', '||', ';', '>', '<', '2>&1'];
@@ -64,7 +64,7 @@ export async function addSource(
       readers: given.readers,
       allowsHosted: given.hosted,
     });
-  return addPart(name, entry);
+  return addPart(name, { ...entry, secrets: flags.env });
 }
 
 async function readSettings(source: readonly string[], flags: SourceFlags) {

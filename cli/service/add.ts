@@ -66,7 +66,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
-    return report(await addPart(name, entry), flags);
+    return report(await addPart(name, { ...entry, secrets: flags.env }), flags);
   }
   if (target === undefined)
     throw new AmpError(
@@ -89,6 +89,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
   const added = await addFolder(target, {
     daily,
+    secrets: flags.env,
     name: flags.name,
     force: flags.force,
     alsoExclude,
@@ -150,7 +151,11 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
   const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
-  return addPart(flags.name ?? toPartName(file.name), { agent: path, ...readRuleFlags(flags) });
+  return addPart(flags.name ?? toPartName(file.name), {
+    agent: path,
+    secrets: flags.env,
+    ...readRuleFlags(flags),
+  });
 }
 
 /** Adding a running file again restarts it with its current code, unless that does not load. */
@@ -216,7 +221,13 @@ async function addWords(
   // The command may need this shell's programs, such as those of a virtual environment.
   const { PATH } = process.env;
   const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
-  const added = await addPart(names, { run: words, cwd: process.cwd(), env, ...readRuleFlags(flags) });
+  const added = await addPart(names, {
+    run: words,
+    cwd: process.cwd(),
+    env,
+    secrets: flags.env,
+    ...readRuleFlags(flags),
+  });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   if (outdated.some(({ pid }) => pid === added.pid)) {
     if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)

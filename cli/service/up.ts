@@ -1,8 +1,10 @@
 /** `ampmesh up` and `ampmesh down`. */
+
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { readEnvFile } from '../../apps/deploy/bundle/env-file.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { homeFolder, hostFolder } from '../../node/local/home-folder.ts';
 import { accessOf, isAlive, listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -22,6 +24,7 @@ import { toNodeVariables } from '../../server/service/node-settings.ts';
 import {
   askService,
   awaitService,
+  environmentFile,
   hasFailed,
   hasService,
   listServiceFaults,
@@ -63,7 +66,7 @@ interface NodeStatus {
 
 /** A service does not get the shell's environment, so `up` saves these. */
 const savedVariables =
-  /^(PATH|LANG|LC_ALL|(HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|HF_ENDPOINT|HF_HUB_OFFLINE|AMPMESH_(?!HOME|NODE$|TOKEN|CONFIG|TEST_)\w+)$/i;
+  /^(PATH|LANG|LC_ALL|(HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|HF_ENDPOINT|HF_HUB_OFFLINE|AMPMESH_(?!HOME|NODE$|TOKEN|CONFIG|TEST_)\w+)$/i;
 const startMs = 90_000;
 const connectMs = 20_000;
 const noManager =
@@ -80,6 +83,8 @@ export async function up(given: string | undefined, flags: UpFlags): Promise<voi
   const variables = { ...(Object.fromEntries(fromShell) as Record<string, string>), ...secrets };
   const { mesh, address, switch: maySwitch = false } = flags;
   if (flags.json !== true) note(link === undefined ? 'Starting the node…' : 'Joining the mesh…');
+  if (existsSync(environmentFile()))
+    for (const warning of readEnvFile(environmentFile()).warnings) note(`Warning: ${warning}`);
   await saveVariables(flags.env);
   const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode });
   await saveServiceVariables(variables);

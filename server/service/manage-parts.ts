@@ -24,6 +24,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { moveExclusions } from './move-exclusions.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
+import { findNamedSecrets, hasOwnSecrets, listSecrets } from './part-secrets.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
 import {
   askService,
@@ -73,17 +74,22 @@ async function savePart(
   choose: (saved: PartEntry, parts: ServiceState['parts']) => string,
 ): Promise<PartStatus> {
   requireService();
-  const saved: PartEntry = JSON.parse(JSON.stringify(entry));
+  const { secrets: _, ...saved }: PartEntry = JSON.parse(JSON.stringify(entry));
   if (describeEntry(saved).kind !== 'run') {
     const { kind, settings } = await openPart(saved);
     await kind.check?.(settings);
   }
+  const granted = hasOwnSecrets() ? [...listSecrets(entry), ...(await findNamedSecrets(saved))] : [];
   const before = await askService();
   let isChanged = false;
   const name = await editServiceFile((document, { parts }) => {
     const chosen = choose(saved, parts);
     const earlier = parts[chosen];
-    const merged = keepSettings(earlier ?? {}, saved);
+    const secrets = [...new Set([...listSecrets(earlier), ...granted])];
+    const merged: PartEntry = {
+      ...keepSettings(earlier ?? {}, saved),
+      ...(secrets.length > 0 && { secrets }),
+    };
     isChanged = earlier !== undefined && !isDeepStrictEqual(earlier, merged);
     const node = document.getIn(['parts', chosen]);
     // Only changed fields are written, so that the comments of the others stay.
@@ -130,6 +136,7 @@ export async function addFolder(
   }: Omit<FolderSettings, 'folder'> & {
     readonly name?: string | undefined;
     readonly force?: boolean | undefined;
+    readonly secrets?: readonly string[];
     /** Extends the folder's patterns, whereas `exclude` replaces them. */
     readonly alsoExclude?: readonly string[] | undefined;
   } = {},

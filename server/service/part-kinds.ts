@@ -28,7 +28,7 @@ export function describeEntry(entry: PartEntry): { readonly kind: string; readon
  * Loads the kind of an entry and checks its settings.
  * @throws AmpError AMP-1501, or the error of the kind's own check
  */
-export async function openPart({ isolate: _, ...entry }: PartEntry) {
+export async function openPart({ isolate: _, secrets: __, ...entry }: PartEntry) {
   const kind = await partKinds[describeEntry(entry).kind]?.();
   if (kind === undefined) throw new AmpError('AMP-1501', unknownKind);
   const read = kind.schema.safeParse(entry);

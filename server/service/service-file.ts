@@ -23,6 +23,8 @@ export interface ServiceState {
   readonly owner?: string | undefined;
   /** How many processes embed the passages of a large folder. */
   readonly indexProcesses: number;
+  /** Each part gets only the secrets that its entry lists. In the file, this is `secrets: own`. */
+  readonly hasOwnSecrets: boolean;
   readonly parts: Readonly<Record<string, PartEntry>>;
 }
 
@@ -30,7 +32,7 @@ export const partNamePattern = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
 /** `ampmesh logs` uses these for the service's own processes. */
 export const reservedNames = ['node', 'service', 'parts'];
 
-const fields = ['node', 'owner', 'indexProcesses', 'parts'];
+const fields = ['node', 'owner', 'indexProcesses', 'secrets', 'parts'];
 const fileBytesMax = 2 ** 20;
 /** How long an edit waits for those of other commands. */
 const lockMs = 120_000;
@@ -51,7 +53,7 @@ export function readServiceState(text = readServiceText()): ServiceState {
   if (!isRecord(state)) return fail([], 'The file must have the fields "node" and "parts".');
   for (const field of Object.keys(state))
     if (!fields.includes(field)) fail([field], `"${field}" is not a field.${suggest(field, fields)}`);
-  const { node, owner, indexProcesses = 1 } = state;
+  const { node, owner, indexProcesses = 1, secrets = 'all' } = state;
   // A file that was cut short must not remove every part.
   const parts = 'parts' in state ? (state.parts ?? {}) : undefined;
   if (!isRecord(node)) return fail(['node'], '"node" must hold settings, as "name: value" lines.');
@@ -61,12 +63,19 @@ export function readServiceState(text = readServiceText()): ServiceState {
     return fail(['owner'], '"owner" must be a name of up to 32 characters, without "/".');
   if (typeof indexProcesses !== 'number' || !Number.isInteger(indexProcesses) || indexProcesses < 1)
     return fail(['indexProcesses'], '"indexProcesses" must be 1 or more.');
+  if (secrets !== 'all' && secrets !== 'own') return fail(['secrets'], '"secrets" must be all or own.');
   for (const [name, entry] of Object.entries(parts)) {
     if (!partNamePattern.test(name) || reservedNames.includes(name))
       fail(['parts', name], `"${name}" cannot name a part. ${partNameAdvice}`);
     if (!isRecord(entry)) fail(['parts', name], `"${name}" must hold settings, such as "folder: ~/${name}".`);
   }
-  return { node, owner, indexProcesses, parts: parts as ServiceState['parts'] };
+  return {
+    node,
+    owner,
+    indexProcesses,
+    hasOwnSecrets: secrets === 'own',
+    parts: parts as ServiceState['parts'],
+  };
 }
 
 export const partNameAdvice = `Use up to 56 letters, digits, spaces and ._- and none of: ${reservedNames.join(', ')}.`;

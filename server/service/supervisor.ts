@@ -30,6 +30,13 @@ import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
 import { describeEntry } from './part-kinds.ts';
 import { withCommandRule } from './part-rule.ts';
+import {
+  isSecret,
+  listSecrets,
+  plainVariable,
+  readProjectStateKey,
+  stateKeyVariable,
+} from './part-secrets.ts';
 import type { PartHealth, PartStatus, ServiceStatus } from './service-client.ts';
 import {
   type PartEntry,
@@ -44,8 +51,6 @@ import { describeFatalLine, describeNodeLine } from './service-log.ts';
 const sharedHost = 'parts';
 /** The variables that a node reads. Others may change without restarting it. */
 const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
-/** Saved variables that are settings. Parts mask the values of all others in their errors. */
-const plainVariable = /^(PATH|LANG|LC_ALL|NO_PROXY|(AMPMESH|HF|NODE|SSL)_(?!\w*(KEY|TOKEN)$)\w+)$/i;
 /** Parts that have run this long in a process of their own did not cause the crashes of the shared one. */
 const isolationMs = 2 * stableMs;
 
@@ -79,7 +84,10 @@ export class Supervisor {
     try {
       this.#variables = readServiceVariables();
       const text = readServiceText();
+      const hadOwnSecrets = this.#state?.hasOwnSecrets;
       this.#state = readCheckedState(text);
+      // The shared process has also received variables since its start.
+      if (hadOwnSecrets === false && this.#state.hasOwnSecrets) this.#stopProcess(sharedHost);
       this.#fileProblem = undefined;
       if (!existsSync(lastValid) || readFileSync(lastValid, 'utf8') !== text)
         writePrivateFile(lastValid, text);
@@ -151,7 +159,8 @@ export class Supervisor {
 
   #keyOf(name: string, entry: PartEntry): string {
     if (describeEntry(entry).kind === 'run') return `run ${name}`;
-    return entry.isolate === true || this.#isolated.has(name) ? `host ${name}` : sharedHost;
+    const hasOwnSecret = this.#state?.hasOwnSecrets === true && listSecrets(entry).length > 0;
+    return entry.isolate === true || hasOwnSecret || this.#isolated.has(name) ? `host ${name}` : sharedHost;
   }
 
   #reconcile(isRetry = false): void {
@@ -191,6 +200,7 @@ export class Supervisor {
         : Object.keys(before.env).filter(
             (name) => !['PATH', 'AMPMESH_NODE', 'AMPMESH_SECRETS'].includes(name),
           );
+    if (this.#state?.hasOwnSecrets) names.push('AMPMESH_SECRETS');
     return (
       !isDeepStrictEqual([before.args, before.cwd], [now.args, now.cwd]) ||
       names.some((name) => before.env[name] !== now.env[name])
@@ -204,8 +214,8 @@ export class Supervisor {
     if (key === 'node') return { args: commandArguments('node'), cwd, env: { ...shared, ...settings } };
     const { AMPMESH_EMBEDDER_MODELS_FOLDER: models } = settings;
     const env = {
-      ...shared,
-      ...this.#partVariables(),
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !(name in this.#variables))),
+      ...this.#partVariables(key),
       ...(models !== undefined && { AMPMESH_EMBEDDER_MODELS_FOLDER: models }),
       AMPMESH_NODE: this.#node?.httpUrl,
     };
@@ -216,9 +226,18 @@ export class Supervisor {
     return { args: [...commandFlags(), program], cwd, env };
   }
 
-  #partVariables(): Readonly<Record<string, string>> {
-    const secrets = Object.keys(this.#variables).filter((name) => !plainVariable.test(name));
-    return { ...this.#variables, AMPMESH_SECRETS: secrets.join() };
+  #partVariables(key: string): Readonly<Record<string, string>> {
+    const granted = Object.values(this.#partsOf(key)).flatMap(listSecrets);
+    const mayHave = (name: string) =>
+      !this.#state!.hasOwnSecrets || !isSecret(name) || granted.includes(name);
+    const variables = Object.fromEntries(Object.entries(this.#variables).filter(([name]) => mayHave(name)));
+
+    const file = this.#sourceFileOf(key);
+    if (file !== undefined && !mayHave(stateKeyVariable))
+      variables[stateKeyVariable] = readProjectStateKey(dirname(file));
+
+    const secrets = Object.keys(variables).filter((name) => !plainVariable.test(name));
+    return { ...variables, AMPMESH_SECRETS: secrets.join() };
   }
 
   #startProcess(key: string): void {
@@ -303,7 +322,12 @@ export class Supervisor {
     const { owner = defaultOwner(), indexProcesses, node } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
-    const order = { parts: this.#partsOf(key), node: this.#node!, variables: this.#partVariables(), isRetry };
+    const order = {
+      parts: this.#partsOf(key),
+      node: this.#node!,
+      variables: this.#partVariables(key),
+      isRetry,
+    };
     this.#processes.get(key)?.send({ ...order, owner, keepDays, indexProcesses } satisfies HostOrder);
   }
 
@@ -362,9 +386,9 @@ function readLastValid(file: string): ServiceState | undefined {
 }
 
 function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared: Launch['env']): Launch {
-  const [unknown] = Object.keys(rest).filter((field) => field !== 'with' && field !== 'daily');
+  const [unknown] = Object.keys(rest).filter((field) => !['with', 'daily', 'secrets'].includes(field));
   if (unknown !== undefined)
-    throw new Error(`"${unknown}" is not a field of a command: use run, cwd, env, with and daily.`);
+    throw new Error(`"${unknown}" is not a field of a command: use run, cwd, env, secrets, with and daily.`);
   if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
     throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
   const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);

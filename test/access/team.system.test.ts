@@ -102,7 +102,7 @@ async function readSharesAsBob(): Promise<string> {
 }
 
 function findMarkers(text: string): readonly string[] {
-  const markers = [...Object.keys(protectedFiles), 'state', 'input'].map((kind) => `zq${kind}`);
+  const markers = [...Object.keys(protectedFiles), 'state', 'input', 'question'].map((kind) => `zq${kind}`);
   return [...markers, eriksToken].filter((marker) => text.includes(marker));
 }
 
@@ -175,6 +175,31 @@ test('Bob’s model and Bob’s searches get the open file, and no marker', asyn
   expect(prompts).toContain('zqopen');
   for (const served of ['zqopen', 'password=[credential] at its panel', 'token [credential]'])
     expect(replies).toContain(served);
+});
+
+test('a question with an audience, and its follow-up, reach neither Bob’s agent, his model nor his folder', async () => {
+  const danasModel = await scene.serve('danas');
+  bob.write('Notes/canteen.md', 'The canteen opens at noon on Fridays.');
+  await Promise.all([
+    bob.run('add', 'Notes'),
+    bob.run('add', bobsModel.url),
+    dana.run('add', danasModel.url),
+  ]);
+  await office.untilOutput(/^(?=.*danas)(?=.*mock)/s, 'models');
+  const question = 'When does the canteen open, zqquestion?';
+
+  await office.try('ask', question, '--with', 'finance');
+  expect(JSON.stringify(danasModel.calls.map(({ body }) => body))).toMatch(/^(?=.*zqquestion)(?=.*zqopen)/);
+  const followUp = await office.try('ask', 'And on Sundays?', '--continue');
+  const named = await office.try('ask', question, '--with', 'finance', '--agent', 'helper');
+
+  expect(followUp.said).toContain('has an audience');
+  expect(named.said).toContain('AMP-1212');
+  expect(findMarkers(readDisk(bob) + JSON.stringify(bobsModel.calls.map(({ body }) => body)))).toEqual([]);
+  expect(await bob.run('access', 'log', 'Notes', '--json')).not.toContain('canteen.md');
+
+  await office.try('ask', 'Summarise the files on zqshared', '--with', 'bob', '--agent', 'helper');
+  expect(JSON.stringify(bobsModel.calls.map(({ body }) => body))).toContain('zqshared');
 });
 
 test('the audit log of Bob’s agent has a job’s id, and the command finds its question', async () => {
@@ -320,6 +345,27 @@ test('the owner sees what Bob may do and has received, and an expectation stops 
   expect(tested).toMatchObject({ code: 0, out: expect.stringContaining('4 of 4') });
   for (const change of changes)
     expect(change).toMatchObject({ code: 2, said: expect.stringContaining('would break') });
+});
+
+test('after tighten, a part gets only its own secrets, and a new project its own state key', async () => {
+  Object.assign(dana.env, { MAIL_KEY: 'for-mail', BANK_KEY: 'for-bank' });
+  const skillOf = (name: string) => defineSkill({ name, description: 'Lists its keys', readOnly: true });
+  async function addPart(name: string, variable: string, comment = ''): Promise<void> {
+    dana.write(
+      `${name}/${name}.ts`,
+      `import { defineAgent, defineSkill } from 'ampmesh/client'; // ${comment}
+const list = () => Object.keys(process.env).filter((name) => /(MAIL|BANK|STATE)_KEY/.test(name)).sort().join();
+export const agent = defineAgent({ name: '${name}', skills: [defineSkill(${JSON.stringify(skillOf(name))}).handle(list)] });`,
+    );
+    await dana.run('add', `${name}/${name}.ts`, '--env', variable);
+  }
+
+  await addPart('mail', 'MAIL_KEY', 'It reads MAIL_KEY.');
+  expect(await dana.run('access', 'tighten', '--secrets', '--yes')).toContain('mail keeps MAIL_KEY');
+  await addPart('bank', 'BANK_KEY');
+
+  expect(await asDana.call(skillOf('mail'), '')).toBe('MAIL_KEY');
+  expect(await asDana.call(skillOf('bank'), '')).toBe('AMPMESH_STATE_KEY,BANK_KEY');
 });
 
 test('tighten changes nothing without --yes, and removing a person tells what stays on the disk', async () => {

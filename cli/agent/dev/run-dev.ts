@@ -1,6 +1,7 @@
 /** `ampmesh agent dev`: runs the agents of files, and replaces them after an edit if the new version loads. */
 
 import { once } from 'node:events';
+import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type HostOutput, type HostProcess, startHost } from '../../../apps/launch/host/host-process.ts';
 import type { Language, Loaded } from '../../../apps/launch/host/host-protocol.ts';
@@ -9,6 +10,7 @@ import { isSupervised } from '../../../node/local/follow-supervisor.ts';
 import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes.ts';
 import { parseEnvironment } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { hasOwnSecrets, readProjectStateKey } from '../../../server/service/part-secrets.ts';
 import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
@@ -48,6 +50,11 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   const asked = init.environment ?? process.env.AMPMESH_ENVIRONMENT ?? (isAdded ? '' : undefined);
   let environment = asked === undefined ? undefined : parseEnvironment(asked);
   let access: NodeAccess | undefined;
+
+  // With the key of its deployment, the project can continue that state.
+  const project = resolve(statSync(paths[0]!).isDirectory() ? paths[0]! : '.');
+  if (environment || (!isAdded && hasOwnSecrets()))
+    process.env.AMPMESH_STATE_KEY ??= readProjectStateKey(project, environment);
 
   /** Moves all agents to an environment of their own, if a deployment has these. */
   async function chooseEnvironment(loaded: Loaded, isRunning: boolean): Promise<string> {
