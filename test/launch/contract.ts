@@ -89,6 +89,23 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
     rmSync(machine.home, { recursive: true, force: true, maxRetries: 3 });
   });
 
+  const otherKinds = (['llm', 'command', 'code'] as const).filter((kind) => !launcher.kinds.includes(kind));
+  for (const kind of otherKinds)
+    test(`${name}: a ${kind} agent is refused, with the name of a launcher that runs it`, async () => {
+      if (kind === 'llm') writeLlmAgent('other-llm/agent.yaml', 'can: Cuts films');
+      else
+        machine.write(
+          `other-${kind}/agent.${kind === 'code' ? 'ts' : 'yaml'}`,
+          kind === 'code' ? code : command,
+        );
+
+      const launched = await start(`other-${kind}`);
+      const advice = { llm: 'agent run', command: 'agent serve', code: 'agent dev' }[kind];
+      await expect
+        .poll(() => launched.output().replaceAll(/\s+/g, ' '), { timeout: 20_000 })
+        .toContain(advice);
+    });
+
   if (kinds.includes('llm')) {
     test(`${name}: LLM agents pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
       const files = readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'));
@@ -98,10 +115,13 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
           readFileSync(`examples/incident/${file}`, 'utf8').replace('model: auto', ''),
         );
       const home = launcher.findHome?.(machine, 'incident');
-      const oldLog =
-        home && machine.write(`${home}/agents/canteen-0/audit.jsonl`, '{"at":1,"about":"ZQ-OLD"}\n');
+      const oldLog = machine.write(
+        `${home ?? '.ampmesh'}/agents/canteen-0/audit.jsonl`,
+        '{"at":1,"about":"ZQ-OLD"}\n',
+      );
       const launched = await start('incident', ...files.map((file) => file.replace('.yaml', '')));
-      if (oldLog) await expect.poll(() => readFileSync(oldLog, 'utf8')).not.toContain('ZQ-OLD');
+      // Only the service has a setting for retention.
+      await expect.poll(() => readFileSync(oldLog, 'utf8').includes('ZQ-OLD')).toBe(home === undefined);
 
       // Only an agent that takes direct jobs announces a bid.
       await expect.poll(async () => (await caller.listAgents()).filter(({ bid }) => bid)).toHaveLength(5);

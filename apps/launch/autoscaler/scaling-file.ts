@@ -44,6 +44,9 @@ const commandFields = z.strictObject({
     .array(z.coerce.string(), { error: 'must be a list of words, like [python3, count.py]' })
     .min(1)
     .optional(),
+  /** For a command: as the flags of `agent run`. An LLM agent's `mesh` may also list operations. */
+  vote: z.boolean().optional(),
+  mesh: z.union([z.boolean(), z.array(z.string())]).optional(),
   queue: z
     .string()
     .regex(/^[\w.:-]{1,64}$/)

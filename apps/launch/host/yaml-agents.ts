@@ -155,12 +155,21 @@ async function openKind(
   environment: string,
   warn: (text: string) => void,
 ): Promise<AgentKind> {
-  const { name, can, run, queue, path, text } = file;
+  const { name, can, run, queue, vote, mesh, path, text } = file;
   if (run === undefined) return (await import('../yaml/llm-agent-kind.ts')).openModelKind(path, warn, text);
 
-  const command = (await import('../adapters/command-worker.ts')).openCommandWorker(run);
+  if (Array.isArray(mesh) || (queue !== undefined && (vote || mesh)))
+    throw new AmpError(
+      'AMP-1501',
+      `${path}: a command takes "vote: true" and "mesh: true", and neither with "queue".`,
+    );
+
+  const command = (await import('../adapters/command-worker.ts')).openCommandWorker(run, mesh);
   if (queue === undefined)
-    return (await import('../adapters/member-kind.ts')).kindOfMember(command, [can], { threshold: fitMin });
+    return (await import('../adapters/member-kind.ts')).kindOfMember(command, [can], {
+      threshold: fitMin,
+      isVoter: vote,
+    });
 
   const { runInFolder } = await import('../adapters/queue-command.ts');
   return {

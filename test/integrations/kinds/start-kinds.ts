@@ -1,35 +1,18 @@
 /** Starts one agent of each kind, on two nodes. Each does its work through the interface that its users have. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
-import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
-import { meshOperations } from '../../../apps/llm/tools/mesh-operations.ts';
 import { makeId } from '../../../client/connection/index.ts';
 import { answerInvitation, isVoteInvitation } from '../../../client/decisions/index.ts';
-import {
-  type Agent,
-  composeAnswer,
-  offerForAsks,
-  onBallot,
-  requestTask,
-  serveWork,
-} from '../../../client/index.ts';
+import { type Agent, offerForAsks, onBallot, requestTask, serveWork } from '../../../client/index.ts';
 import { startModelServer } from '../../models/model-server.ts';
 import { callLine, obey } from '../../models/obedient-model.ts';
 import { ampmesh, fromRoot, untilAble, type useIntegrationMesh } from '../integration-mesh.ts';
-
-export const skills = {
-  YAML: 'Identifies garden birds by their song',
-  Command: 'Bakes sourdough bread',
-  'MCP assistant': 'Repairs bicycle brakes',
-  Python: 'Translates legal contracts',
-  A2A: 'Forecasts mountain weather',
-  TypeScript: 'Tunes concert pianos',
-} as const;
-export type KindName = keyof typeof skills;
-/** Every agent has this second capability, so that one vote finds them all. */
-export const voterSkill = 'Reviews software releases';
+import { performOperation } from './perform-operation.ts';
+import { type KindName, skills, voterSkill } from './skills.ts';
+import { startReplicas } from './start-replicas.ts';
 
 export interface Kind {
   readonly did: Agent['did'];
@@ -42,7 +25,7 @@ export interface Kind {
 type World = ReturnType<typeof useIntegrationMesh>;
 type Perform = Kind['perform'];
 
-export async function startKinds(world: World, observer: Agent) {
+export async function startKinds(world: World, observer: Agent, replicaCount?: number) {
   const { mesh, launch, envFor, atEnd } = world;
   const models = await startModelServer({
     scripts: {
@@ -62,27 +45,33 @@ export async function startKinds(world: World, observer: Agent) {
   const run = [...ampmesh, 'agent', 'run'];
   const second = envFor(mesh.nodes[1]!);
   const script = [process.execPath, fromRoot('test/integrations/kinds/command.ts')];
-  launch([...run, 'yaml.yaml']);
-  launch(
-    [
-      ...run,
-      '--name',
-      'command',
-      '--can',
-      skills.Command,
-      '--can',
-      voterSkill,
-      '--vote',
-      '--mesh',
-      '--',
-      ...script,
-    ],
-    second,
-  );
   launch([...run, '--a2a', await serveA2a(world), '--vote'], second);
-  const python = ['/usr/bin/python3', '-B', fromRoot('test/integrations/kinds/worker.py')];
-  launch([...python, skills.Python, voterSkill], { ...second, PYTHONPATH: fromRoot('python') });
-  const typescript = await startTypeScript(world);
+
+  function startSingly() {
+    launch([...run, 'yaml.yaml']);
+    launch(
+      [
+        ...run,
+        '--name',
+        'command',
+        '--can',
+        skills.Command,
+        '--can',
+        voterSkill,
+        '--vote',
+        '--mesh',
+        '--',
+        ...script,
+      ],
+      second,
+    );
+    const python = ['/usr/bin/python3', '-B', fromRoot('test/integrations/kinds/worker.py')];
+    launch([...python, skills.Python, voterSkill], { ...second, PYTHONPATH: fromRoot('python') });
+    launch([...ampmesh, 'queue', 'serve', 'command-queue', '--', 'tr', 'a-z', 'A-Z']);
+    return startTypeScript(world);
+  }
+  const typescript = replicaCount === undefined ? await startSingly() : undefined;
+  if (replicaCount !== undefined) await startReplicas(world, observer.mesh, replicaCount);
 
   async function describe(name: string, perform?: Perform): Promise<Kind> {
     const { did } = await untilAble(observer, name);
@@ -98,27 +87,20 @@ export async function startKinds(world: World, observer: Agent) {
     'MCP assistant': await describe('assistant', await startAssistant(world)),
     Python: await describe('python'),
     A2A: await describe('a2a-0', (_, input) => askOverA2a(world, input)),
-    TypeScript: await describe('typescript', typescript.perform),
+    TypeScript: await describe('typescript', typescript),
   };
-  return { kinds, typescript: typescript.agent };
+  return { kinds };
 }
 
-async function startTypeScript({ mesh }: World) {
+async function startTypeScript({ mesh }: World): Promise<Perform> {
   const capabilities = [{ text: skills.TypeScript }, { capability: 'vote', text: voterSkill }];
   const agent = await mesh.attach(0, 'typescript', capabilities);
   serveWork(agent, { work: ({ known }) => `by typescript ${JSON.stringify(known)}` });
   offerForAsks(agent);
   onBallot(agent, () => 'yes');
   agent.on('message', (message) => isVoteInvitation(agent, message) && answerInvitation(agent, message));
-  const perform: Perform = async (op, { question, ...input }) => {
-    if (op === 'ask')
-      return JSON.stringify(composeAnswer(await askOrRecall(agent, { query: String(question), ...input })));
-    const one = meshOperations[op as keyof typeof meshOperations];
-    return JSON.stringify(
-      await one.run(one.input.parse(input), { agent, signal: new AbortController().signal }),
-    );
-  };
-  return { agent, perform };
+  agent.queue<string, string>('typescript-queue').serve(({ value }) => value.toUpperCase());
+  return (op, input) => performOperation(agent, op, input);
 }
 
 /** Like an assistant's LLM, it waits in `read_inbox` and replies to what it reads. */
