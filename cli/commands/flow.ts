@@ -1,4 +1,5 @@
 /** `ampmesh flow`: runs workflows defined in YAML. */
+
 import type { Command } from 'commander';
 import {
   describeFlowState,
@@ -24,8 +25,10 @@ import {
   showOrSetRules,
 } from '../workflows/file-commands.ts';
 import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
+import { saveMethod } from '../workflows/methods.ts';
 import { readSetFlags } from '../workflows/read-flow-file.ts';
-import { describeFlowQuestion, printFlow, printFlowStep } from '../workflows/show-flow.ts';
+import { showRun } from '../workflows/run-history.ts';
+import { describeFlowQuestion } from '../workflows/show-flow.ts';
 
 interface AboutRun {
   readonly agent: Agent;
@@ -96,9 +99,16 @@ export function addFlowCommand(program: Command): void {
   aboutRun(
     'show <run> [step]',
     'show the steps of a workflow run, or the details of one step',
+    ({ shown, word, flags }) => showRun(shown, word, flags),
+  )
+    .option('--events', 'list the numbered events of the run. With --json, export them, one on each line')
+    .option('--at <event>', 'show the state after the event with this number');
+  aboutRun(
+    'save <run> <name>',
+    'save the workflow of a complete run as a method for "flow plan"',
     ({ shown, word, flags }) => {
-      if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
-      return flags.json === true ? print(json(shown)) : printFlow(shown);
+      const file = saveMethod(word!, shown);
+      print(flags.json === true ? json({ file }) : `Saved the method ${word} as ${file}.`);
     },
   );
   aboutRun(
@@ -178,7 +188,7 @@ export function addFlowCommand(program: Command): void {
     .action(printSuggestion);
   withValues(
     'plan <goal>',
-    'create a workflow file for a goal. The command reuses a workflow that succeeded before, or asks an LLM to write a new one',
+    'create a workflow file for a goal. The command reuses a workflow that succeeded before, or expands the goal through methods, and asks an LLM for the rest',
   )
     .option(
       '--must <condition>',
@@ -190,8 +200,13 @@ export function addFlowCommand(program: Command): void {
       'capability to search for when choosing the agent that writes the workflow',
       'Plans work in steps',
     )
+    .option(
+      '--method <name>',
+      'the method for the goal, such as feature, bug-fix or refactoring (default: the nearest in meaning)',
+    )
+    .option('--methods <folder>', 'a folder with further methods')
     .option('--save <file>', 'file to write the workflow to', 'plan.yaml')
-    .option('--fresh', 'always write a new workflow instead of reusing an earlier one')
+    .option('--fresh', 'always write a new workflow instead of reusing an earlier one or a method')
     .option('--run', 'run the workflow after planning')
     .action(planFlowFile);
   parent

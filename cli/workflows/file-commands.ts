@@ -27,6 +27,7 @@ import { showMoment } from '../jobs/show-task.ts';
 import { openPersonKey } from '../person-key.ts';
 import { block, command, json, note, print, table } from '../screen.ts';
 import { deliverFlow, followFlow } from './follow-flow.ts';
+import { readMethods } from './methods.ts';
 import { listPastRuns } from './past-runs.ts';
 import { listPlans, listStaff, planFlow } from './plan-flow.ts';
 import { checkSetNames, readFlowFile, readSetFlags } from './read-flow-file.ts';
@@ -143,7 +144,15 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
 
 export async function planFlowFile(
   goal: string,
-  flags: FlowFlags & { must?: string[]; by: string; save: string; fresh?: boolean; run?: boolean },
+  flags: FlowFlags & {
+    must?: string[];
+    by: string;
+    save: string;
+    method?: string;
+    methods?: string;
+    fresh?: boolean;
+    run?: boolean;
+  },
 ): Promise<void> {
   const { must = [], by, save } = flags;
   for (const one of must)
@@ -158,6 +167,8 @@ export async function planFlowFile(
       must,
       by,
       set: readSetFlags(flags.set),
+      method: flags.method,
+      methods: flags.fresh && flags.method === undefined ? [] : readMethods(flags.methods),
       past: flags.fresh ? [] : listPastRuns(),
     });
     writeFileSync(save, plan.text, { flag: 'wx' });
@@ -180,6 +191,7 @@ export function printPlans(flags: FlowFlags): void {
   ]);
   if (flags.json === true) for (const plan of plans) print(json(plan));
   else print(plans.length === 0 ? 'none' : table(['last goal', 'steps', 'complete', 'last cost'], rows));
+  if (flags.json !== true) note(`Methods: ${[...new Set(readMethods().map(({ name }) => name))].join(', ')}`);
 }
 
 /** Prints the suggested workflow as YAML, ready to be saved to a file. */

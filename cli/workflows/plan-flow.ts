@@ -1,6 +1,6 @@
 /**
- * Plans a workflow for a goal: reuses one that worked for a similar goal, or asks an LLM. The plan is validated like a
- * hand-written one.
+ * Plans a workflow for a goal: reuses one that worked for a similar goal, expands it through methods, or asks an LLM.
+ * The plan is validated like a hand-written one.
  */
 
 import { stringify } from 'yaml';
@@ -27,6 +27,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { note } from '../screen.ts';
+import { type Expansion, expandGoal } from './expand-goal.ts';
+import type { Method, MethodSteps } from './methods.ts';
 import type { PastRun } from './past-runs.ts';
 import { parseFlowText } from './read-flow-file.ts';
 
@@ -36,11 +38,15 @@ export interface PlanInit extends Pick<CheckFlowInit, 'set'> {
   /** The capability text by which the planning agent is found. */
   readonly by: string;
   readonly past: readonly PastRun[];
+  readonly methods?: readonly Method[];
+  /** The method for the goal itself. @default the nearest in meaning */
+  readonly method?: string | undefined;
 }
 
 /** The minimum similarity for two goals to count as the same kind of task. */
 const sameGoalMin = 0.6;
 const plansMax = 3;
+const expansionsMax = 64;
 const agentsShownMax = 60;
 
 const planning = `Plan the steps to the goal; do none of them. Answer with YAML only, like the example. Steps without "after" run at once, \
@@ -107,11 +113,19 @@ export async function listStaff(agent: Agent, flow: Flow) {
   return staff;
 }
 
-/** `text` is the flow's file. @throws AmpError AMP-2604 */
-export async function planFlow(
-  agent: Agent,
-  { goal, must, by, past, set }: PlanInit,
-): Promise<{ text: string; source: string }> {
+interface Plan {
+  /** The workflow's file. */
+  readonly text: string;
+  readonly source: string;
+}
+
+/** @throws AmpError AMP-2604 */
+export async function planFlow(agent: Agent, init: PlanInit): Promise<Plan> {
+  const earlier = init.method === undefined ? await reusePlan(agent, init) : undefined;
+  return earlier ?? (await planByMethods(agent, init)) ?? askPlanner(agent, init);
+}
+
+async function openJudge(agent: Agent, { goal, must, set }: PlanInit) {
   const rules = await followRules(agent)();
   async function judge(read: () => WrittenFlow): Promise<{ text: string; mistakes: string }> {
     try {
@@ -126,6 +140,12 @@ export async function planFlow(
     }
   }
 
+  return { judge, rules };
+}
+
+async function reusePlan(agent: Agent, init: PlanInit): Promise<Plan | undefined> {
+  const { goal, past } = init;
+  const { judge } = await openJudge(agent, init);
   const similarity = createSimilarity();
   const proven = listPlans(past).map((plan) => ({
     ...plan,
@@ -139,10 +159,49 @@ export async function planFlow(
     if (mistakes === '') return { text, source };
     note(`Not taken: ${source}. ${mistakes}`);
   }
+  return undefined;
+}
+
+async function planByMethods(agent: Agent, init: PlanInit): Promise<Plan | undefined> {
+  const { judge } = await openJudge(agent, init);
+  async function planRest(goal: string): Promise<Expansion> {
+    const { text, source } = await askPlanner(agent, { ...init, goal, must: [] });
+    const { steps } = parseFlowText<{ steps: MethodSteps }>(text, 'plan').written;
+    // A step gets only the workflow's own goal as a value.
+    for (const step of Object.values(steps))
+      if (typeof step.ask === 'string')
+        Object.assign(step, { ask: `${step.ask}\nThe goal of this step is: {{goal}}` });
+    return { steps, set: {}, sources: [source] };
+  }
+
+  let triedCount = 0;
+  for await (const { steps, set, sources } of expandGoal(init, { methods: init.methods ?? [], planRest })) {
+    const { text, mistakes } = await judge(
+      () => ({ ...(Object.keys(set).length > 0 && { set }), steps }) as WrittenFlow,
+    );
+    const source = [...new Set(sources)].join(', ');
+    if (mistakes === '') return { text, source };
+
+    note(`Not taken: a plan by ${source}. ${mistakes}`);
+    triedCount += 1;
+    if (triedCount === expansionsMax) break;
+  }
+
+  if (init.method !== undefined)
+    throw new AmpError(
+      'AMP-2604',
+      `The method ${init.method} gave no valid plan in ${countOf(triedCount, 'attempt')}.`,
+    );
+  return undefined;
+}
+
+async function askPlanner(agent: Agent, init: PlanInit): Promise<Plan> {
+  const { goal, must, by, set } = init;
+  const { judge, rules } = await openJudge(agent, init);
   if ((await findFitting(agent, { who: by })).length === 0)
     throw new AmpError(
       'AMP-2604',
-      `No earlier workflow fits, and no agent "${by}" is online. Start such an agent, or pass the capability of one of your LLM agents to --by.`,
+      `No earlier workflow or method fits "${oneLine(goal, 100)}", and no agent "${by}" is online. Start such an agent, or pass the capability of one of your LLM agents to --by.`,
     );
   const [near] = await agent.discover([oneLine(goal, 500)], { limit: agentsShownMax, similarityMin: 0 });
   const others = (await agent.listAgents()).flatMap(({ isOnline, capabilities }) =>

@@ -89,8 +89,19 @@ export function describeFlowQuestion(
   ];
 }
 
+export function tableOfSteps({ steps }: FlowShown) {
+  const rows = steps.map((one) => [
+    one.name,
+    one.state,
+    one.by.join(', '),
+    one.spent.tasks > 0 ? describeFlowCost(one.spent) : '',
+    printableLine(one.reason ?? outputText(one.output), 60),
+  ]);
+  return table(['step', 'state', 'by', 'spent', 'output'], rows);
+}
+
 export function printFlow(shown: FlowShown): void {
-  const { id, task, steps, standing, reason, spent } = shown;
+  const { id, task, standing, reason, spent } = shown;
   const carriers = [...task.attempts, ...(task.lease ? [task.lease] : [])].map(({ name }) => name);
   const facts = {
     id,
@@ -105,14 +116,7 @@ export function printFlow(shown: FlowShown): void {
       : describeFlowCost(spent),
   };
   for (const [name, value] of Object.entries(facts)) if (value) print(`${name.padEnd(11)}${value}`);
-  const rows = steps.map((one) => [
-    one.name,
-    one.state,
-    one.by.join(', '),
-    one.spent.tasks > 0 ? describeFlowCost(one.spent) : '',
-    printableLine(one.reason ?? outputText(one.output), 60),
-  ]);
-  if (shown.order.flow.loop === undefined) print('', table(['step', 'state', 'by', 'spent', 'output'], rows));
+  if (shown.order.flow.loop === undefined) print('', tableOfSteps(shown));
   const gaps =
     standing?.gaps.map((gap) => [
       gap.what,
