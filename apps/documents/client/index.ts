@@ -90,7 +90,7 @@ export { type AnswerBasis, correctAnswer, readAnswerBasis } from './notes/correc
 export { keepFinding, recallFindings } from './notes/findings.ts';
 export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
-export { correctionPrefix, withdrawnNotice } from './notes/note.ts';
+export { correctionPrefix, digestText, withdrawnNotice } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
 export { askOwner, askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {

@@ -10,6 +10,7 @@ import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
 import { learnFrom } from './learn.ts';
 import { applyPermissions } from './permissions.ts';
+import { reportRequest } from './report-request.ts';
 import { retrieve } from './retrieve.ts';
 import { mayDetach, type RoutedInit, type Runner } from './runner.ts';
 import { streamAnswer } from './stream-answer.ts';
@@ -37,11 +38,12 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   const runner = await chooseRunner(agent, given, route.runner);
   const connect = async () => (await runner.reconnect?.()) ?? agent;
   const runOnce = async (request: AskInit) => runner.run(await connect(), request);
-  if (cache === undefined) return runOnce(init);
+  if (cache === undefined) return isGuest ? runOnce(init) : reportRequest(agent, init, runOnce(init));
 
   // 5. Fall back to other agents if nobody answers.
   const run = route.isRecorded === false ? runOnce : (request: AskInit) => cache.record(request, runOnce);
-  return cache.write(fallBack(agent, cache.request, { makers: cache.makers, run }), connect);
+  const answered = fallBack(agent, cache.request, { makers: cache.makers, run });
+  return cache.write(reportRequest(agent, init, answered), connect);
 }
 
 /** Runs a job in this process, with the requester's own permissions. */

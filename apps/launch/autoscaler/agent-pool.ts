@@ -11,6 +11,7 @@ export interface KindPoolInit {
   readonly note: (line: string) => void;
   /** Called when the active version or the rolled-back version changes. */
   readonly onVersion: () => void;
+  readonly onWork?: ((name: string) => void) | undefined;
   /** Makes the agents instances of one identity. */
   readonly issueProof?: IssueProof;
   readonly hasCapacity: (file: ScalingFile) => boolean;
@@ -233,7 +234,8 @@ export class KindPool {
         note(`started ${name}, version ${file.version}, as process ${host.process.pid}`);
         if (this.#onTrial !== undefined || share < 1) this.#tellShares();
       },
-      onCounts({ open, done, failed }, before, isActive) {
+      onCounts: ({ open, done, failed }, before, isActive) => {
+        if (done > before.done) this.#init.onWork?.(version.file.name);
         if (isActive) one.activeAtMs = Date.now();
         one.open = open;
         version.done += done - before.done;

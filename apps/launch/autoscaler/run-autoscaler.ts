@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic } from '../../../client/connection/index.ts';
 import { readAutoscalerKey, reasonOf } from '../../../client/internal.ts';
 import { followAddress, type NodeAccess, relocateNode } from '../../../node/internal.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import { digestIssuer, signGrant, signInstance } from '../../../protocol/instance-proof.ts';
 import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';
@@ -23,6 +24,8 @@ export interface AutoscalerInit {
   readonly nodes: readonly NodeAccess[];
   readonly signal: AbortSignal;
   readonly note: (line: string) => void;
+  /** Set if specialists are proposed for the folder, which may then be empty. */
+  readonly proposals?: { noteWork(name: string): void } | undefined;
 }
 
 const everyMs = { look: 200, read: 1_000, measure: 5_000, tell: 5_000 } as const;
@@ -34,13 +37,25 @@ const statusReportSchema = z.object({
   owner: z.string().optional(),
 });
 
-export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerInit): Promise<void> {
+export async function runAutoscaler({
+  folder,
+  nodes,
+  signal,
+  note,
+  proposals,
+}: AutoscalerInit): Promise<void> {
   const served: ServedFolder = new ServedFolder(folder, {
     nodes,
     note,
+    onWork: proposals?.noteWork,
     issueProof: (name, did) => signInstance(owner, grant, name, did),
     hasCapacity: (file) => capacityFor(file).capacity > 0,
   });
+  if (served.pools.length === 0 && proposals === undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `${folder} contains no agent file (*.yaml). Run TypeScript and Python with "ampmesh agent dev".`,
+    );
   const capacityFor = (file: ScalingFile) =>
     findCapacity(
       machine,

@@ -23,12 +23,11 @@ export class ServedFolder {
    */
   #missed: readonly string[] = [];
 
-  /** @throws AmpError AMP-1501 for a file that is wrong, AMP-1502 for a folder without any. */
+  /** @throws AmpError AMP-1501 for a file that is wrong. */
   constructor(folder: string, init: Omit<KindPoolInit, 'onVersion'>) {
     this.#folder = resolve(folder);
     this.#init = init;
     this.read();
-    if (this.#pools.size === 0) throw new AmpError('AMP-1502', `${folder} contains no agent file (*.yaml).`);
   }
 
   get pools(): readonly KindPool[] {

@@ -1,0 +1,52 @@
+/** Tells the autoscaler that proposes specialists, if one runs, whether an open request has found somebody. */
+import * as z from 'zod';
+import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+import { digestText } from '../../documents/client/index.ts';
+import type { AskInit, JobResult } from '../job/index.ts';
+
+export const proposerName = `${autoscalerPrefix}proposals`;
+
+/** It has no text, because any agent can take that name. The real one has heard the broadcast. */
+export const requestReportSchema = z.object({
+  digest: z.string(),
+  isMet: z.boolean(),
+  space: z.string().optional(),
+});
+
+/** The job has just read the list of agents. */
+const listAgeMsMax = 5_000;
+
+/** Settles like `answered`. */
+export async function reportRequest(
+  agent: Agent,
+  init: AskInit,
+  answered: Promise<JobResult>,
+): Promise<JobResult> {
+  const restriction = init.only ?? init.needs ?? init.vote ?? init.each ?? init.conversation?.[0];
+  if (init.isPrivate === true || restriction !== undefined) return answered;
+
+  async function send(isMet: boolean, space?: string): Promise<void> {
+    if (!agent.isUp || init.signal?.aborted === true) return;
+    try {
+      const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
+      const content = { digest: digestText(init.query), isMet, ...(space && { space }) };
+      for (const { did, name, isOnline } of items as readonly AttachedAgent[])
+        if (isOnline && name === proposerName) await agent.send({ type: 'answer', to: did, content });
+    } catch (problem) {
+      init.onProblem?.(problem);
+    }
+  }
+
+  try {
+    const result = await answered;
+    if (!isPrivateJob(result.view)) await send(result.contributions.length > 0, result.space);
+    return result;
+  } catch (error) {
+    // Only the error of an open job lists the nearest capabilities.
+    if (error instanceof AmpError && error.code === 'AMP-1406' && 'nearest' in error.facts) await send(false);
+    throw error;
+  }
+}

@@ -1,0 +1,41 @@
+/** Finds the open requests that nobody took, or whose answer was rated bad. */
+import { digestText } from '../../apps/documents/client/index.ts';
+import { requestReportSchema } from '../../apps/jobs/ask/report-request.ts';
+import type { Agent, DeliveredOf } from '../../client/index.ts';
+import { oneLine } from '../../protocol/fence.ts';
+
+/** A rating counts if it comes within this many requests. */
+const rememberedMax = 10_000;
+/** As long as an example of an agent file may be. */
+const requestCharsMax = 500;
+const ratingMin = 0.5;
+
+export function watchUnmet(agent: Agent, onUnmet: (request: string) => void): void {
+  const byDigest = new Map<string, string>();
+  const bySpace = new Map<string, string>();
+
+  agent.subscribe({ types: ['broadcast'] }, (event) => {
+    const { query } = event.message as DeliveredOf<'broadcast'>;
+    remember(byDigest, digestText(query), oneLine(query, requestCharsMax));
+  });
+
+  agent.on('message', (message) => {
+    const report =
+      message.type === 'answer' ? requestReportSchema.safeParse(message.content).data : undefined;
+    const request = report && byDigest.get(report.digest);
+    if (report === undefined || request === undefined) return;
+
+    if (!report.isMet) onUnmet(request);
+    else if (report.space !== undefined) remember(bySpace, report.space, request);
+  });
+
+  agent.subscribe({ topic: 'events', kinds: ['outcome'] }, ({ task, score }) => {
+    const request = bySpace.get(String(task));
+    if (request !== undefined && Number(score) < ratingMin) onUnmet(request);
+  });
+}
+
+function remember(map: Map<string, string>, key: string, request: string): void {
+  map.set(key, request);
+  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+}
