@@ -1,0 +1,5 @@
+(define (problem two-parcels)
+  (:domain delivery)
+  (:objects depot mill shop - place tea flour - parcel)
+  (:init (van-at depot) (road depot mill) (road mill shop) (at tea depot) (at flour mill))
+  (:goal (and (at tea shop) (at flour shop))))
