@@ -29,6 +29,8 @@ export function readAgentFile(
   text = readSaved(path, 'The agent’s file'),
   warn: (line: string) => void = () => undefined,
 ): AgentFile {
+  if (/\.([cm]?[jt]s|py)$/.test(path))
+    throw new AmpError('AMP-1501', `${path} is code, and no agent file. Run it with "ampmesh agent dev".`);
   const yaml = parseAgentYaml(path, text);
   const fields = yaml.toJson() as { tools?: unknown } | null;
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
@@ -37,6 +39,14 @@ export function readAgentFile(
       col: 1,
       what: 'An agent’s file is a list of "field: value" lines; it needs can and model.',
     });
+  if ('run' in fields)
+    failAt(
+      path,
+      yaml.locate(
+        ['run'],
+        'A file with "run" is a command. Start its folder with "ampmesh agent serve" or "ampmesh deploy".',
+      ),
+    );
   for (const warning of yaml.warnings) warn(describeYamlProblem(path, warning));
   if (fields.tools !== undefined)
     fields.tools = [fields.tools].flat().flatMap((entry) => {

@@ -43,7 +43,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   if (listAgentFiles(paths).length === 0)
     throw new AmpError(
       'AMP-1502',
-      `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some.`,
+      `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some. Start YAML files with "ampmesh agent run" or "ampmesh agent serve".`,
     );
   // A service of 0.6.0 runs an added file through this command.
   const isAdded = isSupervised();

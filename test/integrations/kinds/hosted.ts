@@ -25,7 +25,7 @@ export const agent = defineAgent({
         );
       if (op !== 'decide') return performOperation(self.agent, op, given);
 
-      const voters = await self.find(String(given.who), { count: 5 });
+      const voters = await self.find(String(given.who), { count: 3 });
       return String(
         (await self.decide({ question: String(given.question), options: ['yes', 'no'], voters })).outcome,
       );

@@ -54,7 +54,7 @@ export async function startReplicas(
 
   for (const replica of replicas) world.atEnd(replica.stop);
   for (const replica of replicas) {
-await vi.waitUntil(() => replica.health.state !== 'starting', 240_000);
-expect(replica.health.state, replica.health.detail).toBe('running');
-}
+    await vi.waitUntil(() => replica.health.state !== 'starting', 240_000);
+    expect(replica.health.state, replica.health.detail).toBe('running');
+  }
 }
