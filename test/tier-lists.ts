@@ -5,6 +5,7 @@ export const reproductions = [
   'extras/sim/studies/societies.system.test.ts',
   'extras/sim/studies/swarms.system.test.ts',
   'extras/test/agents/big-csv.system.test.ts',
+  'extras/test/agents/large-tables.system.test.ts',
   'extras/test/agents/questions.system.test.ts',
   'extras/test/cli/benchmarks.system.test.ts',
   'extras/test/discovery/dht-simulation.system.test.ts',

@@ -149,7 +149,10 @@ test.each(['award', 'call'])('the gate "%s" holds a call until a person decides'
   await start(shouter, node);
   const caller = await start(user, node);
   for (const verdict of ['deny', 'approve']) {
-    const ended = caller.call(shout, verdict).catch(() => 'refused');
+    // A denied call ends at its deadline.
+    const ended = caller
+      .call(shout, verdict, { timeoutMs: verdict === 'deny' ? 15_000 : 60_000 })
+      .catch(() => 'refused');
     async function list() {
       const all: { id: string; answer?: object }[] = await (await route(node, 'GET', '/approvals')).json();
       return all.filter(({ answer }) => answer === undefined);

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { reportMissing } from '../tiers.ts';
+import { isLong, reportMissing } from '../tiers.ts';
 import { until } from './nodes.ts';
 import { reservePort } from './reserve-port.ts';
 
@@ -12,7 +12,7 @@ const script = join(import.meta.dirname, '../../scripts/serve-test-model.sh');
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'ampmesh-test-models');
 
 export const hasRealLlm = existsSync(join(cache, '360M/ollama/manifests'));
-if (!hasRealLlm) reportMissing('real LLM: run "scripts/serve-test-model.sh prepare" first');
+if (isLong && !hasRealLlm) reportMissing('real LLM: run "scripts/serve-test-model.sh prepare" first');
 
 export interface RealLlm {
   /** The base URL of the OpenAI-compatible API. */

@@ -25,7 +25,12 @@ export function useIntegrationMesh(settings: Partial<NodeInit> = {}) {
   const mesh = nodesInProcess({ openIntegrations, blobBytesMax: 2 ** 26, ...settings });
   const children: ChildProcess[] = [];
   const endings: (() => unknown)[] = [];
-  const home = { PATH: process.env.PATH!, HOME: mesh.folder, AMPMESH_HOME: join(mesh.folder, 'home') };
+  const home = {
+    PATH: process.env.PATH!,
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE!,
+    HOME: mesh.folder,
+    AMPMESH_HOME: join(mesh.folder, 'home'),
+  };
   const envFor = (node: RunningNode) => ({
     ...home,
     AMPMESH_NODE: node.agentUrl,

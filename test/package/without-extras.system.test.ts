@@ -1,4 +1,5 @@
 /** The product in a copy of the project that has no `extras/` folder. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readFirstLine, spawnNode } from '../../node/local/spawn-node.ts';
 import { until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const copy = mkdtempSync(join(tmpdir(), 'ampmesh-without-extras-'));
@@ -36,9 +38,14 @@ afterAll(() => {
   rmSync(copy, { recursive: true, force: true, maxRetries: 3 });
 });
 
-test('the project type-checks, with its tests', async () => {
-  expect(await run(join(root, 'node_modules/typescript/bin/tsc'), '-p', '.', '--checkers', '1')).toBe('');
-}, 600_000);
+// In CI, `tidy.test.ts` checks that nothing imports from extras.
+test.runIf(isLong)(
+  'the project type-checks, with its tests',
+  async () => {
+    expect(await run(join(root, 'node_modules/typescript/bin/tsc'), '-p', '.', '--checkers', '1')).toBe('');
+  },
+  600_000,
+);
 
 test('node, share, search and ask work', async () => {
   children.push((await spawnNode({ command, name: 'one', data: join(copy, 'data'), mesh: 'plain' })).process);

@@ -12,6 +12,9 @@ import { domains, findFaults, tenSteps } from './ten-steps.ts';
 /** Runs at once, each with its step that fails. */
 const failings = [undefined, undefined, 9, 9, 6];
 
+/** The long tier kills until the runs have ended. */
+const killsMax = 12;
+
 test.each(isLong ? await listStores() : (['raft'] as const))(
   '%s: each step is done, accepted and undone once',
   async (kind) => {
@@ -76,7 +79,9 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
     killAndRestart(runnerAt);
     timer = setInterval(() => {
       const up = [...mesh.nodes.keys()].filter((at) => !restarts.has(at));
-      if (up.length > 0) killAndRestart(up[random.below(up.length)]!);
+      // On a busy machine, further kills would only keep the mesh without a majority.
+      if (up.length > (isLong ? 0 : 4) && (isLong || kills < killsMax))
+        killAndRestart(up[random.below(up.length)]!);
     }, 5_000);
     const runs = await Promise.all(ids.map((id) => flows.result(id)));
     const takeovers = runs.reduce((sum, { task }) => sum + task.attempts.length - 1, 0);

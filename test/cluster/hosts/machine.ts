@@ -32,7 +32,8 @@ export class Machine {
     this.host = host;
     this.home = join(folder, host.name);
     this.#command = command;
-    this.#env = { PATH: process.env.PATH, HOME: this.home, TMPDIR: folder };
+    const { PATH, NODE_COMPILE_CACHE } = process.env;
+    this.#env = { PATH, NODE_COMPILE_CACHE, HOME: this.home, TMPDIR: folder };
     mkdirSync(this.home);
   }
 

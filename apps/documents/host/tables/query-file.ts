@@ -43,7 +43,8 @@ async function queryInScratch(file: string | Uint8Array, request: QueryRequest):
 async function runProcess(query: TableQuery): Promise<TableResult> {
   const program = new URL(`./query-worker${extname(import.meta.url)}`, import.meta.url);
   const child = fork(program, {
-    env: {},
+    // Loading its code is most of a small query's time.
+    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(tmpdir(), 'node-compile-cache') },
     execArgv: [],
     stdio: 'ignore',
     timeout: timeMsMax,

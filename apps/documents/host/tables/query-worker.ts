@@ -1,4 +1,5 @@
 /** The process that answers one query. Once the table is loaded, DuckDB can reach no file, network or extension. */
+import { flushCompileCache } from 'node:module';
 import { resultRowsMax, type TableResult } from '../../client/index.ts';
 import { loadTable } from './load-table.ts';
 import type { TableQuery, TableReply } from './query-file.ts';
@@ -11,6 +12,9 @@ setInterval(
   () => process.memoryUsage.rss() > memory.processBytesMax && process.kill(process.pid, 'SIGKILL'),
   memory.checkMs,
 );
+// This process is killed after its reply, so it would never write the cache.
+flushCompileCache();
+
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.once('message', async (query: TableQuery) => {
   const reply: TableReply = await run(query).then(
