@@ -10,6 +10,7 @@ import { exitCodeOf, exitCodes, reportError } from './exit.ts';
 import { note } from './screen.ts';
 
 const helpWords = ['help', '--help', '-h'];
+const versionWords = ['--version', '-V'];
 
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', exitOnOutputError);
@@ -18,9 +19,11 @@ export async function main(args: readonly string[]): Promise<void> {
     separateHost();
     // Before its modules load, which is most of the time that a start takes.
     if (args[0] === 'node' && !args.includes('--help')) markStarting();
-    const program = await createProgram(args[0]);
+    const needsNoCommand = args.every((word) => helpWords.includes(word)) || versionWords.includes(args[0]!);
+    const program = needsNoCommand
+      ? createOverview()
+      : await createProgram(args[0] === 'help' ? args[1] : args[0]);
     if (args[1] === '--all' && helpWords.includes(args[0]!)) return program.outputHelp();
-    if (args.every((word) => helpWords.includes(word))) shortenHelp(program);
     await program.parseAsync([...args], { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -39,10 +42,20 @@ function exitOnOutputError(error: NodeJS.ErrnoException): void {
   process.exit(exitCodes.failure);
 }
 
-function shortenHelp(program: Command): void {
-  program
+/** Returns a program that only lists the main commands. */
+export function createOverview(): Command {
+  const program = createRoot();
+  for (const [heading, modules] of Object.entries(commandGroups)) {
+    program.commandsGroup(`${heading}:`);
+    for (const name of modules.flatMap(({ names }) => names)) {
+      const [usage, summary] = mainCommands[name] ?? [];
+      if (summary !== undefined) program.command(`${name} ${usage}`.trim()).summary(summary);
+    }
+  }
+
+  return program
     .configureHelp({
-      visibleCommands: ({ commands }) => commands.filter((one) => mainCommands.has(one.name())),
+      visibleCommands: ({ commands }) => [...commands],
     })
     .addHelpText(
       'after',
@@ -68,15 +81,14 @@ function describeEmptyDefaults(command: Command): void {
   command.commands.forEach(describeEmptyDefaults);
 }
 
-/** Returns the program with only the command `name`, or with all commands if no command has that name. */
-export async function createProgram(name: string | undefined): Promise<Command> {
+function createRoot(): Command {
   const program = new Command('ampmesh')
     .description('A peer-to-peer mesh for AI agents, with no central orchestrator.')
     .version(readProjectVersion())
     .exitOverride()
     .showHelpAfterError('(add --help for examples)')
     .showSuggestionAfterError(true);
-  program.addHelpText(
+  return program.addHelpText(
     'before',
     `Examples:
   ampmesh demo swarm                          watch agents on several nodes improve one solution
@@ -85,6 +97,11 @@ export async function createProgram(name: string | undefined): Promise<Command> 
   ampmesh sim new my-swarm                    write an experiment
 `,
   );
+}
+
+/** Returns the program with only the command `name`, or with all commands if no command has that name. */
+export async function createProgram(name: string | undefined): Promise<Command> {
+  const program = createRoot();
   // The completion script lists every command.
   const called = commandModules.find(({ names }) => name !== 'completion' && names.includes(name ?? ''));
   for (const [heading, modules] of Object.entries(commandGroups)) {

@@ -2,6 +2,7 @@
  * Builds the programs into few JavaScript files, so that a command starts quickly. The published package leaves out the
  * libraries that face the network or parse files, which users must be able to audit and update.
  */
+
 import {
   copyFileSync,
   cpSync,
@@ -15,10 +16,13 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
+import { loadShippedLexicon } from '../discovery/embed/shipped-lexicon.ts';
 import { extraModules } from '../node/load-extra.ts';
 import { readPackageInfo } from '../node/package-info.ts';
 import { bundlePage } from '../server/web-api/bundle-page.ts';
 import { describeBundle } from './describe-bundle.ts';
+import { dropUnusedChunks } from './drop-unused-chunks.ts';
+import { writeCompiledLexicon } from './precompile-lexicon.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -93,22 +97,50 @@ const banner = `import { createRequire as createRequireForBundle } from 'node:mo
 const require = createRequireForBundle(import.meta.url);
 const distUrl = import.meta.url.replace(/^(.*\\/dist\\/).*/, '$1');`;
 
-/** These export one function, which most commands never call, and take longer to load than Node.js takes to start. */
+/** The functions and classes that we use of libraries which most commands never call, and which are slow to load. */
+const lazyExports: Readonly<Record<string, readonly string[]>> = {
+  'string-width': ['default'],
+  'wrap-ansi': ['default'],
+  'cli-table3': ['default'],
+  chardet: ['analyse'],
+  yaml: [
+    ...['parse', 'parseDocument', 'parseAllDocuments', 'stringify', 'visit', 'LineCounter'],
+    ...['isAlias', 'isMap', 'isNode', 'isPair', 'isScalar', 'isSeq'],
+  ],
+};
+
 const loadOnFirstCall: Plugin = {
   name: 'load-on-first-call',
   setup(hooks) {
-    hooks.onResolve({ filter: /^(string-width|wrap-ansi|cli-table3)$/ }, ({ path, importer, kind }) =>
+    const filter = new RegExp(`^(${Object.keys(lazyExports).join('|')})$`);
+    hooks.onResolve({ filter }, ({ path, importer, kind }) =>
       kind === 'import-statement' && !importer.includes('node_modules')
         ? { path, namespace: 'lazy' }
         : undefined,
     );
-    hooks.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+    hooks.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => {
+      const wrappers = lazyExports[path]!.map(
+        (name) => `function lazy_${name}(...args) {
+          library ??= require('${path}');
+          const real = library.${name} ?? library;
+          return new.target ? new real(...args) : real(...args);
+        }
+        export { lazy_${name} as ${name} };`,
+      );
+      return { resolveDir: root, contents: `let library; ${wrappers.join('')}` };
+    });
+  },
+};
+
+const lexiconFolder = 'discovery/embed/table/';
+
+const readPrecompiledLexicon: Plugin = {
+  name: 'read-precompiled-lexicon',
+  setup(hooks) {
+    hooks.onLoad({ filter: /shipped-lexicon\.ts$/ }, () => ({
       resolveDir: root,
-      contents: `let loaded;
-        export default function (...args) {
-          loaded ??= require('${path}').default ?? require('${path}');
-          return new.target ? new loaded(...args) : loaded(...args);
-        }`,
+      contents: `import { readCompiledLexicon } from './scripts/precompile-lexicon.ts';
+        export const loadShippedLexicon = () => readCompiledLexicon(new URL('${lexiconFolder}', distUrl));`,
     }));
   },
 };
@@ -151,6 +183,7 @@ export async function buildCommand(folder: string, isPublished = false): Promise
     banner: { js: banner },
     plugins: [
       loadOnFirstCall,
+      readPrecompiledLexicon,
       ...(isPublished ? [leaveOutDependencies] : []),
       {
         name: 'own-address',
@@ -167,6 +200,11 @@ export async function buildCommand(folder: string, isPublished = false): Promise
     ],
     logLevel: 'error',
   });
+  dropUnusedChunks(root, metafile);
+  // Node.js looks up the nearest manifest for each import, which is slow if that has `exports`.
+  writeFileSync(join(folder, 'dist/chunks/package.json'), '{ "type": "module" }\n');
+  writeCompiledLexicon(join(folder, 'dist', lexiconFolder), loadShippedLexicon());
+
   const inputs = Object.keys(metafile.inputs).map((path) => join(root, path));
   for (const page of globSync('web/**/*.page.ts', { cwd: root })) {
     const to = join(folder, 'dist', page.replace(/\.ts$/, '.js'));

@@ -91,9 +91,30 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
 
 export const commandModules: readonly CommandModule[] = Object.values(commandGroups).flat();
 
-/** The commands that `ampmesh --help` lists. `ampmesh help --all` lists the others too. */
-export const mainCommands: ReadonlySet<string> = new Set([
-  ...['up', 'down', 'invite', 'add', 'deploy', 'status'],
-  ...['demo', 'ask', 'trial', 'open'],
-  ...['agent', 'queue', 'build', 'doctor', 'sim'],
-]);
+/**
+ * The usage and summary of the commands that `ampmesh --help` lists, so that it loads none of them. `test/cli/help.test.ts`
+ * compares them with the commands. `ampmesh help --all` lists the others too.
+ */
+export const mainCommands: Readonly<Record<string, readonly [usage: string, summary: string]>> = {
+  up: ['[options] [link]', 'create or join a mesh, and keep this machine in it, also after a reboot'],
+  down: ['', 'stop the service, also for later reboots. "ampmesh up" brings everything back'],
+  invite: ['[options] [label]', 'print a link with which one more machine can join'],
+  add: ['[options] [target]', 'keep a folder shared, or an agent or a worker running'],
+  deploy: ['', "run a project's agents on the machines that allow it, and upgrade them"],
+  status: [
+    '[options]',
+    "show everything that runs on this machine, the mesh's deployments, and their health",
+  ],
+  demo: ['[options] [jobs...]', 'start an example mesh on this machine, and ask it'],
+  ask: ['[options] [intent]', 'ask the agents of the mesh and print their answer'],
+  trial: [
+    '[options] [first] [second]',
+    'score the agents on cases with known answers, or compare two of them',
+  ],
+  open: ['[options]', "print a sign-in link for the node's web UI"],
+  agent: ['', 'create, run and manage agents'],
+  queue: ['', 'manage durable task queues'],
+  build: ['[options] [goal]', 'let agents build software, or search for the version with the best score'],
+  doctor: ['[options]', "check a node's clock, network, peers and disk, and suggest fixes"],
+  sim: ['', 'run experiments in the simulator'],
+};

@@ -14,18 +14,8 @@ import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
-import {
-  askService,
-  awaitService,
-  environmentFile,
-  serviceFile,
-} from '../../server/service/service-client.ts';
-import {
-  type PartEntry,
-  readServiceState,
-  readServiceVariables,
-  saveServiceVariables,
-} from '../../server/service/service-file.ts';
+import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
+import { type PartEntry, readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { planFolder } from '../access/planned-changes.ts';
 import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
 import { refuseBreakingChange } from '../access/show.ts';
@@ -37,6 +27,7 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
+import { saveVariables } from './save-variables.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -253,22 +244,6 @@ export async function saveSecretsNamedIn(settingsJson: string): Promise<void> {
       ),
     );
   await saveVariables(names.filter((name) => process.env[name] !== undefined));
-}
-
-/** @throws AmpError AMP-1502 for a variable that is not set */
-export async function saveVariables(names: readonly string[]): Promise<void> {
-  const missing = names.find((name) => process.env[name] === undefined);
-  if (missing !== undefined)
-    throw new AmpError(
-      'AMP-1502',
-      `--env takes the name of a variable, and ${missing.split('=')[0]} is not set.`,
-    );
-  if (names.length === 0) return;
-  const saved = await saveServiceVariables(
-    Object.fromEntries(names.map((name) => [name, process.env[name]!])),
-  );
-  if (saved.length > 0 && existsSync(environmentFile()))
-    note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
 }
 
 function report(part: PartStatus, flags: AddFlags): void {

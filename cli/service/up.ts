@@ -33,9 +33,9 @@ import { type SettingName, settings, toVariable } from '../../server/settings.ts
 import { printProblems } from '../commands/status.ts';
 import { exitCodes } from '../exit.ts';
 import { command, json, note, print } from '../screen.ts';
-import { saveVariables } from './add.ts';
 import { type ChosenMesh, chooseMesh } from './choose-mesh.ts';
 import { printLogLine } from './logs.ts';
+import { saveVariables } from './save-variables.ts';
 
 export interface UpFlags {
   readonly name?: string;

@@ -9,10 +9,11 @@
  * vectors need not be sent.
  */
 import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/index.ts';
-import { drawConceptCodes } from './concept-codes.ts';
+import { type CompiledLexicon, compileLexicon, shippedCodeSettings } from './compile-lexicon.ts';
 import { hashText } from './hash.ts';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
+import { loadShippedLexicon } from './shipped-lexicon.ts';
 import { tokenize } from './tokenize.ts';
 import { createVocabulary, type Postings, type Vocabulary, type WordMeaning } from './vocabulary.ts';
 
@@ -64,9 +65,9 @@ export interface BuiltinSettings {
 /** Chosen on one half of the labelled queries; see README.md. */
 export const builtinSettings: BuiltinSettings = {
   dimensions: builtinDimensions,
-  conceptDimensions: 192,
+  conceptDimensions: shippedCodeSettings.dimensions,
   conceptShare: 0.75,
-  inheritedShare: 0.2,
+  inheritedShare: shippedCodeSettings.inheritedShare,
   insidePhrase: 0.35,
   loosePair: 0.5,
   loneDomain: 0.8,
@@ -79,19 +80,26 @@ export const builtinSettings: BuiltinSettings = {
 let shared: BuiltinEmbedder | undefined;
 
 /**
- * Creates the embedder. Calls without `init` share the tables, which take about 10 MB and 100 ms to build. The word
+ * Creates the embedder. Calls without `init` share the tables, which take about 10 MB. The word
  * cache affects only speed, never the vectors.
  */
 export function createBuiltinEmbedder(init?: BuiltinInit): BuiltinEmbedder {
   if (init === undefined) {
-    shared ??= createBuiltinEmbedder({});
+    shared ??= createEmbedder(loadShippedLexicon(), builtinSettings);
     return { ...shared };
   }
   const settings = { ...builtinSettings, ...init.settings };
   const concepts = init.concepts ?? readLexicon(lexiconSources);
+  const { conceptDimensions: dimensions, inheritedShare } = settings;
+  return createEmbedder(compileLexicon(concepts, { dimensions, inheritedShare }), settings);
+}
+
+function createEmbedder(
+  { concepts, codes, tables }: CompiledLexicon,
+  settings: BuiltinSettings,
+): BuiltinEmbedder {
   const dimensions = settings.conceptDimensions;
-  const codes = drawConceptCodes(concepts, { dimensions, inheritedShare: settings.inheritedShare });
-  const reader = new TextReader(concepts, createVocabulary(concepts), settings);
+  const reader = new TextReader(concepts, createVocabulary(tables), settings);
 
   const embedInto = (text: string, out: Float32Array): void => {
     out.fill(0);
@@ -129,11 +137,11 @@ class TextReader {
   readonly #isTouched: Uint8Array;
   readonly #domainSum: Float64Array;
   readonly #domainOf: Int32Array;
-  readonly #concepts: readonly LexiconConcept[];
+  readonly #concepts: CompiledLexicon['concepts'];
   readonly #vocabulary: Vocabulary;
   readonly #settings: BuiltinSettings;
 
-  constructor(concepts: readonly LexiconConcept[], vocabulary: Vocabulary, settings: BuiltinSettings) {
+  constructor(concepts: CompiledLexicon['concepts'], vocabulary: Vocabulary, settings: BuiltinSettings) {
     this.#concepts = concepts;
     this.#vocabulary = vocabulary;
     this.#settings = settings;

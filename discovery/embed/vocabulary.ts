@@ -42,9 +42,7 @@ const repairedLengthMin = 5;
 const repairedWeight = 0.7;
 const compoundWeight = 0.8;
 
-/** Build the look-up tables; about 50 ms for 10,000 terms. */
-export function createVocabulary(concepts: readonly LexiconConcept[]): Vocabulary {
-  const tables = buildTables(concepts);
+export function createVocabulary(tables: Tables): Vocabulary {
   const cache = new Map<string, WordMeaning>();
   return {
     phrase: (stems) => tables.phrases.get(stems),
@@ -61,7 +59,7 @@ export function createVocabulary(concepts: readonly LexiconConcept[]): Vocabular
   };
 }
 
-interface Tables {
+export interface Tables {
   readonly bySurface: Map<string, number[]>;
   readonly byStem: Map<string, number[]>;
   readonly phrases: Map<string, number[]>;
@@ -72,7 +70,7 @@ interface Tables {
   deletions?: Deletions;
 }
 
-function buildTables(concepts: readonly LexiconConcept[]): Tables {
+export function buildTables(concepts: readonly LexiconConcept[]): Tables {
   const tables: Tables = {
     bySurface: new Map(),
     byStem: new Map(),
@@ -95,6 +93,7 @@ function addTerm(tables: Tables, text: string, concept: number, weight: number):
   const words = tokenize(text).filter((word) => word !== clauseMark);
   const kept = words.filter((word) => !phraseFillers.has(word));
   const spoken = kept.length > 0 ? kept : words;
+  if (spoken.length === 0) return;
   if (spoken.length === 1) {
     point(tables.bySurface, spoken[0]!, concept, weight);
     point(tables.byStem, stem(spoken[0]!), concept, weight);

@@ -79,7 +79,7 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
   };
 }
 
-function publicHalf(privateKey: KeyObject): Uint8Array {
+export function publicHalf(privateKey: KeyObject): Uint8Array {
   const der = createPublicKey(privateKey).export({ format: 'der', type: 'spki' });
   return new Uint8Array(der.subarray(publicKeyHeader.length));
 }

@@ -4,10 +4,10 @@ import {
   circuitRelayServer,
   circuitRelayTransport,
 } from '@libp2p/circuit-relay-v2';
-import { generateKeyPairFromSeed } from '@libp2p/crypto/keys';
+import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { type GossipSub, gossipsub } from '@libp2p/gossipsub';
 import { type Identify, identify } from '@libp2p/identify';
-import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface';
+import type { ConnectionGater, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface';
 import { type KadDHT, kadDHT } from '@libp2p/kad-dht';
 import { type Ping, ping } from '@libp2p/ping';
 import { tcp } from '@libp2p/tcp';
@@ -18,10 +18,12 @@ import type { Registry } from 'prom-client';
 import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
+import { publicHalf } from './ed25519-keys.ts';
 import { gossipOptions } from './gossip-settings.ts';
 import { answerInvitations, type InvitationReply, type InvitationRequest } from './invitation-protocol.ts';
 import { leanNoise, verifyWithSodium } from './libp2p-patches/small-packets.ts';
 import { parseNodeId, toNodeId } from './node-id.ts';
+import { readPrivateKey } from './signing/private-key.ts';
 
 /** Maximum number of unread bytes that a peer can make this node buffer for one stream. */
 const streamWindowBytes = 1024 * 1024;
@@ -77,7 +79,9 @@ export type MeshLibp2p = Libp2p<NodeServices>;
 export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
   const { listen, announce, connectionsMax, dialTimeoutMs, onInvitation } = settings;
   const optional = await loadOptionalModules(settings);
-  const privateKey = await generateKeyPairFromSeed('Ed25519', settings.seed);
+  // libp2p would derive the public key in JavaScript, after computing a large table.
+  const publicKey = publicHalf(readPrivateKey(settings.seed));
+  const privateKey = privateKeyFromRaw(Uint8Array.of(...settings.seed, ...publicKey)) as Ed25519PrivateKey;
   verifyWithSodium(privateKey.publicKey);
   return createLibp2p<NodeServices>({
     start: false,

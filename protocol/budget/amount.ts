@@ -1,5 +1,5 @@
 /** Amounts of the resources that agents consume, in which budgets are granted, split, spent and returned. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** No amount may reach 2^52, so that the sum of two is still exact. */
 export const amountMax = 2 ** 52 - 1;

@@ -3,7 +3,7 @@
  * lines with a count and a concurrency, and answers each with the latencies of that many calls.
  */
 import { createInterface } from 'node:readline';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { NodeAddress } from '../../../client/index.ts';
 import { listReleases } from '../lookup-mesh.ts';
 

@@ -1,7 +1,7 @@
 /** Reads a labelled agent-search set: `agents.jsonl` and `queries.jsonl` in one folder. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
 
 const agentSchema = z.looseObject({

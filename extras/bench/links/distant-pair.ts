@@ -1,6 +1,6 @@
 /** Two node processes at the ends of a slow line, with a caller on the near one and a worker on the far one. */
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { spawnNode } from '../../../node/local/spawn-node.ts';
 import { type LineShape, startSlowLine } from '../../../sim/live/slow-line.ts';
 import type { Release } from '../lookup-mesh.ts';

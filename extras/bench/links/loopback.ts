@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { quantileOf, sortedOf } from '../../../analysis/statistics.ts';
 import { createSimRng } from '../../../sim/shell/index.ts';
 import { type Release, startLookupLlm, startMesh } from '../lookup-mesh.ts';

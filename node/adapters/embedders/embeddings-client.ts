@@ -11,7 +11,7 @@ import {
   timeout,
   wrap,
 } from 'cockatiel';
-import { z } from 'zod';
+import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
 import { modelHeaders } from '../../../protocol/shared-models.ts';
 import { proxyFetch } from '../proxy-fetch.ts';
