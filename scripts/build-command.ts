@@ -188,6 +188,9 @@ export async function buildCommand(folder: string, isPublished = false): Promise
     mkdirSync(dirname(to), { recursive: true });
     if (from !== to) copyFileSync(from, to);
   }
+  // These run unbundled, because they must start as fast as Node.js does.
+  for (const path of globSync('cli/**/*.cjs', { cwd: root }))
+    cpSync(join(root, path), join(folder, 'dist', path));
   for (const [old, path] of Object.entries(movedPrograms)) {
     const to = join(folder, 'dist', `${old}.js`);
     mkdirSync(dirname(to), { recursive: true });
