@@ -79,6 +79,9 @@ export const embedderFeature = 'embedder/';
 /** A `join` feature: the agent's key is used for one short program, so nodes need not remember the agent. */
 export const transientFeature = 'transient';
 
+/** On the skills and the current work that a coding assistant announces. */
+export const assistantTag = 'amp/assistant';
+
 /** Under `ext` of a request or an award: the git commit that the requester has checked out. Coding agents start from it. */
 export const baseCommitMark = 'amp/base-commit';
 /** Under `ext` of an offer: the agent changes code, so a job hires only one such agent. */

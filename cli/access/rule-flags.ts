@@ -1,4 +1,5 @@
 /** `--with` and `--daily` for agents, commands and queues. */
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { attachPartRule, dailySchema } from '../../protocol/privacy/index.ts';
 
@@ -21,6 +22,15 @@ export function readRuleFlags(flags: RuleFlags) {
   // The service would find an invalid list only when it starts the part.
   attachPartRule('', rule);
   return rule;
+}
+
+/** Attaches the rule to each node's token. @throws AmpError AMP-1502 */
+export function applyRuleFlags(nodes: readonly NodeAccess[], flags: RuleFlags): readonly NodeAccess[] {
+  const rule = attachPartRule('', readRuleFlags(flags));
+  // Another node of this machine would be used with its own token, which has no rule.
+  return rule === ''
+    ? nodes
+    : nodes.map((node) => ({ ...node, token: node.token + rule, foundAmong: undefined }));
 }
 
 export function describePartRule({

@@ -11,6 +11,7 @@ import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
+import { applyRuleFlags, type RuleFlags } from '../access/rule-flags.ts';
 import { definesAgents } from '../agent/dev/source-files.ts';
 import { addCareCommands } from '../agent/index.ts';
 import { addServeFolderCommand } from '../agent/serve-folder-command.ts';
@@ -21,7 +22,7 @@ import { json, note, noteService, print, progressBar } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
 import { tuneCompiler } from '../tune-compiler.ts';
 
-interface RunFlags {
+interface RunFlags extends RuleFlags {
   readonly node?: string;
   readonly token?: string;
   readonly tokenFile?: string;
@@ -84,6 +85,11 @@ export function addAgentCommand(program: Command): void {
       '--name <name>',
       'base name of the agents. Each agent gets a number, so "writer" becomes "writer-0" (default: the file\'s name)',
     )
+    .option(
+      '--with <people>',
+      'the people and groups that may send the agents work (default: the whole mesh)',
+    )
+    .option('--daily <n>', "limit each person's requests in a UTC day")
     .option('--count <n>', 'number of agents to run on this machine', '1')
     .option(
       '--first <n>',
@@ -178,7 +184,7 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   if (definesAgents(path))
     throw new AmpError('AMP-1502', `${path} defines agents. Run them with "ampmesh agent dev ${path}".`);
   const behaviour = loadBehaviour(path, onePoint(flags.set));
-  const nodes = findNodes(flags, 'agent');
+  const nodes = applyRuleFlags(findNodes(flags, 'agent'), flags);
   const abort = stopOnSignals(seconds);
   const report = await runBehaviourAgents({
     behaviour,
@@ -250,7 +256,7 @@ async function closeAll(kinds: readonly AgentKind[]): Promise<void> {
 /** Runs until Ctrl-C, on a node of its own if this machine has none. */
 export async function runAgentsOf(
   kinds: readonly AgentKind[],
-  flags: NodeChoice & Pick<RunFlags, 'name' | 'first'>,
+  flags: NodeChoice & Pick<RunFlags, 'name' | 'first' | 'with' | 'daily'>,
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
 ): Promise<void> {
   const abort = stopOnSignals(told.seconds);
@@ -264,7 +270,7 @@ export async function runAgentsOf(
   try {
     if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
       stopNode = await startOwnNode(abort.signal);
-    const nodes = findNodes(flags, 'agent');
+    const nodes = applyRuleFlags(findNodes(flags, 'agent'), flags);
     noteService();
     tuneCompiler();
     runs = kinds.map((kind) =>

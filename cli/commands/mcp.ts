@@ -12,6 +12,7 @@ export function addMcpCommand(program: Command): void {
       `Examples:
   ampmesh mcp install                          add the mesh to the assistants that you have; asks first
   ampmesh mcp install claude --name anna       to one of them, under a name of your choice
+  ampmesh mcp install --share work,lessons,graph --wake all
   ampmesh mcp install --undo
   claude mcp add ampmesh -- npx ampmesh mcp    by hand; "ampmesh mcp" speaks MCP on stdin and stdout
 
@@ -30,6 +31,37 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
       '--files <folder>',
       'the assistant may attach files only from this folder (default: the current folder)',
     )
+    .option(
+      '--share <kinds>',
+      'what the assistant shares by itself, separated by commas: work (repository and edited files), lessons, graph (lessons on every node), memory (its memory files), queries (automatic searches at colleagues) (default: none)',
+    )
+    .option(
+      '--wake <people>',
+      'who may wake the idle assistant: all, me, or people and groups (default: nobody)',
+    )
+    .option('--daily <n>', 'how often each person may wake it in a day (default: 10)')
+    .option('--wake-auto', 'also wake it in a mode that runs commands without asking you')
+    .option(
+      '--exchange <n>',
+      'messages in a row without a person, after which the next is held (default: 16)',
+    )
+    .addOption(
+      new Option(
+        '--tools <list>',
+        'the tools that are listed. The tool "more" calls the others (default: few in a new installation, otherwise all)',
+      ).choices(['few', 'all']),
+    )
+    .addOption(
+      new Option('--assistant <name>', 'the assistant whose hooks to answer. "mcp install" sets it').choices([
+        'claude',
+        'cursor',
+        'vscode',
+        'codex',
+        'gemini',
+        'qwen',
+        'opencode',
+      ]),
+    )
     .action(async (flags: McpFlags) => (await import('../mcp/stdio.ts')).serveAssistant(flags));
   mcp
     .command('install')
@@ -37,6 +69,10 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     .argument(
       '[assistant...]',
       'one or more of: claude, cursor, vscode, codex, gemini, qwen, opencode (default: every assistant that has settings on this machine)',
+    )
+    .option(
+      '--with <people>',
+      "the people and groups that may read this machine's lessons and memory files (default: as before, or the whole mesh)",
     )
     .option('--yes', 'change the settings without asking for confirmation')
     .option('--undo', "remove ampmesh and its hooks from the assistants' settings")
@@ -56,7 +92,7 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
   mcp
     .command('hook')
     .summary(
-      'notify an assistant that messages or tasks are waiting. "mcp install" configures the assistant to run this command',
+      'notify an assistant that messages or tasks are waiting. Installations of release 0.6.0 and earlier run this command',
     )
     .addArgument(
       new Argument(

@@ -1,4 +1,5 @@
 /** The locations and formats of assistants' MCP settings, and how to edit one entry without changing the rest. */
+
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -15,6 +16,7 @@ import {
   visit,
 } from 'jsonc-parser';
 import { parse as parseToml, stringify as writeToml } from 'smol-toml';
+import type { HookEvent } from '../../server/assistants/adapters/adapter.ts';
 
 export interface AssistantSettings {
   readonly title: string;
@@ -43,8 +45,8 @@ export interface HookSettings {
   readonly file: string;
   /** Codex, Gemini CLI and Qwen Code follow Claude Code's format. `text` is for the opencode plugin. */
   readonly format: 'claude' | 'cursor' | 'text';
-  /** The assistant's names for the start of a session and the end of a turn. */
-  readonly events: { readonly start: string; readonly end: string };
+  /** The assistant's names for the events that it has. */
+  readonly events: Readonly<Partial<Record<HookEvent, string>>>;
 }
 
 const applicationData: Partial<Record<NodeJS.Platform, string>> = {
@@ -54,7 +56,14 @@ const applicationData: Partial<Record<NodeJS.Platform, string>> = {
 const code = `${applicationData[process.platform] ?? '.config'}/Code/User`;
 const xdg = { name: 'XDG_CONFIG_HOME', replaces: '.config' };
 const more = { type: 'stdio' };
-const events = { start: 'SessionStart', end: 'Stop' };
+const events = {
+  start: 'SessionStart',
+  prompt: 'UserPromptSubmit',
+  before: 'PreToolUse',
+  after: 'PostToolUse',
+  end: 'Stop',
+};
+const failed = 'PostToolUseFailure';
 
 export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
   claude: {
@@ -64,14 +73,18 @@ export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
     servers: 'mcpServers',
     more,
     variable: { name: 'CLAUDE_CONFIG_DIR', replaces: '.claude' },
-    hooks: { file: '.claude/settings.json', format: 'claude', events },
+    hooks: { file: '.claude/settings.json', format: 'claude', events: { ...events, failed, wait: 'Stop' } },
   },
   cursor: {
     title: 'Cursor',
     file: '.cursor/mcp.json',
     folder: '.cursor',
     servers: 'mcpServers',
-    hooks: { file: '.cursor/hooks.json', format: 'cursor', events: { start: 'sessionStart', end: 'stop' } },
+    hooks: {
+      file: '.cursor/hooks.json',
+      format: 'cursor',
+      events: { start: 'sessionStart', prompt: 'beforeSubmitPrompt', after: 'postToolUse', end: 'stop' },
+    },
   },
   vscode: {
     title: 'VS Code',
@@ -94,7 +107,17 @@ export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
     file: '.gemini/settings.json',
     folder: '.gemini',
     servers: 'mcpServers',
-    hooks: { file: '.gemini/settings.json', format: 'claude', events: { ...events, end: 'AfterAgent' } },
+    hooks: {
+      file: '.gemini/settings.json',
+      format: 'claude',
+      events: {
+        ...events,
+        prompt: 'BeforeAgent',
+        before: 'BeforeTool',
+        after: 'AfterTool',
+        end: 'AfterAgent',
+      },
+    },
   },
   qwen: {
     title: 'Qwen Code',
@@ -104,7 +127,7 @@ export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
     // Otherwise the model has to search for the tools before it sees them.
     more: { alwaysLoadTools: true },
     variable: { name: 'QWEN_HOME', replaces: '.qwen' },
-    hooks: { file: '.qwen/settings.json', format: 'claude', events },
+    hooks: { file: '.qwen/settings.json', format: 'claude', events: { ...events, failed } },
   },
   opencode: {
     title: 'opencode',
@@ -114,7 +137,7 @@ export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
     more: { type: 'local' },
     variable: xdg,
     toEntry: ({ command, args, env }) => ({ command: [command, ...args], ...(env && { environment: env }) }),
-    hooks: { file: '.config/opencode/plugins/ampmesh.js', format: 'text', events: { start: '', end: '' } },
+    hooks: { file: '.config/opencode/plugins/ampmesh.js', format: 'text', events: {} },
   },
 };
 

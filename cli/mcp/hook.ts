@@ -1,16 +1,24 @@
 /**
  * `ampmesh mcp hook`: tells an assistant about waiting work at the start of a session and at the end of a turn. It mentions
- * each item once per session, prints nothing otherwise, and never fails the assistant's turn.
+ * each item once per session, prints nothing otherwise, and never fails the assistant's turn. Installations of release 0.6.0
+ * and earlier run it. Later ones run `ampmesh-hook.cjs`.
  */
+
 import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import * as z from 'zod';
-import { Board, findBoard, findReadyTask } from '../../apps/build/board/index.ts';
+import { Board, findBoard } from '../../apps/build/board/index.ts';
 import { readWorkerName } from '../../apps/build/git/index.ts';
 import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
+import {
+  listBoardReminders,
+  listInboxReminders,
+  type Reminder,
+  toMessage,
+} from '../../server/assistants/reminders.ts';
 import { findNodes } from '../find-nodes.ts';
 import { json, print } from '../screen.ts';
 import type { McpFlags } from './stdio.ts';
@@ -19,12 +27,6 @@ import { findWaitingWork, type WaitingWork } from './waiting-work.ts';
 export interface HookFlags extends McpFlags {
   readonly format: 'claude' | 'cursor' | 'text';
   readonly ampmeshHome?: string;
-}
-
-interface Reminder {
-  /** It is shown if one of these is new to the session. */
-  readonly keys: readonly string[];
-  readonly line: string;
 }
 
 const inputSchema = z.object({
@@ -60,11 +62,11 @@ export async function runHook(event: 'start' | 'end', flags: HookFlags): Promise
 
   const work = findWaitingWork(folder, flags.name);
   // Most folders have no board and most machines run no node, and neither is worth a message after every turn.
-  const board = await listBoardReminders(flags.files ?? folder, work, flags).catch(() => []);
+  const board = await readBoard(flags.files ?? folder, work, flags).catch(() => []);
   const reminders = [...listInboxReminders(work), ...board];
   const lines = keepNew(reminders, `${input.session_id ?? input.conversation_id ?? folder} ${event}`);
   if (lines.length === 0) return;
-  const message = `ampmesh: ${lines.join(' ')}`;
+  const message = toMessage(lines);
   if (flags.format === 'text') return print(message);
   if (flags.format === 'cursor')
     return print(json(event === 'start' ? { additional_context: message } : { followup_message: message }));
@@ -72,16 +74,7 @@ export async function runHook(event: 'start' | 'end', flags: HookFlags): Promise
   print(json(event === 'start' ? context : { decision: 'block', reason: message }));
 }
 
-function listInboxReminders(work: WaitingWork | undefined): Reminder[] {
-  const { unread = [], endedJobs = [] } = work ?? {};
-  return [
-    { keys: unread, line: `Your inbox has ${unread.length} unread. Call read_inbox.` },
-    ...endedJobs.slice(-5).map((id) => ({ keys: [id], line: `Job ${id} has ended. Call job with this id.` })),
-  ];
-}
-
-/** No text of another agent is included, because assistants treat a hook's output like their user's words. */
-async function listBoardReminders(
+async function readBoard(
   folder: string,
   work: WaitingWork | undefined,
   flags: HookFlags,
@@ -92,18 +85,7 @@ async function listBoardReminders(
   const agent = await connectAgent({ nodes, key, name: 'asker', transient: true, reconnectMs: timeoutMs });
   const timer = setTimeout(() => agent.close(), timeoutMs);
   try {
-    const { first, readyCount, working } = await findReadyTask(
-      new Board(name, { agent: async () => agent, timeoutMs }),
-    );
-    const held = working.filter(({ lease }) => lease?.worker === work?.did);
-    if (held.length > 0)
-      return held.map(({ id, fencing }) => ({
-        keys: [`held ${id} ${fencing}`],
-        line: `You hold the board's task ${id}. When you stop working on it, call update_task to hand it in, ask a question or give it back.`,
-      }));
-    if (first === undefined) return [];
-    const line = `This repository's task board has ${readyCount} ready. Unless your user wants something else, call take_task.`;
-    return [{ keys: [`ready ${first.id} ${first.reason ?? ''}`], line }];
+    return await listBoardReminders(new Board(name, { agent: async () => agent, timeoutMs }), work?.did);
   } finally {
     clearTimeout(timer);
     agent.close();

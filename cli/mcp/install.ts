@@ -1,11 +1,16 @@
 /** `ampmesh mcp install`: show what would change in the assistants' settings, and write it on consent. */
+
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { readConsent } from '../../server/assistants/consent.ts';
+import { registryFolder } from '../../server/assistants/hook-socket.ts';
+import { readRuleFlags } from '../access/rule-flags.ts';
 import { confirm } from '../confirm.ts';
+import { readEditable } from '../edit-file.ts';
 import { exitCodes } from '../exit.ts';
 import { command, note, print } from '../screen.ts';
 import {
@@ -14,13 +19,25 @@ import {
   type HookSettings,
   locateSettings,
   type ServerEntry,
+  splitSettings,
 } from './assistant-settings.ts';
-import { type HookCommand, showHookCommand } from './hook-settings.ts';
+import { type HookCommand, showHookCommand, wakesFlag } from './hook-settings.ts';
+import {
+  askForConsent,
+  checkConsent,
+  describeConsent,
+  isFolderShared,
+  prepareMemoryCopies,
+  shareFolder,
+  unshareFolder,
+  usesFolder,
+} from './install-consent.ts';
 import { planChange, planHookChange } from './settings-change.ts';
 import type { McpFlags } from './stdio.ts';
 
 export interface InstallFlags extends McpFlags {
   readonly home?: string;
+  readonly with?: string;
   readonly yes?: boolean;
   readonly undo?: boolean;
   readonly hooks?: boolean;
@@ -32,28 +49,81 @@ export async function installInAssistants(named: readonly string[], flags: Insta
   const locate = (name: string) =>
     locateSettings(assistantSettings[name]!, home, flags.home === undefined ? process.env : {});
   const chosen = chooseAssistants(named, home, locate);
-  const entry = flags.undo === true ? undefined : entryOf(flags);
-  const hook = entry === undefined || flags.hooks === false ? undefined : hookOf(entry);
-  const changes = chosen.flatMap((name) => showChanges(locate(name), entry, hook));
-  if (changes.length > 0) {
+  const isUndo = flags.undo === true;
+  const hasHooks = !isUndo && flags.hooks !== false;
+
+  const isUndecided = (flags.share ?? flags.wake ?? flags.with ?? flags.yes) === undefined;
+  const decided = {
+    ...flags,
+    ...(isUndecided && hasHooks && process.stdin.isTTY && (await askForConsent())),
+  };
+  const consent = readConsent(isUndo ? {} : decided);
+  const audience = readRuleFlags({ with: flags.with }).with;
+  await checkConsent(consent, audience, hasHooks);
+
+  const changes = chosen.flatMap((name) => {
+    const settings = locate(name);
+    if (isUndo) return showChanges(settings, undefined, undefined);
+
+    const tools = flags.tools ?? chooseTools(readInstalled(settings));
+    const entry = entryOf({ ...decided, tools, assistant: hasHooks ? name : undefined });
+    const writes = showChanges(
+      settings,
+      entry,
+      hasHooks ? hookOf(name, consent.wakers.length > 0) : undefined,
+    );
+    print(...describeConsent(name, consent, audience).map((line) => `  ${line}`));
+    return writes;
+  });
+
+  const changesFolder = usesFolder(consent) && (audience !== undefined || !isFolderShared());
+  if (changes.length > 0 || changesFolder) {
     if (flags.yes !== true && !(await confirm('Write this?'))) {
       process.exitCode = exitCodes.failure;
       return note('Nothing was written. Answer y, or add --yes.');
     }
+
+    if (changesFolder) await shareFolder(audience);
     for (const write of changes) write();
+    for (const name of chosen) prepareMemoryCopies(name, consent.shares.has('memory'));
+    const isSharing = (name: string) =>
+      usesFolder(readConsent({ share: readInstalled(locate(name))?.share }));
+    if (isFolderShared() && !Object.keys(assistantSettings).some(isSharing)) await unshareFolder();
+
     print(
-      entry === undefined
+      isUndo
         ? 'Undone.'
         : 'Installed. Restart the assistant, and ask it which agents are in the mesh. To uninstall, run this command with --undo.',
     );
   }
-  if (hook !== undefined && chosen.includes('codex'))
+
+  if (hasHooks && chosen.includes('codex'))
     print('Codex runs a new hook only after you trust it with /hooks.');
-  if (entry !== undefined && chosen.includes('claude'))
+  if (consent.wakers.length > 0)
+    print('To let it answer while you are away, always allow its tools read_inbox and send_message.');
+  else if (!isUndo && chosen.includes('claude'))
     print(
       'To let messages wake an idle Claude Code, start it like this (channels are a research preview):',
       command('claude', '--dangerously-load-development-channels', 'server:ampmesh'),
     );
+}
+
+/** The choices in an assistant's settings, or `undefined` if ampmesh is not installed there. */
+function readInstalled(settings: AssistantSettings) {
+  try {
+    const { entry } = splitSettings(settings, readEditable(settings.file).text);
+    const words = [entry?.command, entry?.args].flat().map(String);
+    const read = (flag: string) => (words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined);
+    return entry && { share: read('--share'), tools: read('--tools') };
+  } catch {
+    // `showChanges` reports settings that cannot be read.
+    return undefined;
+  }
+}
+
+/** An earlier installation keeps its list, because the user's prompts and permissions may name any tool. */
+function chooseTools(installed: ReturnType<typeof readInstalled>): 'few' | 'all' {
+  return installed === undefined || installed.tools === 'few' ? 'few' : 'all';
 }
 
 function chooseAssistants(
@@ -78,13 +148,26 @@ function chooseAssistants(
 }
 
 /** Builds the server entry with absolute paths, because an editor starts servers in any folder and without the shell's PATH. */
-function entryOf({ name, node, token, tokenFile, files }: InstallFlags): ServerEntry {
+function entryOf(flags: InstallFlags): ServerEntry {
+  const { name, node, token, tokenFile, files, assistant, tools, share, wake, daily, exchange } = flags;
   if (token !== undefined)
     throw new AmpError('AMP-1502', 'A token must not be written into the settings. Use --token-file.');
-  const given = { name, node, 'token-file': tokenFile && resolve(tokenFile), files: files && resolve(files) };
+  const given = {
+    name,
+    node,
+    'token-file': tokenFile && resolve(tokenFile),
+    files: files && resolve(files),
+    assistant,
+    tools,
+    share,
+    wake,
+    daily,
+    exchange,
+  };
   const args = [
     'mcp',
     ...Object.entries(given).flatMap(([flag, value]) => (value ? [`--${flag}`, value] : [])),
+    ...(flags.wakeAuto === true ? ['--wake-auto'] : []),
   ];
   const program = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
   const { AMPMESH_HOME: own } = process.env;
@@ -92,9 +175,17 @@ function entryOf({ name, node, token, tokenFile, files }: InstallFlags): ServerE
   return { command: process.execPath, args: [program, ...args], ...env };
 }
 
-/** The hook gets the server's flags. Its home folder is a flag too, because shells set variables in different ways. */
-function hookOf({ command: program, args: [script, , ...flags], env }: ServerEntry): HookCommand {
-  return [program, script!, 'mcp', 'hook', ...flags, ...(env ? ['--ampmesh-home', env.AMPMESH_HOME!] : [])];
+/** Every release recognises its hooks by the words `mcp hook`. */
+function hookOf(assistant: string, wakes: boolean): HookCommand {
+  const script = fileURLToPath(new URL('./ampmesh-hook.cjs', import.meta.url));
+  const flags = [
+    '--assistant',
+    assistant,
+    '--registry',
+    resolve(registryFolder()),
+    ...(wakes ? [wakesFlag] : []),
+  ];
+  return [process.execPath, script, 'mcp', 'hook', ...flags];
 }
 
 /** Prints one assistant's changes, and returns the functions that write them. */
@@ -107,9 +198,7 @@ function showChanges(
   const writes: (() => void)[] = [];
   const showHooks = (one: HookSettings) =>
     print(
-      ...(hook === undefined
-        ? ['  - the hooks of ampmesh']
-        : ['start', 'end'].map((event) => `  + hook: ${showHookCommand(hook, one, event)}`)),
+      hook === undefined ? '  - the hooks of ampmesh' : `  + hooks: ${showHookCommand(hook, one, 'EVENT')}`,
     );
   function plan(heading: string, show: () => (() => void) | undefined): void {
     print(heading);

@@ -1,4 +1,5 @@
 /** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
+
 import { existsSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
@@ -14,6 +15,8 @@ import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceText } from '../../protocol/fence.ts';
+import { type ConsentFlags, needsHooks, readConsent } from '../../server/assistants/consent.ts';
+import type { IntegrationCaller } from '../../server/callers/delegate.ts';
 import { type Assistant, openAssistant } from '../../server/mcp/assistant.ts';
 import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
 import { describeWaiting, originOf } from '../../server/mcp/describe.ts';
@@ -22,9 +25,13 @@ import { startLastingNode } from '../agent/start-local-node.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
 import { note } from '../screen.ts';
+import { isAnsweredByNotes, openPeer } from './open-peer.ts';
 import { publishWaitingWork } from './waiting-work.ts';
 
-export interface McpFlags extends NodeChoice {
+export interface McpFlags extends NodeChoice, ConsentFlags {
+  /** The product whose hooks this server answers. Installations of release 0.6.0 and earlier name none. */
+  readonly assistant?: string | undefined;
+  readonly tools?: 'few' | 'all' | undefined;
   readonly name?: string;
   readonly files?: string;
 }
@@ -36,9 +43,15 @@ const savedBytesMax = 64 * 2 ** 20;
 /** Long enough for a Raft election, and short enough for the minute that MCP clients give a call. */
 const boardTimeoutMs = 20_000;
 const closeMs = 1_500;
+/** The names of MCP clients that are known to ignore the notifications of channels. */
+const withoutChannels = /codex|opencode|gemini|qwen|cursor|visual studio/i;
 
 /** Serve until stdin ends. The client is answered at once; tools wait for the node. */
 export async function serveAssistant(flags: McpFlags): Promise<void> {
+  const consent = readConsent(flags);
+  if (flags.assistant === undefined && needsHooks(consent))
+    throw new AmpError('AMP-1502', 'Those flags need hooks. Give them to "ampmesh mcp install".');
+
   const notices: string[] = [];
   const tell = (line: string): void => {
     note(line);
@@ -51,31 +64,56 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
       ? flags.name
       : `${workerName.replaceAll(/[^\p{L}\p{N}@._-]+/gu, '-').slice(0, 50)}-tools`;
   const home = await openAssistantHome(name, process.cwd(), tell);
-  const assistant = openAssistant({
+  const store = fromStore(home.store);
+  const onProblem = (problem: unknown) => note(reasonOf(problem));
+  const caller: IntegrationCaller = {
     name: home.name,
     key: await keepKey(home),
-    store: fromStore(home.store),
+    store,
     async findNodes(isAwaited) {
       const isNamed = (flags.node ?? process.env.AMPMESH_NODE) !== undefined;
       if (isAwaited && !isNamed && listLocalNodes().length === 0) tell(await startLastingNode());
       return findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
     },
-    onProblem: (problem) => note(reasonOf(problem)),
-  });
+    onProblem,
+  };
+  const assistant = openAssistant(caller, { exchangeMax: consent.exchangeMax, isAnsweredByNotes });
+  const hasNotes = workerName === undefined && (flags.assistant ?? flags.share ?? flags.tools) !== undefined;
+  const peer = hasNotes
+    ? await openPeer({ assistant, consent, store, onProblem }, flags.files ?? '.', flags.assistant)
+    : undefined;
   if (process.stdin.isTTY)
     note(
       'This MCP server waits for an assistant on stdin. To add it to your assistant, run: ampmesh mcp install',
     );
   const disk = openDisk(flags.files, join(home.folder, 'files'));
   const board = workerName === undefined ? keepBoard(assistant, flags.files ?? '.') : undefined;
-  const afterCall = workerName === undefined ? publishWaitingWork(assistant, home.folder) : undefined;
+  const afterCall =
+    (workerName ?? peer?.hooks) === undefined ? publishWaitingWork(assistant, home.folder) : undefined;
   let server: McpServer | undefined;
-  const wakeForUnread = wakeOnNews(assistant, () => server);
+  // With --wake, only the owner's rule may wake the assistant.
+  const wakeForUnread = wakeOnNews(assistant, () => (consent.wakers.length === 0 ? server : undefined));
+  function attach(made: McpServer): void {
+    server = made;
+    const mayHaveChannel = !withoutChannels.test(made.server.getClientVersion()?.name ?? '');
+    if (flags.assistant === undefined && mayHaveChannel) assistant.setListener({ canHear: async () => true });
+  }
   const served = serveStdio(({ era }) => {
-    const made = createAssistantServer({ assistant, disk, notices, afterCall, openBoard: board?.open });
-    if (era === 'modern') server = made;
+    const made = createAssistantServer({
+      assistant,
+      disk,
+      notices,
+      afterCall,
+      openBoard: board?.open,
+      noteTools: peer?.tools,
+      hasShortList: flags.tools === 'few',
+      onCall(_id, meta) {
+        if (typeof meta?.threadId === 'string') peer?.hooks?.noteCaller(meta.threadId);
+      },
+    });
+    if (era === 'modern') attach(made);
     made.server.oninitialized = () => {
-      server = made;
+      attach(made);
       wakeForUnread();
     };
     return made;
@@ -84,6 +122,7 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
     process.stdin.once('close', end).once('end', end);
     process.once('SIGTERM', end).once('SIGINT', end);
   });
+  peer?.hooks?.close();
   await served.close();
   await board?.close();
   assistant.close();

@@ -48,6 +48,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 2, warmUpCount: 1 }),
       }),
   },
+  assistants: {
+    about:
+      "recall and hints on duplicate bug reports, and the CPU time of an assistant's hook against an empty process",
+    run: async (flags) => (await import('./assistants/assistants.ts')).runAssistantsBench(flags),
+  },
   calls: {
     about:
       'CPU time, latency and rate of calls across two nodes, against another release, AutoGen, NATS and libp2p',

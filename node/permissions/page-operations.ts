@@ -38,6 +38,8 @@ export const pageRoutes = {
   'GET /page/jobs/:id': ask,
   'GET /page/swarms': ask,
   'GET /page/swarms/:id': ask,
+  'GET /page/assistants': ask,
+  'GET /page/lessons': ask,
   'GET /page/boards': ask,
   'GET /page/boards/:name': ask,
   'GET /page/flows': ask,

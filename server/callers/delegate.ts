@@ -41,6 +41,7 @@ export interface Delegate {
   onProblem(problem: unknown): void;
   /** The attached agent; joins first where needed. @throws AmpError why it cannot join */
   agent(isAwaited?: boolean): Promise<Agent>;
+  isConnected(): boolean;
   /** Runs an action in the background. A failure goes to `onProblem`. */
   meanwhile(act: (agent: Agent) => unknown): void;
   close(): void;
@@ -117,6 +118,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
     answers: caller.store,
     onProblem: caller.onProblem,
     agent,
+    isConnected: () => joined?.isUp === true,
     meanwhile(act) {
       agent()
         .then(act)

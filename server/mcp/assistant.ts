@@ -3,38 +3,51 @@ import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../client/connection/index.ts';
 import { answerInvitation, isPlainInvitation } from '../../client/decisions/index.ts';
 import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../client/work/index.ts';
-import type { AmpError } from '../../protocol/errors.ts';
-import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
+import { openAnnouncements } from './announcements.ts';
 import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
 import { type InboxMessage, openMessages } from './mailbox.ts';
 
 export type Assistant = ReturnType<typeof openAssistant>;
 
+export type Sender = Pick<InboxMessage, 'from' | 'credential'>;
+
+/** Knows whether the model will see new mail. */
+export interface Listener {
+  canHear(sender: Sender): Promise<boolean>;
+  /** Returns why the message stays unread for now. */
+  deliver?(mail: InboxMessage): Promise<string | undefined>;
+}
+
+export interface AssistantInit {
+  readonly exchangeMax?: number | undefined;
+  /** The assistant makes no offer for such a request. */
+  isAnsweredByNotes?(agent: Agent, query: string): Promise<boolean>;
+}
+
 /** A task assigned to the assistant is declined if it stays unread for this long. */
 const unreadMsMax = 90_000;
+/** An assistant that has called a tool within this time is taken to be at work. */
+export const listeningMs = unreadMsMax;
 const offersMax = 256;
 
-export function openAssistant(caller: IntegrationCaller) {
+export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {}) {
   const news = new EventEmitter<{
     message: [InboxMessage];
     job: [AssistantJob];
     progress: [job: string, line: string];
     change: [];
   }>().setMaxListeners(0);
-  const messages = openMessages(caller.store, caller.key.did);
-  const announced = openIntegrationRows<{ id: string; can: readonly string[] }>(
-    caller.store,
-    'mcp-can',
-    () => false,
-  );
-  const capabilities = () =>
-    (announced.get('can')?.can ?? []).map((text, at) => ({ capability: `can-${at}`, text }));
+  const messages = openMessages(caller.store, caller.key.did, init.exchangeMax);
+  const announcements = openAnnouncements(caller.store, (act): void => delegate.meanwhile(act));
+  let calledAtMs = Date.now();
+  let readerCount = 0;
+  let listener: Listener = { canHear: async () => Date.now() - calledAtMs < listeningMs };
   /** The questions and task ids for which an offer was sent. */
   const offered = new Set<string>();
   const delegate = openDelegate(caller, {
     chooser: 'llm',
-    capabilities,
+    capabilities: announcements.list,
     // Nodes route broadcasts without the embedding model, so take all, and let a search decide.
     threshold: 0,
     onMessage,
@@ -55,21 +68,33 @@ export function openAssistant(caller: IntegrationCaller) {
   );
 
   function onMessage(message: Delivered): void {
+    if (messages.takeNotice(message)) return void news.emit('change');
     if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
-    if (isPlainInvitation(message) && capabilities().length > 0)
-      delegate.meanwhile((agent) => answerInvitation(agent, message));
+    if (isPlainInvitation(message) && announcements.hasSkills())
+      delegate.meanwhile(
+        async (agent) => (await listener.canHear(message)) && answerInvitation(agent, message),
+      );
     const mail = messages.read(message);
     if (mail !== undefined) return receive(mail, message.type);
-    if (capabilities().length === 0 || !isFittingAsk(message, -1)) return;
-    delegate.meanwhile(async (agent) => (await offerPlainly(agent, message)) && noteOffer(message.query));
+    if ((announcements.hasSkills() || announcements.hasWork()) && isFittingAsk(message, -1))
+      delegate.meanwhile((agent) => offer(agent, message));
+  }
+
+  async function offer(agent: Agent, asked: DeliveredOf<'broadcast'>): Promise<void> {
+    if (!(await listener.canHear(asked))) return;
+    const isOnlyInformed = !announcements.hasSkills() && asked.to !== agent.did;
+    if (isOnlyInformed && (await init.isAnsweredByNotes?.(agent, asked.query))) return;
+    if (await offerPlainly(agent, asked)) noteOffer(asked.query);
   }
 
   async function bid(agent: Agent, call: DeliveredOf<'cfp'>): Promise<unknown> {
     const { from: to, task, skills: called = [] } = call;
     const skills = await findOwnSkills(agent, called);
-    if (agent.capabilities.length === 0 || skills.length < (call.ext?.anySkills === true ? 1 : called.length))
+    if (!announcements.hasSkills() || skills.length < (call.ext?.anySkills === true ? 1 : called.length))
       return agent.send({ type: 'refuse', to, task, reason: 'nothing that I announced' });
+    if (!(await listener.canHear(call)))
+      return agent.send({ type: 'refuse', to, task, reason: 'the assistant is not listening' });
     noteOffer(task);
     return agent.send({
       type: 'bid',
@@ -97,11 +122,17 @@ export function openAssistant(caller: IntegrationCaller) {
     messages.inbox.put(mail);
     if (answers !== undefined && type === 'answer')
       messages.noteReceipt({ ids: [answers], level: 'delivered' });
-    if (task !== undefined && (offered.has(task.id) || offered.has(text))) {
+    const isOffered = task !== undefined && (offered.has(task.id) || offered.has(text));
+    if (isOffered) {
       const giveBack = () =>
         messages.inbox.get(id)?.isRead === false && turnAway(mail, 'nobody read it in time');
       setTimeout(giveBack, unreadMsMax).unref();
     }
+    delegate.meanwhile(async (agent) => {
+      const obstacle = await listener.deliver?.(mail);
+      if (obstacle === undefined || messages.inbox.get(id)?.isRead !== false) return;
+      return isOffered ? turnAway(mail, obstacle) : messages.sendNotice(agent, mail, obstacle);
+    });
     news.emit('message', mail);
     news.emit('change');
   }
@@ -122,18 +153,23 @@ export function openAssistant(caller: IntegrationCaller) {
     messages,
     jobs,
     news,
-    /** Replace what was announced. @throws AmpError what the node has against it */
-    async announce(can: readonly string[]): Promise<void> {
-      const agent = await delegate.agent();
-      const refusals: AmpError[] = [];
-      const stop = agent.on('error', (error) => refusals.push(error));
-      for (const { capability } of capabilities().slice(can.length)) agent.withdraw(capability);
-      for (const [at, text] of can.entries()) agent.announce({ capability: `can-${at}`, text });
-      // The node replies in order, so any refusal arrives before the reply to this query.
-      await agent.listAgents([agent.did]).finally(stop);
-      if (refusals.length > 0) throw refusals[0];
-      announced.put({ id: 'can', can });
+    announcements,
+    isConnected: delegate.isConnected,
+    setListener(next: Listener): void {
+      listener = next;
     },
+    /** Records a tool call. The returned function records its end. */
+    noteCall(): () => void {
+      calledAtMs = Date.now();
+      readerCount += 1;
+      announcements.renew();
+      return () => {
+        calledAtMs = Date.now();
+        readerCount -= 1;
+      };
+    },
+    /** Whether a tool call is open. Its result will mention new mail. */
+    isReading: () => readerCount > 0,
     /** Resolves when `holds` does, after `seconds`, or at the signal. */
     async waitFor(holds: () => boolean, seconds: number, signal: AbortSignal): Promise<void> {
       if (holds() || signal.aborted) return;
@@ -148,6 +184,7 @@ export function openAssistant(caller: IntegrationCaller) {
     },
     isBusy: jobs.isAnyRunning,
     close(): void {
+      announcements.close();
       jobs.close();
       delegate.close();
     },

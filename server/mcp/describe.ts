@@ -76,8 +76,10 @@ const receiptWords: Readonly<Record<SentMessage['level'], string>> = {
   dead: 'not delivered',
 };
 
-export function describeReceipt({ id, to, name = to, level, reason }: SentMessage): string {
-  return `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
+export function describeReceipt({ id, to, name = to, level, reason, notice }: SentMessage): string {
+  const line = `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
+  if (notice === undefined || level === 'processed') return line;
+  return `${line} It waits for the assistant's next turn.\n${fenceText({ origin: 'why it was not woken', text: notice })}`;
 }
 
 const stateWords: Partial<Record<AssistantJob['state'], string>> = {

@@ -1,15 +1,18 @@
 /** An assistant's mail: what came and is unread, what it sent, and how far that got. */
 
+import * as z from 'zod';
 import { isOwnerReply } from '../../apps/documents/client/index.ts';
 import { castVote, describeBallot, readVote, type TextBallot } from '../../apps/launch/adapters/ballots.ts';
 import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connection/index.ts';
-import { makeId } from '../../client/connection/index.ts';
+import { makeId, readOwnIdentity } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../protocol/messages.ts';
+import { type Credential, credentialSchema } from '../../protocol/privacy/index.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { keptMs } from '../callers/delegate.ts';
+import { createExchange, type Received } from './exchange.ts';
 
-export interface InboxMessage {
+export interface InboxMessage extends Received {
   readonly id: string;
   readonly from: string;
   readonly name: string | undefined;
@@ -26,6 +29,8 @@ export interface InboxMessage {
   readonly known?: unknown;
   /** Set for a ballot: the reply is the vote. */
   readonly ballot?: TextBallot & { readonly decision: string; readonly endsAt: number };
+  /** Proves for whom the sender acts. Only assistants send it, and only they understand a notice. */
+  readonly credential?: Credential | undefined;
   readonly isRead: boolean;
 }
 
@@ -39,6 +44,9 @@ export interface SentMessage {
   /** `gone` means that the message left the outbox, but its receipt arrived while the assistant was offline. */
   readonly level: Receipt['level'] | 'gone';
   readonly reason?: string | undefined;
+  readonly depth?: number;
+  /** Why the receiving assistant was not woken, in its own words. */
+  readonly notice?: string;
   /** Whether the assistant has seen this level. */
   readonly isShown: boolean;
 }
@@ -68,7 +76,15 @@ const taskEndTypes = new Set<string>(['result', 'failure', 'decline']);
 const textCharsMax = 1_000_000;
 const mailListedMax = 1_000;
 
-export function openMessages(store: AgentStore, self: string) {
+/** Under `ext` of mail between assistants. */
+const mailMark = 'amp/assistant';
+const markSchema = z
+  .object({ depth: z.int().min(0), credential: credentialSchema, notice: z.string().max(300) })
+  .partial()
+  .catch({});
+
+export function openMessages(store: AgentStore, self: string, exchangeMax?: number) {
+  const exchange = createExchange(exchangeMax);
   const inbox = openIntegrationRows<InboxMessage>(store, 'mcp-inbox', (mailItem) => mailItem.isRead);
   const sent = openIntegrationRows<SentMessage>(store, 'mcp-sent', () => true);
 
@@ -102,10 +118,16 @@ export function openMessages(store: AgentStore, self: string) {
     draft: Draft,
   ): Promise<string> {
     const { id = makeId() } = draft;
-    const mailItem = { id, to, name, node: agent.node, isShown: true };
+    const causes =
+      draft.parent === undefined ? inbox.list().filter(({ isRead }) => isRead) : [find(draft.parent)];
+    const depth = exchange.next(draft.type, causes);
+    const credential = (await readOwnIdentity(agent))?.credential;
+    const ext = { ...draft.ext, [mailMark]: { depth, ...(credential && { credential }) } };
+
+    const mailItem = { id, to, name, depth, node: agent.node, isShown: true };
     // Store it before sending, because receipts and a reply may arrive together with the node's acceptance.
     sent.put({ ...mailItem, level: 'accepted' });
-    return agent.send({ ...draft, id, to, ttlMs: keptMs }).catch((error: unknown) => {
+    return agent.send({ ...draft, id, to, ext, ttlMs: keptMs }).catch((error: unknown) => {
       sent.put({ ...mailItem, level: 'dead' });
       throw error;
     });
@@ -126,6 +148,25 @@ export function openMessages(store: AgentStore, self: string) {
     markRead,
     send,
     endTask,
+    exchange,
+    /** Tells another assistant why its message stays unread. That is a receipt there, so it starts no turn. */
+    async sendNotice(
+      agent: Agent,
+      { id: parent, from: to, credential }: InboxMessage,
+      notice: string,
+    ): Promise<void> {
+      if (credential !== undefined)
+        await agent.send({ type: 'answer', to, parent, content: notice, ext: { [mailMark]: { notice } } });
+    },
+    /** Returns false if the message is no such notice. */
+    takeNotice({ from, parent = '', ext }: Delivered): boolean {
+      const { notice } = markSchema.parse(ext?.[mailMark]);
+      if (notice === undefined) return false;
+      const mailItem = sent.get(parent);
+      if (mailItem?.to === from && mailItem.level !== 'processed')
+        sent.put({ ...mailItem, notice, isShown: false });
+      return true;
+    },
     /** DIDs of those who were written to, or wrote, under this name. */
     listContacts(name: string): readonly string[] {
       const named = [...sent.list(), ...inbox.list()].filter(
@@ -146,7 +187,22 @@ export function openMessages(store: AgentStore, self: string) {
         messageTypes.has(type) ||
         (answers !== undefined && (taskEndTypes.has(type) || readNotice(message) !== undefined));
       if (inbox.get(id) !== undefined) return undefined;
-      const head = { id, from, name, at, thread, files, answers, isRead: false };
+
+      const guessed = answers === undefined ? exchange.guessDepth() : (sent.get(answers)!.depth ?? 0) + 1;
+      const { depth = guessed, credential } = markSchema.parse(message.ext?.[mailMark]);
+      const head = {
+        id,
+        from,
+        name,
+        at,
+        thread,
+        files,
+        answers,
+        depth,
+        credential,
+        receivedAtMs: Date.now(),
+        isRead: false,
+      };
       if (message.type === 'ballot' && message.record !== undefined && message.deadlineAt > Date.now()) {
         const { decision, question, options, rule, deadlineAt: endsAt } = message;
         const ballot = { decision, question, options, rule, endsAt };

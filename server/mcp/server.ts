@@ -1,4 +1,5 @@
 /** The MCP server of one assistant, for one connection or one HTTP request. */
+
 import { isUtf8 } from 'node:buffer';
 import {
   McpServer,
@@ -17,7 +18,8 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { Assistant } from './assistant.ts';
 import { createBoardTools } from './board-tools.ts';
 import { describeJobs, describeSteps, describeWaiting, fencePage } from './describe.ts';
-import type { McpCall } from './mcp-call.ts';
+import type { McpCall, McpTool } from './mcp-call.ts';
+import { createMoreTool, listTools } from './tool-list.ts';
 import { findAgents, mcpTools } from './tools.ts';
 
 /** The disk of the assistant's machine. */
@@ -37,8 +39,11 @@ export interface McpServerInit {
   readonly disk?: AssistantDisk;
   /** The task board of the assistant's repository; over stdio only. */
   readonly openBoard?: (() => Promise<BoardSession>) | undefined;
+  readonly noteTools?: Readonly<Record<string, McpTool>> | undefined;
+  /** Lists few tools, and one that calls the others. */
+  readonly hasShortList?: boolean;
   /** Called when a tool call begins. */
-  readonly onCall?: (id: RequestId) => void;
+  readonly onCall?: (id: RequestId, meta: Readonly<Record<string, unknown>> | undefined) => void;
   readonly afterCall?: (() => void) | undefined;
   /** Lines for the end of the next answer. */
   readonly notices?: string[];
@@ -49,8 +54,9 @@ const version = readProjectVersion();
 const resourceBytesMax = 4 * 2 ** 20;
 
 export function createAssistantServer(init: McpServerInit): McpServer {
-  const { assistant, access, disk, openBoard, notices = [] } = init;
-  const tools = { ...mcpTools, ...(openBoard && createBoardTools(openBoard)) };
+  const { assistant, access, disk, openBoard, notices = [], hasShortList = false } = init;
+  const own = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
+  const tools = hasShortList ? { ...own, more: createMoreTool(own) } : own;
   const server = new McpServer(
     { name: 'ampmesh', version },
     {
@@ -63,23 +69,21 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         `read_inbox; answer by send_message with reply_to. ${fenceRule}`,
     },
   );
-  for (const [name, { description, input, isReadOnly = false, isDestructive = false, run }] of Object.entries(
-    tools,
-  )) {
-    const annotations = { readOnlyHint: isReadOnly, destructiveHint: isDestructive };
-    // The dialect is MCP's default, and naming it would cost each tool 17 tokens of the assistant's context.
-    const inputSchema = input.meta({ $schema: undefined });
-    server.registerTool(name, { description, inputSchema, annotations }, async (given, context) => {
+  for (const [name, { input: inputSchema, run }] of Object.entries(tools)) {
+    server.registerTool(name, { inputSchema }, async (given, context) => {
       const allowed = access === undefined ? undefined : authorize(access, `tool ${name}`);
       if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
-      init.onCall?.(context.mcpReq.id);
-      const lines = await run(given, await openCall(init, context));
+      init.onCall?.(context.mcpReq.id, context.mcpReq._meta);
+      const lines = await openCall(init, context)
+        .then((call) => run(given, call))
+        .finally(assistant.noteCall());
       init.afterCall?.();
       if ('content' in lines) return lines;
       const text = [...lines, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
       return { content: [{ type: 'text', text }] };
     });
   }
+  server.server.setRequestHandler('tools/list', () => ({ tools: listTools(tools, hasShortList) }));
   addResources(server, assistant);
   return server;
 }

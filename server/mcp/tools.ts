@@ -12,6 +12,7 @@ import {
   sourceTools,
   withFilter,
 } from '../../apps/documents/client/index.ts';
+import { maskCredentials } from '../../apps/host/release/credentials.ts';
 import { type DescribedOperation, meshOperations } from '../../apps/llm/tools/mesh-operations.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
@@ -126,7 +127,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       files,
     }),
     async run({ text: content, to = '', reply_to: parent, as_task: isTask, status, files: paths }, call) {
-      const { assistant, agent, signal } = call;
+      const { assistant, agent } = call;
       const { messages } = assistant;
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
       if (parent !== undefined && messages.find(parent).ballot !== undefined)
@@ -141,9 +142,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
         parent === undefined
           ? await messages.send(agent, await findReceiver(to, call), draft)
           : await messages.reply(agent, parent, content, attachments, status);
-      const isSettled = () => !['accepted', 'stored'].includes(messages.sent.get(id)!.level);
-      await assistant.waitFor(isSettled, receiptSeconds, signal);
-      return [showReceipt(assistant, id), 'Replies and later receipts come to your inbox.'];
+      return awaitReceipt(id, call);
     },
   }),
   read_inbox: tool({
@@ -158,12 +157,16 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   announce: tool({
     description:
-      'Say what you can do, so that others find you and fitting tasks come to your inbox. Replaces the earlier list.',
+      'Tell the mesh what you work on or can do, so that fitting questions and tasks come to your inbox.',
     input: z.strictObject({
-      can: z.array(words(1_000)).max(16).describe('A sentence for each skill; none to withdraw'),
+      work: z.string().trim().max(500).optional().describe('Your current task in a sentence; it expires'),
+      can: z.array(words(1_000)).max(16).optional().describe('All your lasting skills, a sentence each'),
     }),
-    async run({ can }, { assistant }) {
-      await assistant.announce(can);
+    async run({ can, work }, { assistant, agent }) {
+      if ((can ?? work) === undefined) throw new AmpError('AMP-1502', 'Give `work` or `can`.');
+      await assistant.announcements.announce(agent, { can, work: work && (await maskCredentials(work)) });
+      if (can === undefined)
+        return [work === '' ? 'Your work is withdrawn.' : 'Your work is announced for this session.'];
       return [
         can.length === 0
           ? 'You announce nothing now.'
@@ -260,6 +263,12 @@ async function showJob(
   return describeJob(jobs.find(id), input.offset, call.locate);
 }
 
+export async function awaitReceipt(id: string, { assistant, signal }: McpCall): Promise<string[]> {
+  const isSettled = () => !['accepted', 'stored'].includes(assistant.messages.sent.get(id)!.level);
+  await assistant.waitFor(isSettled, receiptSeconds, signal);
+  return [showReceipt(assistant, id), 'Replies and later receipts come to your inbox.'];
+}
+
 function showReceipt({ messages: { sent } }: Assistant, id: string): string {
   const mail = sent.get(id)!;
   sent.put({ ...mail, isShown: true });
@@ -271,7 +280,13 @@ async function readInbox(input: { wait: number; id?: string | undefined; offset:
   const { messages } = assistant;
   await messages.catchUp(agent);
   const list = () => (input.id === undefined ? messages.listUnread() : [messages.find(input.id)]);
-  await assistant.waitFor(() => list().length > 0, Math.min(input.wait, waitSecondsMax), signal);
+  const hasNotice = () =>
+    messages.sent.list().some(({ notice, level, isShown }) => notice && !isShown && level !== 'processed');
+  await assistant.waitFor(
+    () => list().length > 0 || hasNotice(),
+    Math.min(input.wait, waitSecondsMax),
+    signal,
+  );
   const lines: string[] = [];
   const shown: string[] = [];
   for (const mail of list()) {

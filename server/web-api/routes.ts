@@ -18,6 +18,7 @@ import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { refuseForeignToken, showAccessOverview } from './access.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
+import { listAssistants, listLessons } from './assistants.ts';
 import { listBoards, showBoard } from './boards.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
@@ -86,6 +87,8 @@ export function openPageIntegration(
       typeof entry === 'string'
         ? jobs.readWhole(viewer, String(params.id), entry)
         : jobs.tell(viewer, String(params.id)),
+    'GET /page/assistants': listAssistants,
+    'GET /page/lessons': listLessons,
     'GET /page/boards': (viewer) => listBoards(observability, viewer),
     'GET /page/boards/:name': (viewer, { params, query }) =>
       showBoard(observability, viewer, String(params.name), query.task),

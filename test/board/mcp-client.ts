@@ -5,10 +5,15 @@ import { bin } from '../harness/command.ts';
 
 export type McpClient = Awaited<ReturnType<typeof startMcpClient>>;
 
-export async function startMcpClient(cwd: string, env: Record<string, string>, program = bin) {
+export async function startMcpClient(
+  cwd: string,
+  env: Record<string, string>,
+  program = bin,
+  flags: readonly string[] = [],
+) {
   const transport = new StdioClientTransport({
     command: process.execPath,
-    args: [program, 'mcp'],
+    args: [program, 'mcp', ...flags],
     env,
     cwd,
     stderr: 'ignore',

@@ -118,7 +118,7 @@ test('two agents on two nodes land 12 tasks, although a worker and the merge que
     'docs',
   );
   const machines = mesh.nodes.map((node) => openMachine(cloneRepository(home), node));
-  for (const machine of machines) await machine.ampmesh('mcp', 'install', '--yes').ended;
+  for (const machine of machines) await machine.ampmesh('mcp', 'install', '--yes', '--tools', 'all').ended;
   const serve = (at: number) =>
     machines[at]!.ampmesh('queue', 'serve', 'board', '--acp', acpCommands[at]!, '--setup', 'touch setup-ran');
   const workers = [serve(0), serve(1)];
@@ -191,7 +191,7 @@ test.each([
   });
   const home = createRepository(mesh.folder);
   const { ampmesh, run } = openMachine(home);
-  await ampmesh('mcp', 'install', '--yes').ended;
+  await ampmesh('mcp', 'install', '--yes', '--tools', 'all').ended;
   const added = await ampmesh('task', 'add', 'Add a greeting').ended;
   onTestFinished(() => void process.kill(Number(/"kill (\d+)"/.exec(added)![1]), 'SIGKILL'));
   expect(await run(program, ...flags, 'Good morning').ended).toContain('Handed in.');
@@ -225,7 +225,7 @@ test.each(['qwen', 'opencode'])(
       return toolResults.length === 0 ? { tool: 'take_task', input: {} } : 'I stop here.';
     });
     const { ampmesh, run } = openMachine(createRepository(mesh.folder), mesh.nodes[0]);
-    await ampmesh('mcp', 'install', '--yes').ended;
+    await ampmesh('mcp', 'install', '--yes', '--tools', 'all').ended;
     await ampmesh('task', 'add', 'Add a greeting').ended;
     if (program === 'qwen') run('qwen', '--approval-mode', 'yolo', 'Good morning');
     else {

@@ -127,7 +127,7 @@ test("hooks go beside the user's own, into the folders that variables name, and 
   });
   expect(read('g/opencode/opencode.json').mcp.ampmesh).toMatchObject({
     type: 'local',
-    command: [...ampmesh, 'mcp'],
+    command: [...ampmesh, 'mcp', '--assistant', 'opencode', '--tools', 'few'],
   });
   for (const file of ['c/.claude.json', 'x/config.toml', 'x/hooks.json', 'g/opencode/plugins/ampmesh.js'])
     expect(existsSync(join(home, file)), file).toBe(true);

@@ -1,11 +1,12 @@
-/** The installed opencode plugin with the real hook command, and a mock of opencode's client. */
-import { execFileSync } from 'node:child_process';
+/** The opencode plugin with the hook command of an earlier installation, and a mock of opencode's client. */
+
 import { hash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { folderOfAgents } from '../../apps/host/agent-home.ts';
+import { writeOpencodePlugin } from '../../cli/mcp/opencode-plugin.ts';
 import { bin } from '../harness/command.ts';
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), 'ampmesh-opencode-')));
@@ -22,8 +23,8 @@ beforeAll(() => {
   vi.stubEnv('HOME', home);
   vi.stubEnv('XDG_CONFIG_HOME', join(home, '.config'));
   vi.stubEnv('AMPMESH_HOME', join(home, 'data'));
-  execFileSync(process.execPath, [bin, 'mcp', 'install', 'opencode', '--yes']);
-  installed = readFileSync(file, 'utf8');
+  mkdirSync(dirname(file), { recursive: true });
+  installed = writeOpencodePlugin([process.execPath, bin, 'mcp', 'hook']);
 
   const work = { format: 1, pid: process.pid, project: home, unread: ['m1'], endedJobs: [] };
   mkdirSync(join(folderOfAgents(), 'opencode'), { recursive: true });

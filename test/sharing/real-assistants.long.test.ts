@@ -54,7 +54,7 @@ test.each([
   await until(async () =>
     (await run(1, 'node', command, 'tools', 'write a file')).includes(`${program}/write_file`),
   );
-  await run(1, 'node', command, 'mcp', 'install', '--yes');
+  await run(1, 'node', command, 'mcp', 'install', '--yes', '--tools', 'all');
 
   const said = run(1, program, ...flags, 'Write a note');
   let [waiting, isOver] = [undefined as PendingApproval | undefined, false];

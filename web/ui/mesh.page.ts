@@ -7,6 +7,7 @@ import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { pageStyle } from '../widgets/page-style.ts';
 import { AccessView } from './access-view.ts';
 import { AgentsView, AgentView } from './agents-view.ts';
+import { AssistantsView } from './assistants-view.ts';
 import { BoardView } from './board-view.ts';
 import { chatStyle } from './chat/chat-style.ts';
 import { ChatView, NewChat } from './chat/chat-view.ts';
@@ -90,6 +91,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
   if (section === 'swarms' && id) return h(SwarmPage, { now, id });
   if (section === 'search') return h(SearchView, { me: now.me.did });
+  if (section === 'assistants') return h(AssistantsView, {});
   if (section === 'access') return h(AccessView, {});
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });

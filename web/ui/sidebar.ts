@@ -19,7 +19,7 @@ const themeKey = 'ampmesh-theme';
 /** The permission that each page needs. */
 export const pageRights: Readonly<Record<string, Right>> = {
   ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
-  ...{ boards: 'join', swarms: 'ask', flows: 'operate', access: 'operate' },
+  ...{ assistants: 'ask', boards: 'join', swarms: 'ask', flows: 'operate', access: 'operate' },
 };
 
 export function applyTheme(): void {
@@ -80,6 +80,7 @@ export function Sidebar({
         link('jobs', 'Jobs'),
         link('memory', 'Memory'),
         link('agents', 'Agents'),
+        link('assistants', 'Assistants'),
         link('access', 'Access'),
       ),
     ),

@@ -1,6 +1,8 @@
 /** Decides which files of a folder are read in place, and which of them need their owner's consent. */
+
 import { basename } from 'node:path';
 import { fileBytesMax } from '../client/attachment-reader.ts';
+import { isTranscript } from '../host/extract/read-transcript.ts';
 import { withoutRotation } from './collectors/collect-changes.ts';
 import type { Inclusion } from './inclusions.ts';
 import { openText } from './readers/open-text.ts';
@@ -59,6 +61,8 @@ function readKind({ file, path, modifiedAtMs }: Listed): RecordFile['kind'] | un
     if (isTable) return readTableLayout(head, modifiedAtMs) && 'table';
     // Rotation by truncation can leave zeros at the start of a log.
     if (head.replace(/^\0+/, '').includes('\0')) return undefined;
+    // Its lines have times, but they also have the output of tools.
+    if (isTranscript(head)) return undefined;
     if (logName.test(name)) return 'log';
     return (chooseTimeFormat(sampleLines(head), modifiedAtMs)?.share ?? 0) >= timedShareMin
       ? 'log'

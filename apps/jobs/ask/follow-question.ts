@@ -43,7 +43,7 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
   return followSources(sources, searchText(init), {
     passages,
-    claims,
+    claims: used.length > 0 ? claims : [...claims, ...(await sources.listAnnouncements())],
     linked,
     isAnswered: (found[0]?.score ?? 0) >= answeredScore,
     isWeak: used.length === 0,

@@ -8,7 +8,7 @@ export interface Output {
   readonly refusal?: string;
   readonly isReasoning?: boolean;
   /** A text as input makes it a custom tool, or in the Messages API a tool of the server. */
-  readonly tool?: { readonly name: string; readonly input: object | string };
+  readonly tool?: { readonly name: string; readonly namespace?: string; readonly input: object | string };
 }
 
 /** The counts do not overlap. */
@@ -120,7 +120,17 @@ const writeResponse: WriteReply = ({ model }, { text, refusal, tool, isReasoning
       typeof tool.input === 'string' ? ['custom_tool_call', 'input'] : ['function_call', 'arguments'];
     const input = toArguments(tool.input);
     const steps = halve(input).map((delta) => ({ type: `response.${type}_${field}.delta`, delta }));
-    add({ type, call_id: `call_${randomUUID()}`, name: tool.name, [field]: input }, { [field]: '' }, steps);
+    add(
+      {
+        type,
+        call_id: `call_${randomUUID()}`,
+        name: tool.name,
+        ...(tool.namespace && { namespace: tool.namespace }),
+        [field]: input,
+      },
+      { [field]: '' },
+      steps,
+    );
   }
 
   const begun = {

@@ -33,6 +33,7 @@ import { readEpub } from './read-epub.ts';
 import { readHtml } from './read-html.ts';
 import { isImage, noTextInImage, readImage } from './read-image.ts';
 import { readCsv, readText } from './read-text.ts';
+import { isTranscript, readTranscript } from './read-transcript.ts';
 import { describePassages } from './split-passages.ts';
 
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
@@ -187,6 +188,10 @@ export async function readContent(
   if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head)))
     return readSpreadsheet(bytes, reading);
   if (text === undefined) throw new Unreadable('is in a format that cannot be read without a converter');
+  if (reading.skipped !== undefined && isTranscript(text)) {
+    reading.skipped.add('tool calls and their output');
+    return readTranscript(text);
+  }
   // Web applications export HTML under the names of Office files.
   if (/^x?html?$/.test(extension) || (/^(doc|xls)$/.test(extension) && /<(html|table)/i.test(head)))
     return readHtml(decodeDeclared(head, bytes) ?? text, reading, extension === 'xhtml' ? 'xhtml' : 'html');

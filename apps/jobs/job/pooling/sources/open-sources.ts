@@ -1,4 +1,5 @@
 /** One job's access to all sources. It remembers who answered, who did not, and which owners are private. */
+
 import type { Agent } from '../../../../../client/connection/index.ts';
 import { reasonOf } from '../../../../../client/internal.ts';
 import { oneLine } from '../../../../../protocol/fence.ts';
@@ -13,6 +14,7 @@ import {
   type SourceAccess,
   type SourceAnswer,
 } from '../../../../documents/client/index.ts';
+import { openAnnouncementSource } from './announcement-source.ts';
 import { openGraphSource } from './graph-source.ts';
 
 export type JobSources = Awaited<ReturnType<typeof openSources>>;
@@ -31,10 +33,16 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   const reachable = new Set([...withRecords, ...folders.slice(0, foldersMax)]);
   const isWholeMesh = !isGuest && (access.owners ?? access.among) === undefined;
   const askGraph = isWholeMesh ? openGraphSource(agent) : undefined;
+  const announcements = isWholeMesh ? openAnnouncementSource(agent) : undefined;
 
   const privateOwners = new Map<string, PrivateOwner>();
   const answers = new Map<string, { readonly owner: string | undefined; readonly notices: Set<string> }>();
   const unanswered = new Map(listed.unanswered.map(({ name, reason }) => [name, reason]));
+
+  function noteUnannounced(error: unknown): [] {
+    unanswered.set('The list of assistants', reasonOf(error));
+    return [];
+  }
 
   async function askOne(source: Source, request: SourceRequest): Promise<SourceAnswer | undefined> {
     const reply = await askSource(agent, source, request, access);
@@ -65,7 +73,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
         `a lookup reaches ${foldersMax} folders`,
       );
 
-    const replies = (await Promise.all(asked)).filter((reply) => reply !== undefined);
+    const announced =
+      isForAll && only === undefined ? announcements?.lookUp(request).catch(noteUnannounced) : undefined;
+    const replies = (await Promise.all([...asked, announced])).flat().filter((reply) => reply !== undefined);
     for (const { name, owner, privateOwner, notices } of replies) {
       answers.set(name, { owner, notices: new Set([...(answers.get(name)?.notices ?? []), ...notices]) });
       if (privateOwner !== undefined) notePrivate(privateOwner);
@@ -87,6 +97,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     isEmpty: listed.sources.length === 0,
     hasRecords: withRecords.length > 0,
     ask,
+    listAnnouncements: async () => (await announcements?.list().catch(noteUnannounced)) ?? [],
     isPrivate,
     /** Every search whose passages become facts must pass through here first. */
     noteSearch(result: SearchResult): void {

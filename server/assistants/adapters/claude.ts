@@ -1,0 +1,31 @@
+/** Claude Code, whose format several other assistants follow. @see https://code.claude.com/docs/en/hooks */
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Adapter, HookOutput, MemoryFile } from './adapter.ts';
+
+export const asJson = (value: object): HookOutput => ({ stdout: JSON.stringify(value) });
+
+export function listMarkdown(folder: string): readonly MemoryFile[] {
+  return globSync('*.md', { cwd: folder }).map((name) => ({ path: join(folder, name) }));
+}
+
+export const claude = {
+  write(event, message, { hook_event_name: hookEventName }) {
+    if (event === 'wait') return { stderr: message, code: 2 };
+    if (event === 'end') return asJson({ decision: 'block', reason: message });
+
+    const fields =
+      event === 'before'
+        ? { permissionDecision: 'deny', permissionDecisionReason: message }
+        : { additionalContext: message };
+    return asJson({ hookSpecificOutput: { hookEventName, ...fields } });
+  },
+  readResult(event, { error = '', is_interrupt: isInterrupt }) {
+    if (isInterrupt === true) return undefined;
+    return { hasFailed: event === 'failed', output: error.replace(/^Exit code \d+\n/, '') };
+  },
+  asksPerson: ({ permission_mode: mode }) =>
+    mode === undefined ? undefined : ['default', 'plan'].includes(mode),
+  wake: 'hook',
+  listMemoryFiles: (transcript) => listMarkdown(join(transcript, '../memory')),
+} satisfies Adapter;

@@ -1,0 +1,29 @@
+/** When a note matches clearly enough for a hint. `ampmesh bench assistants` measures the rule. */
+import { listTerms } from '../../../apps/documents/host/search/words.ts';
+
+/** Among many notes, some note always scores well. So the best must lead the second by this much. */
+export const leadMin = 0.16;
+/** Among few notes there may be no second, so it counts as at least this. */
+const secondScoreMin = 0.25;
+/** With fewer content words, some note has them all by chance. */
+const termsMin = 5;
+const queryChars = 500;
+
+export const isSubstantial = (text: string) => listTerms(text).size >= termsMin;
+
+/** How far the best of these notes is ahead. They must be sorted, and hold no copies. */
+export function measureLead([best, second]: readonly { readonly score: number }[]): number {
+  return (best?.score ?? 0) - Math.max(second?.score ?? 0, secondScoreMin);
+}
+
+/** Programs report an error at the end or the start of their output. Stack frames and folders differ between machines. */
+export function listQueries(output: string): readonly string[] {
+  const lines = output
+    .split('\n')
+    .filter((line) => !/^\s+(at .*(:\d+|\))( \{)?$|File ".*", line \d+)/.test(line))
+    .map((line) => line.replaceAll(/(?<![\w:/.])(?:file:\/\/)?\/(?:[\w.@-]+\/)+/g, '').trim());
+  const text = [...new Set(lines)].join('\n').trim();
+
+  const ends = [text.slice(-queryChars), text.slice(0, queryChars)];
+  return [...new Set(ends)].map((end) => end.toWellFormed()).filter(isSubstantial);
+}

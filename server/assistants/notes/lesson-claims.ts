@@ -1,0 +1,44 @@
+/** Each shared lesson has a claim in the commons, which collects the votes. It has the text only if the lesson is published. */
+import type { Agent } from '../../../client/connection/index.ts';
+import { type Claim, type Known, openMemory } from '../../../client/graph/index.ts';
+
+/** Marks a claim that has the text. Nodes of every release can filter by it. */
+const predicate = 'amp/lesson';
+const queryCharsMax = 1_000;
+
+const subjectOf = (id: string) => `lesson-${id}`;
+
+export function toClaim(id: string, text: string | undefined): Claim {
+  const subject = subjectOf(id);
+  return {
+    id: subject,
+    type: 'solution',
+    subject,
+    text: text ?? subject,
+    ...(text !== undefined && { predicate }),
+  };
+}
+
+/** The earliest claim counts, so that a copy does not escape a dispute. */
+export async function findClaim(agent: Agent, id: string): Promise<Known | undefined> {
+  const claims = await openMemory(agent, 'commons').query({ types: ['solution'], subject: subjectOf(id) });
+  return claims.toSorted((a, b) => a.at - b.at)[0];
+}
+
+/** The best matches of `query`, or else any. The node's own copy answers. */
+export async function listPublished(agent: Agent, limit: number, query?: string) {
+  const text = query?.slice(0, queryCharsMax).toWellFormed();
+  const filter = { space: 'commons', types: ['solution'], predicate };
+  const { items } = await agent.askNode({ type: 'query', what: 'graph', filter, text, limit });
+  return (items as readonly (Known & { readonly score?: number })[]).filter(
+    ({ status }) => status !== 'retracted',
+  );
+}
+
+export function isDisputed(claim: Known | undefined, reader?: string): boolean {
+  if (claim === undefined) return false;
+  return (
+    claim.status === 'disputed' ||
+    claim.attestations.some((one) => one.author === reader && one.stance === 'dispute')
+  );
+}

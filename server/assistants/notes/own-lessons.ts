@@ -1,0 +1,114 @@
+/** The lessons that one assistant has written: where each may go, and its withdrawal when it no longer holds. */
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import type { AgentStore } from '../../../client/connection/index.ts';
+import { openMemory } from '../../../client/graph/index.ts';
+import { writePrivateFile } from '../../../node/local/private-file.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Assistant } from '../../mcp/assistant.ts';
+import type { Consent } from '../consent.ts';
+import { findWithholding, type Workspace } from '../workspace.ts';
+import { checkCitations, cite, digestOf } from './lesson.ts';
+import { findClaim, isDisputed, toClaim } from './lesson-claims.ts';
+import { lessonFile, notesFolder, type Shelf, shelves } from './note-folders.ts';
+
+export interface LessonsInit {
+  readonly assistant: Assistant;
+  readonly consent: Consent;
+  readonly workspace: Workspace;
+  readonly store: AgentStore;
+}
+
+/** What the owner allowed when the lesson was written. Later consent does not cover it. */
+interface Placement {
+  readonly shelf: Shelf;
+  readonly isPublished: boolean;
+}
+
+const bucket = 'mcp-lessons-1';
+const lessonsMax = 1_000;
+
+export function openOwnLessons({ assistant, consent, workspace, store }: LessonsInit) {
+  const findShelf = (id: string) => shelves.find((shelf) => existsSync(lessonFile(shelf, id)));
+  let reviewing: Promise<void> | undefined;
+
+  /** Brings a lesson's folder and claim in line with its cited files and its votes. */
+  async function settle(id: string): Promise<void> {
+    const agent = await assistant.agent(false);
+    const claim = await findClaim(agent, id);
+    const saved = store.load(bucket, id);
+    if (!saved) return;
+
+    const { shelf, isPublished }: Placement = JSON.parse(saved);
+    const now = findShelf(id);
+    const text = now && readFileSync(lessonFile(now, id), 'utf8');
+    const state = text === undefined ? 'changed' : checkCitations(workspace, text);
+    // An assistant with a fixed name may be open in another project.
+    if (state === 'unchecked') return;
+
+    const wanted = state === 'changed' || isDisputed(claim) ? 'withheld' : shelf;
+    if (now !== undefined && now !== wanted) {
+      mkdirSync(notesFolder(wanted), { recursive: true, mode: 0o700 });
+      renameSync(lessonFile(now, id), lessonFile(wanted, id));
+    }
+
+    // A file that the user has edited is no longer the text on which others have voted.
+    const hasText = isPublished && state === 'valid' && digestOf(text!) === id;
+    const next = toClaim(id, hasText ? text : undefined);
+    const isOutdated = claim === undefined || (claim.author === agent.did && claim.body.text !== next.text);
+    if (shelf !== 'private' && isOutdated) await openMemory(agent, 'commons').claim(next);
+    if (now === undefined) store.save(bucket, id, null);
+  }
+
+  async function settleAll(): Promise<void> {
+    for (const id of [...store.keys(bucket)]) await settle(id);
+  }
+
+  function place(isWithheld: boolean): Placement {
+    const isPublished = !isWithheld && consent.shares.has('graph');
+    if (!isWithheld && consent.shares.has('lessons')) return { shelf: 'shared', isPublished };
+    return { shelf: isPublished ? 'published' : 'private', isPublished };
+  }
+
+  return {
+    /** @throws AmpError AMP-1502 for a file that cannot be cited */
+    async add(problem: string, fix: string, files: readonly string[]) {
+      if ([...store.keys(bucket)].length >= lessonsMax)
+        throw new AmpError(
+          'AMP-1502',
+          `An assistant keeps up to ${lessonsMax} lessons. Delete some in ${notesFolder()}.`,
+        );
+
+      const citations = await Promise.all(files.map((file) => cite(workspace, file)));
+      const body = await maskCredentials(`${problem}\n\n${fix}`);
+      const text = `${[body, ...citations.map(({ line }) => line)].join('\n\n')}\n`;
+      const id = digestOf(text);
+
+      const withholding = [undefined, ...citations]
+        .map((one) => findWithholding(workspace, one?.path))
+        .find(Boolean);
+      const placement = place(withholding !== undefined);
+      writePrivateFile(lessonFile(findShelf(id) ?? placement.shelf, id), text);
+      store.save(bucket, id, JSON.stringify(placement));
+      await settle(id);
+      return { id, withholding, isPublished: placement.isPublished, shelf: findShelf(id) };
+    },
+
+    isOnThisMachine: (id: string) => findShelf(id) !== undefined,
+
+    /** Returns false if another assistant wrote it. That one withdraws the claim at its next review. */
+    async remove(id: string): Promise<boolean> {
+      const isAuthor = Boolean(store.load(bucket, id));
+      for (const shelf of shelves) rmSync(lessonFile(shelf, id), { force: true });
+      await settle(id);
+      return isAuthor;
+    },
+
+    review(): Promise<void> {
+      reviewing ??= settleAll().finally(() => {
+        reviewing = undefined;
+      });
+      return reviewing;
+    },
+  };
+}

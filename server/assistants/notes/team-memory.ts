@@ -1,0 +1,60 @@
+/** One assistant's access to the team's notes. It decides which machines see a query. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { folderOfAgent } from '../../../apps/host/agent-home.ts';
+import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { readAgentKey } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { trimOldest } from '../sessions.ts';
+import { findWithholding } from '../workspace.ts';
+import { notesPart, openLocalNotes } from './note-folders.ts';
+import { type LessonsInit, openOwnLessons } from './own-lessons.ts';
+import { checkNote, listNoteFolders, type Note, recall } from './recall.ts';
+
+export type TeamMemory = ReturnType<typeof openTeamMemory>;
+
+const rememberedMax = 1_024;
+
+export function openTeamMemory(init: LessonsInit) {
+  const { assistant, consent, workspace } = init;
+  const searchLocal = openLocalNotes();
+  const found = new Map<string, Note>();
+
+  return {
+    consent,
+    lessons: openOwnLessons(init),
+
+    /** An `automatic` search stays on this machine, unless the owner shares queries. */
+    async search(query: string, kind: 'automatic' | 'requested') {
+      const agent = await assistant.agent(false);
+      const mayLeave =
+        kind === 'requested' || (consent.shares.has('queries') && findWithholding(workspace) === undefined);
+      const folders = mayLeave ? (await listNoteFolders(agent)).map(({ did }) => did) : await listOwnFolder();
+      const result = await recall(agent, await maskCredentials(query), { workspace, folders, searchLocal });
+
+      for (const note of result.notes) found.set(note.id, note);
+      trimOldest(found, rememberedMax);
+      return result;
+    },
+
+    /** A note that a search has found, with its current state. @throws AmpError AMP-2202 */
+    async read(id: string): Promise<Note> {
+      const note = found.get(id);
+      if (note === undefined)
+        throw new AmpError(
+          'AMP-2202',
+          'No note with this id was found.',
+          {},
+          undefined,
+          'Call recall with a query.',
+        );
+      return checkNote(await assistant.agent(), workspace, note);
+    },
+  };
+}
+
+/** The DID of this machine's shared folder of notes, if it has one. Any agent could take its name. */
+export async function listOwnFolder(): Promise<readonly string[]> {
+  const file = join(folderOfAgent(`${notesPart}-0`), 'key');
+  return existsSync(file) ? [(await readAgentKey(readFileSync(file, 'utf8'))).did] : [];
+}

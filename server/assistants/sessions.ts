@@ -1,0 +1,83 @@
+/** The conversations of one window, as its hooks report them. */
+import type { HookInput } from './adapters/adapter.ts';
+
+export interface Session {
+  /** What identifies the session to its assistant. */
+  readonly input: HookInput;
+  /** `paused` is before the first turn, and after the user has interrupted one. */
+  state: 'paused' | 'busy' | 'idle';
+  seenAtMs: number;
+  /** False while the mode is unknown. */
+  asksPerson: boolean;
+  /** A peer has started the current turn. */
+  isWoken: boolean;
+  /** Ends the hook that waits to wake the session. */
+  release?: ((message: string | undefined) => void) | undefined;
+  /** The keys of what the session has been told. */
+  readonly told: Set<string>;
+  /** The texts with which ampmesh has started turns. They come back as prompts. */
+  readonly ownPrompts: Set<string>;
+  /** Lines for the next hook that can add context. */
+  readonly pending: string[];
+  /** Commands that have failed, each with the id of the note that was suggested for it. */
+  readonly failures: Map<string, string | undefined>;
+}
+
+export type Sessions = ReturnType<typeof createSessions>;
+
+export const sessionsMax = 64;
+const rememberedMax = 4_096;
+
+export const sessionIdOf = (input: HookInput) => input.session_id ?? input.conversation_id ?? '';
+
+export function createSessions() {
+  const all = new Map<string, Session>();
+  let current: Session | undefined;
+
+  return {
+    /** The session that gets the mail: the one to which the user wrote last. */
+    current: () => current,
+    select(session: Session): void {
+      if (current !== session) current?.release?.(undefined);
+      current = session;
+    },
+    open(input: HookInput): Session {
+      const id = sessionIdOf(input);
+      const session = all.get(id) ?? createSession(input);
+      all.delete(id);
+      all.set(id, session);
+      trimOldest(all, sessionsMax);
+
+      for (const kept of [session.told, session.ownPrompts, session.failures])
+        trimOldest(kept, rememberedMax);
+      session.seenAtMs = Date.now();
+      if (input.agent_id === undefined) current ??= session;
+      return session;
+    },
+  };
+}
+
+/** Records the keys, and returns whether one of them is new to the session. */
+export function markTold({ told }: Session, ...keys: readonly string[]): boolean {
+  const countBefore = told.size;
+  for (const key of keys) told.add(key);
+  return told.size > countBefore;
+}
+
+export function trimOldest(kept: Set<string> | Map<string, unknown>, countMax: number): void {
+  while (kept.size > countMax) kept.delete(kept.keys().next().value!);
+}
+
+function createSession({ session_id, transcript_path }: HookInput): Session {
+  return {
+    input: { session_id, transcript_path, tool_input: {} },
+    state: 'paused',
+    seenAtMs: 0,
+    asksPerson: false,
+    isWoken: false,
+    told: new Set(),
+    ownPrompts: new Set(),
+    pending: [],
+    failures: new Map(),
+  };
+}
