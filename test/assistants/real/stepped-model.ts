@@ -28,7 +28,7 @@ export async function startSteppedModel() {
 
   /** Waits for the next request. Returns its text, and that text without the results of tools. */
   async function next() {
-    const [body, send] = (await requests.next()).value;
+    const [body, send] = (await requests.next()).value!;
     reply = send;
     const { tools: _, ...prompt } = body;
     const isResult = (one: Json) =>
