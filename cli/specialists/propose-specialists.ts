@@ -2,7 +2,7 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
-import { proposerName } from '../../apps/jobs/ask/report-request.ts';
+import { proposerName } from '../../apps/jobs/cache/report-request.ts';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/connection/index.ts';
 import { askPerson, connectAgent, createAgentKey } from '../../client/index.ts';

@@ -1,6 +1,6 @@
 /** Finds the open requests that nobody took, or whose answer was rated bad. */
 import { digestText } from '../../apps/documents/client/index.ts';
-import { requestReportSchema } from '../../apps/jobs/ask/report-request.ts';
+import { requestReportSchema } from '../../apps/jobs/cache/report-request.ts';
 import type { Agent, DeliveredOf } from '../../client/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 
@@ -8,7 +8,6 @@ import { oneLine } from '../../protocol/fence.ts';
 const rememberedMax = 10_000;
 /** As long as an example of an agent file may be. */
 const requestCharsMax = 500;
-const ratingMin = 0.5;
 
 export function watchUnmet(agent: Agent, onUnmet: (request: string) => void): void {
   const byDigest = new Map<string, string>();
@@ -22,16 +21,11 @@ export function watchUnmet(agent: Agent, onUnmet: (request: string) => void): vo
   agent.on('message', (message) => {
     const report =
       message.type === 'answer' ? requestReportSchema.safeParse(message.content).data : undefined;
-    const request = report && byDigest.get(report.digest);
+    const request = byDigest.get(report?.digest ?? '') ?? bySpace.get(report?.space ?? '');
     if (report === undefined || request === undefined) return;
 
     if (!report.isMet) onUnmet(request);
     else if (report.space !== undefined) remember(bySpace, report.space, request);
-  });
-
-  agent.subscribe({ topic: 'events', kinds: ['outcome'] }, ({ task, score }) => {
-    const request = bySpace.get(String(task));
-    if (request !== undefined && Number(score) < ratingMin) onUnmet(request);
   });
 }
 

@@ -1,10 +1,9 @@
 /** The methods that come with ampmesh. Each changes code in one step, because a coding agent starts every task from the same commit. */
-import type { Method } from './methods.ts';
 
 const coder = 'Changes code';
 const edit = { ask: '{{goal}}\nRun the tests before you finish.', who: coder };
 
-export const standardMethods: readonly Method[] = [
+export const standardMethods = [
   {
     name: 'feature',
     for: ['Add a feature', 'Implement a new feature'],
@@ -53,4 +52,4 @@ export const standardMethods: readonly Method[] = [
     steps: { edit, review: { review: 'edit', by: 'Reviews code', for: '{{goal}}' } },
   },
   { name: 'code-change', for: [], steps: { edit } },
-];
+] as const;

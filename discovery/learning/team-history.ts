@@ -209,7 +209,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
   }
 
   function countPlay(play: TeamRecordFacts, weight: number, sign: 1 | -1): void {
-    for (const tally of weight === 0 || !isTallied(play) ? [] : listKeys(play))
+    for (const tally of weight === 0 || play.kind === questionKind ? [] : listKeys(play))
       add(tallies, tally, play.score, sign * weight, play.at);
   }
 
@@ -280,14 +280,8 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
 
 export const teamRecordBucket = 'discovery/playbook';
 
-/** Of the questions, only those count that several agents have answered together and a person has judged. */
-function isTallied({ kind, source, members }: TeamRecordFacts): boolean {
-  const isTeamwork = members.length > 1 && members.every(({ answer }) => answer === undefined);
-  return kind !== questionKind || (isTeamwork && (source === 'rating' || source === 'correction'));
-}
-
 function isUsed({ play, job }: Stored, graded: ReadonlySet<GradedJob>): boolean {
-  return isTallied(play) || (job !== undefined && graded.has(job));
+  return play.kind !== questionKind || (job !== undefined && graded.has(job));
 }
 
 /** Oldest first: unused records, then other nodes', so that a flood spares this node's own. Its known answers go last. */

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -72,11 +72,13 @@ export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promi
   }
 }
 
-async function startMesh({ type, run }: ReturnType<typeof openMachines>): Promise<void> {
+async function startMesh({ type, run, homeOf }: ReturnType<typeof openMachines>): Promise<void> {
   async function start(machine: string, link: readonly string[] = []): Promise<void> {
     const settings = ['port=0', 'embedder=builtin'].flatMap((one) => ['--set', one]);
     const address = `127.0.0.1:${await findFreePort()}`;
     await type(machine, ['up', ...link], ['--name', machine, '--detach', '--address', address, ...settings]);
+    // Folders are named after their user, who is the same on all three.
+    appendFileSync(join(homeOf(machine), 'service.yaml'), `owner: ${machine}\n`);
   }
 
   await start('office');

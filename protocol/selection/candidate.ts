@@ -35,8 +35,6 @@ export interface Candidate {
   readonly reads: number;
   /** Equal for agents that call the same LLM. */
   readonly model?: string | undefined;
-  /** For each candidate: how much better the two were rated together than apart, from −0.2 to 0.2. */
-  readonly synergy?: readonly number[] | undefined;
   /** A random number from 0 to 1, drawn for this agent and request. */
   readonly lot: number;
 }

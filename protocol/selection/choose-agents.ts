@@ -37,8 +37,6 @@ export interface SelectionInput {
   readonly request: string;
   readonly bids: readonly BidFacts[];
   readonly qualities: readonly Quality[];
-  /** {@link Candidate.synergy} of each bid. */
-  readonly synergies?: readonly (readonly number[])[] | undefined;
   readonly vote?: number | 'auto' | undefined;
   /** The judged questions of the bidders at these positions. */
   readonly listJudged: (positions: readonly number[]) => readonly JudgedQuestion[];
@@ -55,7 +53,6 @@ export function chooseAgents(input: SelectionInput, rules: SelectionRules = {}):
     ({ edition: _, sharedModel: __, ...bid }, at): Candidate => ({
       ...bid,
       quality: qualities[at]!,
-      ...(input.synergies && { synergy: input.synergies[at] }),
       lot: drawLot(`${round} ${bid.name} ${request}`),
     }),
   );

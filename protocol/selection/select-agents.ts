@@ -21,23 +21,7 @@ const newcomerShare = 0.05;
 const baseMatch = { first: 0.05, last: 0.6, halfEvidence: 3 } as const;
 const [loadCostMax, priceCostMax] = [0.3, 0.1];
 
-/** The best pair gains about as much as a rise in quality from 0.5 to 0.8. */
-const synergyWeight = 3;
-
 export const selectAgents: SelectionPolicy = (candidates) => {
-  const alone = scoreAlone(candidates);
-  const best = Math.max(...alone);
-  const lead = alone.indexOf(best);
-  const synergy = candidates[lead]?.synergy;
-  if (synergy === undefined) return alone;
-
-  // The record of pairs orders the lead's partners, and does not change the lead.
-  const paired = alone.map((score, at) => score * (1 + synergyWeight * synergy[at]!));
-  const highest = Math.max(...paired);
-  return highest > best ? paired.with(lead, highest * 1.001) : paired;
-};
-
-const scoreAlone: SelectionPolicy = (candidates) => {
   const evidence = candidates.reduce((sum, { quality }) => sum + quality.evidence, 0);
   const known = evidence / (evidence + baseMatch.halfEvidence);
   const isNew = ({ quality }: Candidate) => quality.evidence < priorStrength / 2;

@@ -105,7 +105,7 @@ const descriptions: Descriptions = {
     'If `true`, the LLM has the tools that search shared [documents](../documents.md) even when a job does not call for research.',
   mesh: 'Lets the LLM use the [knowledge graph, traces and queues](agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
   divide:
-    'If `true`, the agent can [split its work into subtasks](../asking.md#detached-jobs) for other agents.',
+    'If `true`, the agent can [split its work into subtasks](jobs.md#long-jobs) for other agents.',
   checkpoints: 'Where the agent saves its progress (see below the table).',
   memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',
   'memory.per':

@@ -20,7 +20,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /resources':
     "The resources in the node's setting `has`, such as GPU memory. The response also shows the running and waiting LLM calls.",
   'GET /quotas':
-    'The clients that have reached a [quota](../trust.md#quotas-and-rate-limits) since the node started.',
+    'The clients that have reached a [quota](security.md#quotas-and-rate-limits) since the node started.',
   'HEAD /blobs/:sha256':
     'Check whether the node stores the file with this hash. After an interrupted upload, the response header `x-amp-partial-bytes` says how many bytes have arrived.',
   'GET /blobs/:sha256':
@@ -85,7 +85,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /spaces/:id':
     "List a space's members and its quarantined messages. A quarantined message is held back because it may contain prompt injection.",
   'POST /spaces/:id':
-    "Remove a member from a space. This route also turns the space's [quarantine](../trust.md#prompt-injection) on or off, and releases quarantined messages.",
+    "Remove a member from a space. This route also turns the space's [quarantine](security.md#prompt-injection) on or off, and releases quarantined messages.",
 };
 
 export function renderHttpPage(): string {

@@ -1,8 +1,8 @@
 /** A team of three, set up with ordinary commands. Each kind of protected data has a marker, which must never reach Bob. */
+import { readDisk } from './read-disk.ts';
 import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { askOwner } from '../../apps/documents/client/owner-protocol.ts';
 import {
@@ -70,16 +70,6 @@ async function startOn(
   const [running] = await startAgents([defineAgent(definition)], { connect, onWarning: () => undefined });
   scene.atEnd(() => running!.stop(0));
   return running!;
-}
-
-function readDisk({ home }: ServiceMachine, pattern = '**/*'): string {
-  const files = globSync(pattern, { cwd: join(home, '.ampmesh'), withFileTypes: true }).filter((one) =>
-    one.isFile(),
-  );
-  const contents = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name)));
-  return contents
-    .map((bytes) => (bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes).toString('latin1'))
-    .join();
 }
 
 /** Everything that Bob's client can get from the mesh's folders: passages, originals and tables. */

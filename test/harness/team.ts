@@ -39,7 +39,7 @@ export const teamFacts = {
 } as const;
 
 /** Resolves when the folders, the model and the agent serve. `scripts` adds shared models, or replaces `citing`. */
-export async function startTeam(init: Pick<ModelServerInit, 'scripts'> = {}): Promise<Team> {
+export async function startTeam(init: Pick<ModelServerInit, 'scripts'> & { readonly command?: string } = {}): Promise<Team> {
   const scripts = { citing: citeAll, ...init.scripts };
   const llm = await startModelServer({ scripts });
 
@@ -48,6 +48,7 @@ export async function startTeam(init: Pick<ModelServerInit, 'scripts'> = {}): Pr
   const gpu = new ServiceMachine(join(folder, 'gpu'));
   const laptop = new ServiceMachine(join(folder, 'laptop'));
   const outside = new ServiceMachine(join(folder, 'outside'));
+  for (const machine of [office, gpu, laptop, outside]) machine.command = init.command ?? machine.command;
 
   async function stop(): Promise<void> {
     await Promise.all([office, gpu, laptop].map((machine) => machine.try('down')));
@@ -96,6 +97,7 @@ async function enter(machine: ServiceMachine, name: string, invitation: string):
 
 function createPerson(name: string, machine: ServiceMachine, token: string): Person {
   const shell = new ServiceMachine(machine.home);
+  shell.command = machine.command;
   Object.assign(shell.env, machine.env, { AMPMESH_TOKEN_FILE: machine.write(`${name}.token`, token) });
 
   return {

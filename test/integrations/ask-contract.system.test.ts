@@ -1,5 +1,5 @@
 /**
- * The same questions through every interface. `differences` mirrors the table in docs/asking.md. The progress lines of
+ * The same questions through every interface. `differences` mirrors the table in docs/reference/jobs.md. The progress lines of
  * runners and members are reworded, so that an interface that decides by their text fails.
  */
 import { spawnSync } from 'node:child_process';

@@ -2,6 +2,7 @@
  * The package as people install it: packed from a clean copy, unpacked into an empty folder, and used there.
  * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
+import { testWeek } from './week.ts';
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -17,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
@@ -155,6 +156,8 @@ test.skipIf(whyNoHosts() !== undefined)(
   1_200_000,
 );
 
+describe('a team’s week', () => testWeek(join(modules, 'ampmesh/cli/ampmesh.js')));
+
 /** One node, the agents of the data job as programs of their own, and a question about a file. */
 async function expectJob(where: string): Promise<void> {
   const command = join(where, 'node_modules/ampmesh/cli/ampmesh.js');
@@ -212,6 +215,7 @@ test.runIf(isLong).each(['the packed file', 'a git URL'])(
     await run('npm', ['install', '--global', '--prefer-offline', '--prefix', prefix, from], folder);
     expect(await run(join(prefix, 'bin/ampmesh'), ['--version'])).toMatch(/^\d+\.\d+/);
     await expectOnDemandFeatures(join(prefix, 'lib/node_modules/ampmesh'));
+    if (source === 'a git URL') await expectReadmeWorks(join(prefix, 'lib/node_modules/ampmesh'));
   },
   1_200_000,
 );

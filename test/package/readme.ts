@@ -31,14 +31,10 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   network.checkClosed();
 
   const demo = { cwd: installed, staysUp: true };
-  const chain = await type(
-    first,
-    take('npm start -- incident'),
-    /(?<=\n)Why does.*?(?=\n\n.*Ctrl-C ends it)/s,
-    demo,
-  );
-  expect(readme).toContain(`\`\`\`text\n${chain}\n\`\`\``);
-  await type(first, take('npm start'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
+  // `.ci/run` runs it.
+  take('npm test');
+  await type(first, take('npm start'), /ops\/network.*└ notes.*└ logs.*└ inventory.*└ network.*Ctrl-C ends it/s, demo);
+  await type(first, take('npm start -- swarm'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
   await type(first, take('npm start -- company'), /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);
 
   const create = take('ampmesh agent new');
@@ -64,6 +60,8 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(other, take('ampmesh add'), /Documents/);
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
+
+  await type(first, take('ampmesh mcp install'), /Claude Code/);
 
   const samples = blocks.filter(([, kind]) => kind !== 'sh');
   expect(samples.map(([, kind]) => kind)).toEqual(['diff', 'ts']);

@@ -2,7 +2,7 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { RecalledResult, RecallInit } from '../cache/index.ts';
+import { type RecalledResult, type RecallInit, reportRequest } from '../cache/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
 import { checkRequest } from './check-request.ts';
@@ -10,7 +10,6 @@ import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
 import { learnFrom } from './learn.ts';
 import { applyPermissions } from './permissions.ts';
-import { reportRequest } from './report-request.ts';
 import { retrieve } from './retrieve.ts';
 import { mayDetach, type RoutedInit, type Runner } from './runner.ts';
 import { streamAnswer } from './stream-answer.ts';

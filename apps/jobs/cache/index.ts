@@ -13,3 +13,4 @@ export type { GivenClaim } from './known-claims.ts';
 export { type RatedJob, rateAnswer } from './rate-answer.ts';
 export { keepAnswer, type RecalledResult, recallAnswer } from './recall-answer.ts';
 export { recordJob } from './record-job.ts';
+export { reportRequest } from './report-request.ts';

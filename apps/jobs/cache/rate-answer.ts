@@ -1,5 +1,6 @@
 /** Rates an answer. Ratings influence later team selection, and a badly rated answer is removed from the cache. */
 
+import { tellProposer } from './report-request.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -36,6 +37,7 @@ export async function rateAnswer(
       throw new AmpError('AMP-1505', 'There is no node to send the score to.');
   // A node answers in order: after this it has taken the scores.
   await agent.listAgents([agent.did]);
+  if (score < 0.5 && job.contributions.length > 0) await tellProposer(agent, { space: job.space, isMet: false });
   if (asked === undefined || score >= 0.5) return;
   const question = job.remembered?.question ?? asked.query;
   const topic = topicOfAsk(agent, asked);

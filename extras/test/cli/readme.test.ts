@@ -41,7 +41,8 @@ const firstMinutes: Readonly<Record<string, Expected>> = {
 
 const others: Readonly<Record<string, Expected>> = {
   'npm start -- company': { says: /Garrick Hulme[\s\S]*#code=[\s\S]*Ctrl-C ends it/, staysUp: true },
-  'npm start': { says: /#code=[\s\S]*was killed[\s\S]*Ctrl-C ends it/, staysUp: true },
+  'npm start -- swarm': { says: /#code=[\s\S]*was killed[\s\S]*Ctrl-C ends it/, staysUp: true },
+  'npm start': { says: /Lower the MTU[\s\S]*Ctrl-C ends it/, staysUp: true },
   'ampmesh agent dev': { says: /counter.*"words":3/, staysUp: true },
   'ampmesh agent new': { says: /my-agents/ },
   'ampmesh demo latency': { says: /certificate verify/ },
@@ -56,10 +57,11 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
   text
     .trim()
     .split('\n')
-    .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', '')),
+    .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', ''))
+    .filter((line) => line !== 'npm test'),
 );
 /** Some blocks need the service on several machines, so `test/package/readme.ts` runs them. */
-const needsService = /^(ampmesh up|ampmesh deploy|export OPENAI_)/;
+const needsService = /^(ampmesh up|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
 const blocks = allBlocks.filter(([first]) => !needsService.test(first!));
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
@@ -168,7 +170,7 @@ describe.runIf(isLong)('the other commands', () => {
       const expected = expectedOf(line, others)!;
       const started = await run(typed, expected, expected.env ?? {});
       // With a second mesh running, later commands would have to name one.
-      if (line === 'npm start') await interrupt(started);
+      if (line === 'npm start' || line === 'npm start -- swarm') await interrupt(started);
       else running.push(started);
     }
   });

@@ -370,16 +370,10 @@ export function createLearningService(components: LearningServiceComponents): Le
           .map((b) => ({ a, b, synergy: book.synergy(kind!, identityOf(a), identityOf(b), nowMs) })),
       )
       .filter(({ synergy }) => synergy !== 0);
-    const ids = asked.map(identityOf);
-    const hasTeamwork = (id: Did) => book.expect(questionKind, id, unknownClaim, nowMs).evidence > 0;
-    const synergies =
-      bids && vote === undefined && ids.length <= pairedMax && ids.some(hasTeamwork)
-        ? ids.map((a) => ids.map((b) => book.synergy(questionKind, a, b, nowMs)))
-        : undefined;
     return {
       ...(kind === undefined ? {} : { kind }),
       ...(bids && {
-        selection: choose({ request: task, bids, qualities, synergies, vote, listJudged }),
+        selection: choose({ request: task, bids, qualities, vote, listJudged }),
       }),
       agents: asked.map((agent, at) => {
         const { mean, evidence } = qualities[at]!;

@@ -22,7 +22,7 @@ import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, countNeededBids, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, findOtherSources, isOutsideFolders, type Team } from './choose-team.ts';
+import { checkTeamOptions, findOtherSources, isPassageOffer, isOutsideFolders, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
@@ -318,7 +318,8 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
     const others = isLeadless && (await findOtherSources(init, team.offers, hooks.retrieve));
     // The job is open, so only the requester may learn of this.
     if (others === 'private') onProblem(new AmpError('AMP-1406', unusedPrivateSource));
-    if (others === 'open') {
+    // Bare passages must also name the sources that are offline.
+    if (others === 'open' || (isLeadless && team.offers.every(isPassageOffer))) {
       const { followed, checked } = await hooks.retrieve();
       await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
     }

@@ -11,13 +11,20 @@ export const proposerName = `${autoscalerPrefix}proposals`;
 
 /** It has no text, because any agent can take that name. The real one has heard the broadcast. */
 export const requestReportSchema = z.object({
-  digest: z.string(),
+  /** Absent for a bad rating, which counts only if its space was reported before. */
+ digest: z.string().optional(),
   isMet: z.boolean(),
   space: z.string().optional(),
 });
 
 /** The job has just read the list of agents. */
-const listAgeMsMax = 5_000;
+const listAgeMsMax = 500;
+
+export async function tellProposer(agent: Agent, content: z.infer<typeof requestReportSchema>): Promise<void> {
+  const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
+  for (const { did, name, isOnline } of items as readonly AttachedAgent[])
+    if (isOnline && name === proposerName) await agent.send({ type: 'answer', to: did, content });
+}
 
 /** Settles like `answered`. */
 export async function reportRequest(
@@ -30,14 +37,7 @@ export async function reportRequest(
 
   async function send(isMet: boolean, space?: string): Promise<void> {
     if (!agent.isUp || init.signal?.aborted === true) return;
-    try {
-      const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
-      const content = { digest: digestText(init.query), isMet, ...(space && { space }) };
-      for (const { did, name, isOnline } of items as readonly AttachedAgent[])
-        if (isOnline && name === proposerName) await agent.send({ type: 'answer', to: did, content });
-    } catch (problem) {
-      init.onProblem?.(problem);
-    }
+    await tellProposer(agent, { digest: digestText(init.query), isMet, ...(space && { space }) }).catch((problem: unknown) => init.onProblem?.(problem));
   }
 
   try {

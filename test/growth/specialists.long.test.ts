@@ -1,4 +1,5 @@
 /** `agent serve --propose` in a stream of requests. The requests are model-written, and no threshold was chosen on them. */
+import * as z from 'zod';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -116,6 +117,7 @@ test('two uncovered subjects give two proposals, which answer once approved, and
   const duty = defineSkill({
     name: 'duty',
     description: 'Looks up customs duty and import tariffs',
+    input: z.object({ code: z.number(), value: z.number() }),
     readOnly: true,
   });
   const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
@@ -123,6 +125,7 @@ test('two uncovered subjects give two proposals, which answer once approved, and
     [defineAgent({ name: 'clerk', skills: [duty.handle(() => 'No idea.')] })],
     { connect },
   );
+  world.atEnd(() => clerk!.stop(0));
   await untilAble(asker, 'manuals-0');
 
   async function serve(...flags: string[]) {
@@ -176,7 +179,6 @@ test('two uncovered subjects give two proposals, which answer once approved, and
 
   for (const { id } of approvals) await run('approvals', 'approve', id);
   for (const name of ['printers-0', 'customs-0']) await untilAble(asker, name);
-  await clerk!.stop(0);
   const fresh = { printers: 'The printer shows error 49', customs: 'Is there customs duty on books?' };
   for (const [name, query] of Object.entries(fresh))
     expect(composeAnswer(await ask(asker, { query, offerWindowMs: 3_000 })).body).toContain(name);
