@@ -17,21 +17,19 @@ interface AssistantsBenchInit {
 const ownData = fileURLToPath(new URL('../../../test/data/team-memory', import.meta.url));
 
 export async function runAssistantsBench(init: AssistantsBenchInit): Promise<BenchReport> {
-  const { data = ownData, part = 'recall,hook', size, progress } = init;
+  const { data = ownData, part = 'folders,graph,hook', size, progress } = init;
   const wanted = part.split(',');
-  if (wanted.some((name) => name !== 'recall' && name !== 'hook'))
-    throw new AmpError('AMP-1502', '--part takes recall and hook.');
+  if (wanted.some((name) => !['folders', 'graph', 'hook'].includes(name)))
+    throw new AmpError('AMP-1502', '--part takes folders, graph and hook.');
 
   const mesh = await startOwnerMesh(1, progress);
   const parts: BenchPart[] = [];
   try {
-    if (wanted.includes('recall') && existsSync(data))
-      parts.push(...(await measureRecall(mesh, data, size === 'tiny' ? 12 : undefined)));
-    else if (wanted.includes('recall'))
-      parts.push({
-        figures: {},
-        goals: [skippedGoal('recall@3', '>= 0.75', 'Give --data test/data/team-memory of a clone.')],
-      });
+    const countMax = size === 'tiny' ? 12 : undefined;
+    for (const place of (['folders', 'graph'] as const).filter((one) => wanted.includes(one))) {
+      const skipped = skippedGoal(`${place}: recall@3`, '>= 0.75', 'Give --data test/data/team-memory of a clone.');
+      parts.push(existsSync(data) ? await measureRecall(mesh, data, { place, countMax, progress }) : { figures: {}, goals: [skipped] });
+    }
     if (wanted.includes('hook')) parts.push(await measureHookCost(mesh, size === 'tiny' ? 2 : 40));
   } finally {
     await mesh.stop();

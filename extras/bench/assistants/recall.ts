@@ -1,4 +1,4 @@
-/** Recall and hints on duplicate bug reports, with the notes in eight shared folders and then in the graph. */
+/** Recall and hints on duplicate bug reports, with the notes in eight shared folders or in the graph. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,6 +19,12 @@ interface Report {
   readonly match?: string | null;
 }
 
+interface RecallBenchInit {
+  readonly place: 'folders' | 'graph';
+  readonly countMax: number | undefined;
+  readonly progress: ((line: string) => void) | undefined;
+}
+
 interface Outcome {
   readonly isRepeat: boolean;
   readonly isInTopThree: boolean;
@@ -33,8 +39,8 @@ const trainedFalseShare = 0.015;
 export async function measureRecall(
   mesh: Awaited<ReturnType<typeof startOwnerMesh>>,
   data: string,
-  countMax: number | undefined,
-): Promise<BenchPart[]> {
+  { place, countMax, progress }: RecallBenchInit,
+): Promise<BenchPart> {
   const readLines = (name: string) =>
     readFileSync(join(data, name), 'utf8').trim().split('\n').slice(0, countMax);
   const readReports = (name: string): Report[] =>
@@ -58,6 +64,8 @@ export async function measureRecall(
       const wanted = digests.get(match ?? '');
       const [query] = listQueries(text);
       const found = await search(query ?? text);
+      const scores = found.map(({ id, score }) => `${score.toFixed(3)}${id === wanted ? '*' : ''}`);
+      progress?.(`${match === null ? 'new' : 'repeat'}: ${scores.join(' ')}`);
       outcomes.push({
         isRepeat: match !== null,
         isInTopThree: found.slice(0, 3).some(({ id }) => id === wanted),
@@ -72,17 +80,18 @@ export async function measureRecall(
     return summarise(name, outcomes, promptHints);
   }
 
-  const folders: string[] = [];
-  for (const [owner, own] of Map.groupBy(notes, (note) => `owner-${note.owner}`)) {
+  if (place === 'graph') {
+    await publish(agent, notes);
+    return measure(place, []);
+  }
+
+  const owners = [...Map.groupBy(notes, (note) => `owner-${note.owner}`)].map(async ([owner, own]) => {
     const folder = join(mesh.folder, owner);
     mkdirSync(folder);
     for (const { text } of own) writeFileSync(join(folder, `lesson-${digestOf(text)}.md`), text);
-    folders.push((await mesh.share(owner, folder)).agent.did);
-  }
-  const inFolders = await measure('folders', folders);
-
-  await publish(agent, notes);
-  return [inFolders, await measure('graph', [])];
+    return (await mesh.share(owner, folder)).agent.did;
+  });
+  return measure(place, await Promise.all(owners));
 }
 
 async function publish(agent: Agent, notes: readonly Report[]): Promise<void> {
