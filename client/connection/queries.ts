@@ -79,6 +79,8 @@ export interface AttachedAgent {
   readonly bid?: { readonly offer: string; readonly labels: readonly string[] };
   /** It is an LLM agent with instructions or documents, even if it has stopped. */
   readonly hasNotes?: boolean;
+  /** It is a coding assistant that has announced work or skills. Older nodes omit it. */
+  readonly isAssistant?: boolean;
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
   /** The measured round trip to its node in ms, if the answering node is connected to that. */

@@ -29,7 +29,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',
-  'GET /.well-known/agent-card.json': 'The [A2A](../assistants.md#call-the-mesh-over-a2a) agent card.',
+  'GET /.well-known/agent-card.json': 'The [A2A](assistants.md#call-the-mesh-over-a2a) agent card.',
   'POST /v1/completions': 'Forward a text completion to a [shared model](../sharing.md).',
   'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
   'POST /v1/feedback': 'Give a completion of `ampmesh:auto` a score, or its right answer.',

@@ -11,6 +11,8 @@ export interface Session {
   asksPerson: boolean;
   /** A peer has started the current turn. */
   isWoken: boolean;
+  /** Reminders of mail since the user's last prompt or the last wake. */
+  mailReminderCount: number;
   /** Ends the hook that waits to wake the session. */
   release?: ((message: string | undefined) => void) | undefined;
   /** The keys of what the session has been told. */
@@ -27,6 +29,11 @@ export type Sessions = ReturnType<typeof createSessions>;
 
 export const sessionsMax = 64;
 const rememberedMax = 4_096;
+
+/** Otherwise a stream of mail could keep a turn going for ever, without being charged as a wake. */
+const mailRemindersMax = 16;
+
+export const takesMail = (session: Session) => session.mailReminderCount < mailRemindersMax;
 
 export const sessionIdOf = (input: HookInput) => input.session_id ?? input.conversation_id ?? '';
 
@@ -75,6 +82,7 @@ function createSession({ session_id, transcript_path }: HookInput): Session {
     seenAtMs: 0,
     asksPerson: false,
     isWoken: false,
+    mailReminderCount: 0,
     told: new Set(),
     ownPrompts: new Set(),
     pending: [],

@@ -6,7 +6,7 @@ import type { InboxMessage } from '../mcp/mailbox.ts';
 import type { Adapter } from './adapters/adapter.ts';
 import type { Consent } from './consent.ts';
 import { listInboxReminders, toMessage } from './reminders.ts';
-import { markTold, type Session, type Sessions } from './sessions.ts';
+import { markTold, type Session, type Sessions, takesMail } from './sessions.ts';
 
 export interface WakerInit {
   readonly assistant: Assistant;
@@ -27,7 +27,8 @@ export function openWaker({ assistant, adapter, consent, store, onProblem }: Wak
   function isListening(): boolean {
     const session = sessions.current();
     return (
-      assistant.isReading() || (session?.state === 'busy' && Date.now() - session.seenAtMs < listeningMs)
+      assistant.isReading() ||
+      (session?.state === 'busy' && takesMail(session) && Date.now() - session.seenAtMs < listeningMs)
     );
   }
 
@@ -82,6 +83,7 @@ export function openWaker({ assistant, adapter, consent, store, onProblem }: Wak
       session.state = 'busy';
       session.seenAtMs = Date.now();
       session.isWoken = true;
+      session.mailReminderCount = 0;
 
       try {
         if (adapter.wake === 'hook') session.release!(message);

@@ -15,7 +15,7 @@ import {
   type Reminder,
   toMessage,
 } from './reminders.ts';
-import { createSessions, markTold, type Session } from './sessions.ts';
+import { createSessions, markTold, type Session, takesMail } from './sessions.ts';
 import { openWaker, type WakerInit } from './waker.ts';
 import { describePlace, findWithholding, toInnerPath, type Workspace } from './workspace.ts';
 
@@ -73,7 +73,11 @@ export function openWindow(init: WindowInit): AnswerHook {
   /** A reminder comes once during a turn. If the assistant ignores it, it starts one further turn. */
   function takeReminders(session: Session, ofBoard: readonly Reminder[], prefix: '' | 'turn '): string[] {
     if (session !== sessions.current()) return [];
-    return [...listInboxReminders(listWaiting(assistant)), ...ofBoard]
+    const waiting = listWaiting(assistant);
+    const unread = takesMail(session) ? waiting.unread : [];
+    if (unread.some((id) => !session.told.has(prefix + id))) session.mailReminderCount += 1;
+
+    return [...listInboxReminders({ ...waiting, unread }), ...ofBoard]
       .filter(({ keys }) => markTold(session, ...keys, ...keys.map((key) => prefix + key)))
       .map(({ line }) => line);
   }
@@ -135,6 +139,7 @@ export function openWindow(init: WindowInit): AnswerHook {
       if (session !== sessions.current()) announcements.clearWork();
       sessions.select(session);
       session.isWoken = false;
+      session.mailReminderCount = 0;
       assistant.messages.exchange.notePerson();
       // A wake may have failed, or the model may have ignored it.
       for (const id of listWaiting(assistant).unread)

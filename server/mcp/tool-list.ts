@@ -70,6 +70,7 @@ function describeTool(name: string, tool: McpTool, leftOut: readonly string[] = 
     override({ jsonSchema }) {
       for (const keyword of unlistedKeywords) delete jsonSchema[keyword];
       if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties;
+      if (jsonSchema.minimum === 0) delete jsonSchema.minimum;
       if (jsonSchema.maximum === Number.MAX_SAFE_INTEGER) delete jsonSchema.maximum;
     },
   });

@@ -1,10 +1,12 @@
 /** Assistants of two owners, installed with `mcp install` and driven through their hooks. The tests build on each other. */
+
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../harness/nodes.ts';
 import type { ServiceMachine } from '../service/service-machine.ts';
+import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { type MockWindow, openMockWindow, untilText } from './mock-window.ts';
 import { createMachines, pitfall } from './two-machines.ts';
 
@@ -111,6 +113,18 @@ test('a ring of new messages is held until a person writes', async () => {
   for (const window of ring) await window.prompt();
 });
 
+test('a stream of mail does not keep a turn going for ever', async () => {
+  let turnCount = 0;
+  for (let sent = 1; sent <= 17; sent++) {
+    await olga.call('send_message', { to: quiet.did, text: 'One more' });
+    await untilText(`${sent} unread`, () => quiet.call('job'));
+    if ((await quiet.hook('Stop')) !== '') turnCount += 1;
+  }
+  expect(turnCount).toBe(16);
+  expect(await quiet.prompt()).toContain('17 unread');
+  await quiet.call('read_inbox');
+});
+
 test('before an edit, each assistant learns once who else changes that file, and why', async () => {
   await quiet.edit('PostToolUse', 'unshared.ts');
   await olga.edit('PostToolUse', '.env.local');
@@ -149,6 +163,20 @@ test('a solved failure becomes a lesson, and a colleague who meets it gets one h
 
   expect(await quiet.prompt('the invoice test fails')).toBe('');
   expect(await quiet.prompt('Find out why the invoice due date differs from the ledger date')).toContain(id);
+});
+
+test.runIf(hasChromium)('the web UI shows who works on what, and the lessons', async () => {
+  const browser = await launchBrowser();
+  try {
+    const page = await browser.newPage();
+    await page.goto(/http\S+/.exec(await laptop.run('open'))![0]);
+    await page.getByRole('link', { name: 'Assistants', includeHidden: true }).dispatchEvent('click');
+    for (const text of ['Rounding of refunds', 'Set TZ=UTC', '1 confirmed'])
+      await page.getByText(text).waitFor();
+    expect(await inspectView(page, 'assistants')).toEqual([]);
+  } finally {
+    await browser.close();
+  }
 });
 
 test('a lesson is withheld while its cited text differs, at the reader or at the author', async () => {

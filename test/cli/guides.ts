@@ -177,15 +177,14 @@ export const guides: Readonly<Record<string, Guide>> = {
     skipped: /^pip install|^apt-get/,
     shows: ['Successfully installed ampmesh'],
   },
-  'assistants#call-the-mesh-over-a2a': {
+  'reference/assistants#call-the-mesh-over-a2a': {
     before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
   },
   assistants: {
-    skipped: /^claude/,
-    typed: { 'mcp install': 'mcp install cursor --yes' },
-    shows: ['mcp.json'],
+    typed: { 'mcp install': 'mcp install claude --yes' },
+    shows: ['It may be woken by all', 'as assistant-notes'],
   },
   'semantic-search': {
     files: {

@@ -27,8 +27,16 @@ export async function runAssistantsBench(init: AssistantsBenchInit): Promise<Ben
   try {
     const countMax = size === 'tiny' ? 12 : undefined;
     for (const place of (['folders', 'graph'] as const).filter((one) => wanted.includes(one))) {
-      const skipped = skippedGoal(`${place}: recall@3`, '>= 0.75', 'Give --data test/data/team-memory of a clone.');
-      parts.push(existsSync(data) ? await measureRecall(mesh, data, { place, countMax, progress }) : { figures: {}, goals: [skipped] });
+      const skipped = skippedGoal(
+        `${place}: recall@3`,
+        '>= 0.75',
+        'Give --data test/data/team-memory of a clone.',
+      );
+      parts.push(
+        existsSync(data)
+          ? await measureRecall(mesh, data, { place, countMax, progress })
+          : { figures: {}, goals: [skipped] },
+      );
     }
     if (wanted.includes('hook')) parts.push(await measureHookCost(mesh, size === 'tiny' ? 2 : 40));
   } finally {

@@ -14,6 +14,7 @@ import { isBidLabel, isHolderLabel } from '../../../protocol/job/standing-bid.ts
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import { assistantTag } from '../../../protocol/own-marks.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 import { bidFactsSchema } from '../../../protocol/selection/index.ts';
 import { planTravelMs } from '../../../protocol/travel-time.ts';
@@ -207,6 +208,7 @@ export function listAgents(
       ...(versions.length > 0 && { versions }),
       ...(bidding && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
       ...(offered.some(({ guarantees }) => guarantees?.some(isHolderLabel)) && { hasNotes: true }),
+      ...(offered.some(({ tags }) => tags?.includes(assistantTag)) && { isAssistant: true }),
       expiresAt,
       ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs) }),
       ...(node !== core.self && travelMs > 0 && { travelMs }),

@@ -1,26 +1,17 @@
 /** What open assistants have announced, as a source. The requester's node has it, so no assistant spends tokens on a clue. */
-import type { Agent } from '../../../../../client/connection/index.ts';
-import { assistantTag } from '../../../../../protocol/own-marks.ts';
+import type { Agent, AttachedAgent } from '../../../../../client/connection/index.ts';
 import { hasWhole, type SourceRequest } from '../../../../../protocol/sources/index.ts';
 import type { SourceAnswer } from '../../../../documents/client/index.ts';
 
-const assistantsMax = 100;
 const place = 'announcement';
 
 export function openAnnouncementSource(agent: Agent) {
   async function read() {
-    const needs = { tags: [assistantTag] };
-    const init = {
-      limit: assistantsMax,
-      similarityMin: 0,
-      needs,
-      without: [agent.did],
-      via: 'gossip',
-    } as const;
-    const dids = (await agent.discover(['assistant'], init)).flatMap(({ hits }) =>
-      hits.map((hit) => hit.agent),
+    // The list of sources has just read this.
+    const { items } = await agent.directory.read('agents', (query) => query('agents'));
+    const assistants = (items as readonly AttachedAgent[]).filter(
+      ({ did, isAssistant, isOnline }) => isAssistant && isOnline && did !== agent.did,
     );
-    const assistants = dids.length === 0 ? [] : await agent.listAgents(dids);
     return assistants.flatMap(({ name, capabilities }) =>
       capabilities.map((text) => ({ by: name, place, text })),
     );
