@@ -1,8 +1,10 @@
 /** Erases removed text from an index file. By default it would stay in the full-text tables and in free pages. */
+
 import { fsyncSync, readSync, statSync, writeSync } from 'node:fs';
 import { basename, extname } from 'node:path';
+import { toIndexText } from '../../../discovery/internal.ts';
 import type { Database } from './search/database.ts';
-import { toIndexText, tokenizer } from './search/words.ts';
+import { tokenizer } from './search/words.ts';
 
 interface Row {
   readonly id: number;

@@ -1,6 +1,8 @@
 /** The passages of one owner in SQLite, with a full-text index (FTS5), their embeddings and the names that they mention. */
+
 import { hash } from 'node:crypto';
 import { basename, extname } from 'node:path';
+import { toIndexText } from '../../../discovery/internal.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import {
   type Excerpt,
@@ -15,7 +17,7 @@ import { Database } from './search/database.ts';
 import { findFurniture } from './search/find-furniture.ts';
 import { NameIndex } from './search/name-index.ts';
 import { PassageVectors, toEmbeddedText, vectorKeyOf } from './search/passage-vectors.ts';
-import { toIndexText, tokenizer, toPhrase } from './search/words.ts';
+import { tokenizer, toPhrase } from './search/words.ts';
 
 /** A document is a run of passages with the same file, title and date. Its passages have consecutive ids. */
 const schema = `

@@ -1,7 +1,6 @@
 /** A bounded summary of an owner's passages: the centroids of k-means clusters, each with its typical words. */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
-import { quantizeDense } from '../../../discovery/internal.ts';
-import { listTerms } from './search/words.ts';
+import { listTerms, quantizeDense } from '../../../discovery/internal.ts';
 
 export interface Topic {
   readonly vector: Int8Array;

@@ -5,6 +5,7 @@
  * `report-pages.jsonl` is model-labelled. It has the first 60 questions of a seeded shuffle that are about one report and
  * whose reference answer has evidence. Each entry of `pages` is one fact, with the pages that state it.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +14,8 @@ import { meanOf } from '../../../analysis/statistics.ts';
 import { type Excerpt, findOwners, searchDocuments } from '../../../apps/documents/client/index.ts';
 import { extractDocument } from '../../../apps/documents/host/extract/extract-document.ts';
 import { Database } from '../../../apps/documents/host/search/database.ts';
-import { listTerms, tokenizer, toPhrase } from '../../../apps/documents/host/search/words.ts';
+import { tokenizer, toPhrase } from '../../../apps/documents/host/search/words.ts';
+import { listTerms } from '../../../discovery/internal.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, skippedGoal } from '../report.ts';
 import { startOwnerMesh } from './owner-mesh.ts';
 import { writeSyntheticFolder } from './synthetic-text.ts';

@@ -1,8 +1,9 @@
 /** Chooses the long documents that a query names, as "Acme's report for 2023" does. */
+import { hasTerm, type Stemmed } from '../../../../discovery/internal.ts';
 import { type DocumentChoice, documentFit } from '../../client/index.ts';
 import { longDocumentMin, type PassageIndex } from '../passage-index.ts';
 import type { Scope } from './find-candidates.ts';
-import { hasTerm, type Stemmed, type Term } from './query-terms.ts';
+import type { Term } from './query-terms.ts';
 
 const chosenMax = 8;
 /** How surely a term identifies a document, by where it stands. */

@@ -1,9 +1,10 @@
 /** Both ends of a link: the rare names that a passage offers, and how strongly another passage is about one of them. */
+import { hasTerm, type Stemmed } from '../../../../discovery/internal.ts';
 import { type Excerpt, findTitlesIn, type Lead, leadNamesMax } from '../../client/index.ts';
 import type { PassageIndex } from '../passage-index.ts';
 import type { Scope } from './find-candidates.ts';
 import { findNames } from './find-names.ts';
-import { hasTerm, type Stemmed, type Term } from './query-terms.ts';
+import type { Term } from './query-terms.ts';
 import { dropWords, stemAll, toPhrase } from './words.ts';
 
 /** Candidates from each of the ways to look up names. */

@@ -1,8 +1,12 @@
 /** Loads nominated passages, and scores them against a query. */
-import { compareQuantized } from '../../../../discovery/internal.ts';
+import {
+  compareQuantized,
+  measureCoverage,
+  type Stemmed,
+  scoreInSpace,
+} from '../../../../discovery/internal.ts';
 import type { PassageIndex, StoredPassage } from '../passage-index.ts';
-import { measureCoverage, type Stemmed, stemPassages, type Term } from './query-terms.ts';
-import { scoreInSpace } from './score-passage.ts';
+import { stemPassages, type Term } from './query-terms.ts';
 
 /** Returns the embedding of a query, or `undefined` if the search must use words alone. */
 export type EmbedQuery = (text: string) => Promise<Int8Array | undefined>;

@@ -4,12 +4,13 @@
  */
 
 import { basename, extname } from 'node:path';
+import { hasTerm } from '../../../../discovery/internal.ts';
 import { findIdentifiers } from '../../../../protocol/sources/index.ts';
 import { findFacts, hasRivalFigure, type ReferredDocument, type ScoredExcerpt } from '../../client/index.ts';
 import type { PassageIndex } from '../passage-index.ts';
 import { findByVector, findByWords, matchRarest, type Scope } from './find-candidates.ts';
 import { findNames } from './find-names.ts';
-import { hasTerm, type Term, weighTerms } from './query-terms.ts';
+import { type Term, weighTerms } from './query-terms.ts';
 import { type Candidate, type EmbedQuery, loadCandidates, scoreMatch } from './score-candidates.ts';
 import { stemAll, toPhrase } from './words.ts';
 

@@ -1,5 +1,5 @@
-/** One relevance scale for all owners, with or without an embedding model. Calibrated with `bench documents`. */
-import { multilingualSpace } from '../../../../discovery/internal.ts';
+/** One relevance scale for all folders and claims, with or without an embedding model. Calibrated with `bench documents`. */
+import { multilingualSpace } from '../embed/index.ts';
 
 /** Combines the share of the query's words that a passage has with the cosine of their embeddings, if there are any. */
 type ScorePassage = (coverage: number, similarity: number | undefined) => number;
