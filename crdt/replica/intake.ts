@@ -7,22 +7,23 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import type { Frame } from '../frames/frame.ts';
+import { fetchChain } from './catch-up.ts';
 import { applyCheckpoints } from './checkpoints.ts';
 import { type ChainProblem, EpochLog } from './epoch-log.ts';
 import { suspectFork } from './forks.ts';
 import { persistFrame } from './frame-rows.ts';
 import { park, unpark } from './parked-frames.ts';
 import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-state.ts';
-import { requestRange, touch } from './sync.ts';
+import { touch } from './sync.ts';
 
 /** Applies one verified frame, and then any buffered frames that were waiting for it. */
-export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId): undefined {
-  const author = judge(state, frame, from);
+export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId, isFetched = false): undefined {
+  const author = judge(state, frame, from, isFetched);
   if (author !== undefined) drain(state, author, frame.epoch);
 }
 
 /** Validates and applies a frame. Returns the author's state if the frame was applied. */
-function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | undefined {
+function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = false): AuthorState | undefined {
   const { settings } = state;
   if (frame.mesh !== settings.mesh || frame.space !== settings.space) return state.ignore('wrong-space');
   if (frame.at > state.atMs + limits.clockSkewMs) return state.ignore('from-the-future');
@@ -38,7 +39,8 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | u
   if (problem !== undefined) return answerProblem(state, log, frame, from, problem);
   const author = state.author(frame.author);
   const cost = frame.update.length + (log === undefined ? epochCostBytes : 0);
-  if (!state.spend(author, cost)) return state.ignore('over-quota');
+  const isHistory = isFetched && frame.at <= state.joinedAtMs + limits.clockSkewMs;
+  if (!state.spend(author, cost, isHistory)) return state.ignore('over-quota');
   return append(state, author, log, frame);
 }
 
@@ -58,7 +60,7 @@ function answerProblem(
 ): undefined {
   if (problem === 'gap') {
     park(state, frame, from, 'gap');
-    requestRange(state, from, frame.author, frame.epoch, (log?.seq ?? -1) + 1, frame.seq - 1);
+    fetchChain(state, from, frame.author, frame.epoch, frame.seq - 1);
     return;
   }
   if (problem === 'conflict' || problem === 'broken-chain')

@@ -30,6 +30,8 @@ export interface AuthorState {
   /** Remaining bytes in the author's token bucket, as of `allowedAtMs`. */
   allowance: number;
   allowedAtMs: number;
+  /** Remaining bytes in a second bucket, for frames that were written while this replica was away. */
+  historyAllowance: number;
   /** Fork proofs by epoch. Allocated when the author first equivocates. */
   proofs: Map<string, ForkProof> | undefined;
   checkpoints: readonly Checkpoint[];
@@ -44,6 +46,28 @@ export interface Wanted {
   readonly dueAtMs: number;
 }
 
+export interface OpenRequest {
+  readonly fromSeq: number;
+  readonly count: number;
+  readonly sentAtMs: number;
+  dueAtMs: number;
+}
+
+/** What this replica is fetching from one peer; see `catch-up.ts`. */
+export interface Download {
+  readonly from: NodeId;
+  /** The chains to fetch and the open requests, by `logId`. */
+  readonly backlog: Map<string, { readonly author: Did; readonly epoch: string; readonly toSeq: number }>;
+  readonly requests: Map<string, OpenRequest>;
+  /** The number of frames that may be requested at once. */
+  window: number;
+  fastestMs: number;
+  timeoutMs: number;
+  hasTimedOut: boolean;
+  comparedAtMs: number;
+  usedAtMs: number;
+}
+
 type Settings = Required<ReplicaInit>;
 
 export class ReplicaState {
@@ -53,6 +77,10 @@ export class ReplicaState {
   readonly writers = new Map<Did, Writer>();
   /** The clean-shutdown markers that `close-writer` stored, by author. */
   readonly markers = new Map<Did, { epoch: string; seq: number; head: string }>();
+  readonly downloads = new Map<NodeId, Download>();
+  /** When this replica last started or met a peer. It may have missed any earlier frame. */
+  joinedAtMs = 0;
+  /** The open requests of searches for a fork. */
   readonly wanted = new Map<string, Wanted>();
   /** Chains of which a peer has recently reported more frames than this replica has. */
   readonly offered = new Map<string, { author: Did; epoch: string; seq: number; atMs: number }>();
@@ -91,6 +119,7 @@ export class ReplicaState {
       pageBytesMax: 48 * 1024,
       authorBurstBytes: 64 * 1024 * 1024,
       authorBytesPerSecond: 1024 * 1024,
+      authorHistoryBytes: 256 * 1024 * 1024,
       ...init,
     };
   }
@@ -109,6 +138,7 @@ export class ReplicaState {
         parkedBytes: 0,
         allowance: this.settings.authorBurstBytes,
         allowedAtMs: this.atMs,
+        historyAllowance: this.settings.authorHistoryBytes,
         proofs: undefined,
         checkpoints: noCheckpoints,
       };
@@ -141,13 +171,20 @@ export class ReplicaState {
   }
 
   /** Charges `bytes` to the author's token bucket. Returns false if it has too few tokens. */
-  spend(state: AuthorState, bytes: number): boolean {
-    const { authorBurstBytes, authorBytesPerSecond } = this.settings;
+  spend(state: AuthorState, bytes: number, isHistory = false): boolean {
+    const { authorHistoryBytes, authorBurstBytes, authorBytesPerSecond } = this.settings;
     const returned = ((this.atMs - state.allowedAtMs) / 1_000) * authorBytesPerSecond;
     if (returned > 0) {
       state.allowance = Math.min(authorBurstBytes, state.allowance + returned);
+      state.historyAllowance = Math.min(authorHistoryBytes, state.historyAllowance + returned);
       state.allowedAtMs = this.atMs;
     }
+
+    if (isHistory && state.historyAllowance >= bytes) {
+      state.historyAllowance -= bytes;
+      return true;
+    }
+
     if (state.allowance < bytes) return false;
     state.allowance -= bytes;
     return true;

@@ -48,6 +48,8 @@ export interface ReplicaInit {
   /** Per-author rate limit: the burst size and the refill rate. Defaults 64 MiB and 1 MiB/s. */
   readonly authorBurstBytes?: number;
   readonly authorBytesPerSecond?: number;
+  /** Bytes of an author's earlier frames that are fetched outside the rate limit. Default 256 MiB. */
+  readonly authorHistoryBytes?: number;
 }
 
 /** The state of one chain, as peers compare it. */

@@ -3,12 +3,14 @@
  * anti-entropy protocol. A frame affects only its own author's chain, so no peer can forge, erase, overwrite or block
  * another's writes.
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { Machine } from '../../protocol/machine.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
 import { loadAll } from './boot.ts';
+import { continueDownload } from './catch-up.ts';
 import { admitCheckpoint } from './checkpoints.ts';
 import { admitForkProof, shortenChain } from './forks.ts';
 import { admitFrame, retryParked } from './intake.ts';
@@ -98,16 +100,19 @@ function isShellRequest({ type }: ReplicaEffect): boolean {
 function dispatch(state: ReplicaState, input: ReplicaInput): undefined {
   switch (input.type) {
     case 'start':
+      state.joinedAtMs = state.atMs;
       return loadAll(state, () => becomeReady(state));
     case 'loaded':
       return routeReadRows(state, input.request, input.rows);
     case 'frame-received':
       return admitFrame(state, input.frame, input.from);
     case 'page-received':
-      for (const frame of input.frames) admitFrame(state, frame, input.from);
-      if (input.frames.length > 0) continueRange(state, input.frames.at(-1)!, input.hasMore, input.from);
-      return;
+      if (input.frames.length === 0) return;
+      for (const frame of input.frames) admitFrame(state, frame, input.from, true);
+      continueRange(state, input.frames, input.hasMore, input.from);
+      return continueDownload(state, input.frames, input.from);
     case 'holder-up':
+      state.joinedAtMs = state.atMs;
       state.effects.push({ type: 'send-summary', to: input.node, summary: summarize(state) });
       return;
     case 'summary-received':

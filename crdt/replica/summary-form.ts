@@ -1,8 +1,10 @@
 /** Validates peers' summaries and range requests before a replica sees them. */
+
 import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { rangesMax } from './catch-up.ts';
 import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
-import { bucketCount, headsMax, rangesMax } from './sync.ts';
+import { bucketCount, headsMax } from './sync.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 const epochPattern = /^[0-9a-f]{32}$/;

@@ -2,11 +2,13 @@
  * Anti-entropy between replicas. They compare {author, epoch, seq, head hash}, never untrusted Yjs state vectors. An
  * equal seq with a different hash reveals a fork. Missing ranges are transferred in size-limited pages.
  */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import type { Frame } from '../frames/frame.ts';
 import { encodeRun } from '../frames/frame-run.ts';
+import { fetchChain, rangesMax, sendRequest, skipsComparison, sweepDownloads } from './catch-up.ts';
 import { type EpochLog, logId } from './epoch-log.ts';
 import { frameBucket, frameRowRange, readRow } from './frame-rows.ts';
 import { type ReplicaState, wantedMax } from './replica-state.ts';
@@ -21,8 +23,6 @@ export const bucketCount = 256;
 const fewLogs = 32;
 /** Heads in one message: about 14 kB. */
 export const headsMax = 64;
-/** Ranges one request may name. */
-export const rangesMax = 64;
 /** A peer's report of more frames counts for this long. Heuristic: several anti-entropy rounds. */
 const offerLifeMs = 15_000;
 /** Rows read for one page. */
@@ -117,7 +117,8 @@ export function sendSummary(state: ReplicaState): undefined {
   dropStaleRequests(state);
   // Rounds that are already backed off keep their full fan-out.
   const heardCount = state.quietRounds === 0 ? state.heardCount : 0;
-  state.effects.push({ type: 'send-summary', summary: summarize(state), heardCount });
+  if (!skipsComparison(state))
+    state.effects.push({ type: 'send-summary', summary: summarize(state), heardCount });
   state.heardCount = 0;
   const { summaryIntervalMs, summaryIntervalMaxMs } = state.settings;
   setSummaryTimer(state, Math.min(summaryIntervalMaxMs, summaryIntervalMs * 2 ** state.quietRounds));
@@ -150,6 +151,7 @@ export function compareSummary(state: ReplicaState, summary: ReplicaSummary, fro
     state.heardCount += 1;
     if (summary.digest === rootDigestOf(state)) return state.ignore('in-step');
     scheduleSummary(state);
+    if (skipsComparison(state, from)) return state.ignore('catching-up');
   }
   const buckets = headsByBucket(state);
   if (summary.kind === 'heads') return compareHeads(state, summary, from, buckets);
@@ -255,7 +257,7 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
     // The chain is frozen before its first frame. Replying with an unfrozen head makes the peer send the proof.
     if (head.isFrozen && seq < 0) answer.push({ author, epoch, seq, hash: '' });
     noteOffer(state, head);
-    return requestRange(state, from, author, epoch, 0, seq);
+    return fetchChain(state, from, author, epoch, seq);
   }
   if (log.isRebuilding) return;
   if (log.isSuperseded) return sendCheckpoint(state, log, from);
@@ -266,7 +268,7 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
   }
   if (head.isFrozen && (log.frozenAt === undefined || log.seq > seq)) answer.push(headOf(log));
   if (seq > log.seq) noteOffer(state, head);
-  if (seq > log.seq) return requestRange(state, from, author, epoch, log.seq + 1, Math.min(seq, log.limit));
+  if (seq > log.seq) return fetchChain(state, from, author, epoch, seq);
   if (seq >= 0 && !log.hasName(seq, head.hash)) {
     answer.push(headOf(log));
     return requestRange(state, from, author, epoch, Math.max(0, seq - 63), seq);
@@ -298,7 +300,7 @@ function sendCheckpoint(state: ReplicaState, log: EpochLog, to: NodeId): undefin
   if (checkpoint !== undefined) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
 }
 
-/** Requests a range unless the same request is pending. After half its timeout, other peers may be asked too. */
+/** Requests frames in search of a fork, unless that request is pending. After half its timeout, other peers may be asked too. */
 export function requestRange(
   state: ReplicaState,
   to: NodeId,
@@ -316,13 +318,7 @@ export function requestRange(
   if (isOpen && (open.from === to || open.dueAtMs - state.atMs > requestTimeoutMs / 2)) return;
   if (open === undefined && state.wanted.size >= wantedMax) return state.ignore('too-many-requests');
   if (!isOpen) state.wanted.set(id, { from: to, fromSeq, dueAtMs: state.atMs + requestTimeoutMs });
-  const last = state.effects.at(-1);
-  const range: RangeRequest = { author, epoch, fromSeq, toSeq };
-  if (last?.type === 'request-range' && last.to === to && last.ranges.length < rangesMax) {
-    state.effects[state.effects.length - 1] = { ...last, ranges: [...last.ranges, range] };
-  } else {
-    state.effects.push({ type: 'request-range', to, ranges: [range] });
-  }
+  sendRequest(state, to, { author, epoch, fromSeq, toSeq });
 }
 
 /** Answer a peer's request: one page for each range. */
@@ -369,9 +365,17 @@ function sendPage(
   state.effects.push({ type: 'send-page', to, page: { ...page, hasMore: frames.at(-1)!.seq < toSeq } });
 }
 
-/** Requests the next page after one has been applied. */
-export function continueRange(state: ReplicaState, last: Frame, hasMore: boolean, from: NodeId): undefined {
+/** Requests the next page of a search for a fork. */
+export function continueRange(
+  state: ReplicaState,
+  frames: readonly Frame[],
+  hasMore: boolean,
+  from: NodeId,
+): undefined {
+  const last = frames.at(-1)!;
   const id = logId(last.author, last.epoch);
+  if (state.wanted.get(id)?.fromSeq !== frames[0]!.seq) return;
+
   state.wanted.delete(id);
   const log = state.log(last.author, last.epoch);
   if (!hasMore || log === undefined || log.seq < last.seq || last.seq >= log.limit) return;
@@ -381,5 +385,9 @@ export function continueRange(state: ReplicaState, last: Frame, hasMore: boolean
 /** Drops timed-out requests. The next summary from any peer triggers them again. */
 function dropStaleRequests(state: ReplicaState): undefined {
   for (const [id, wanted] of [...state.wanted]) if (wanted.dueAtMs <= state.atMs) state.wanted.delete(id);
+  sweepDownloads(state);
+
+  // A long download gets no new reports.
+  if ([...state.downloads.values()].some(({ requests }) => requests.size > 0)) return;
   for (const [id, { atMs }] of state.offered) if (atMs + offerLifeMs <= state.atMs) state.offered.delete(id);
 }
