@@ -22,8 +22,9 @@ export async function asAgent<Result>(
   flags: AgentFlags,
   key: AgentKey | undefined,
   act: (agent: Agent) => Promise<Result>,
+  speaker: Parameters<typeof findNodes>[1] = 'agent',
 ): Promise<Result> {
-  const nodes = findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token }));
+  const nodes = findNodes(flags, speaker).map((node) => ({ url: node.agentUrl, token: node.token }));
   const agent = await connectAgent({
     nodes,
     name: 'person',

@@ -27,9 +27,11 @@ const storeFile = 'node.sqlite';
 /** Holds the copy of `$AMPMESH_HOME/agents`, if the backup includes it. */
 const agentsFolder = 'home-agents';
 const isDatabase = (path: string) => /\.sqlite$|^agent\.db$/.test(basename(path));
-/** Files that belong to an open database, and unfinished ones. */
+/** Files that belong to an open database, unfinished ones, and views that a node rebuilds. */
 const isTransient = (name: string) =>
-  /^(snapshot-|backup\.json$)|\.(partial|sqlite-\w+|sqlite\.(pid|open)|db-\w+|db\.pid)$/.test(name);
+  /^(snapshot-|backup\.json$)|\.(partial|graph-view(-\w+)?|sqlite-\w+|sqlite\.(pid|open)|db-\w+|db\.pid)$/.test(
+    name,
+  );
 /** The node's file of settings, where it has one. */
 export const savedConfigFile = 'ampmesh.yaml';
 /** The state file of the service, if the service runs the node. */

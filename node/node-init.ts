@@ -64,6 +64,8 @@ export interface NodeInit
   readonly index?: IndexChoice;
   /** How supporters of a claim must differ to count as independent, unless the space sets it. @default 'owner' */
   readonly independence?: 'owner' | 'model' | 'evidence';
+  /** Write claims in the format of release 0.6.0, whose texts cannot be erased. @default false */
+  readonly plainClaims?: boolean;
   /** Replaces the rules for selection, votes, reputation or traces: the rules, or their module's path. */
   readonly rules?: string | LearningRules;
   /** Receives each error of a replaced rule. @default a process warning for the first */

@@ -36,6 +36,7 @@ import { createModelSharing } from './model-sharing/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { checkObservabilitySettings, openObservability } from './observability/index.ts';
+import { openGraphHost } from './open-graph-host.ts';
 import {
   createInvitationAdmin,
   createPeopleAdmin,
@@ -223,8 +224,19 @@ async function startOn(
   );
   const isDense = embedder.hasModel;
   let fetchLong: ((sha256: string, from: Did) => void) | undefined;
+  const graphHost = openGraphHost({ clock, store, transport }, init);
   const peer = createMeshPeer(
-    { clock, rng, keys, store, transport, directory, vectors, embedder: isDense ? embedder : undefined },
+    {
+      clock,
+      rng,
+      keys,
+      store,
+      graphHost,
+      transport,
+      directory,
+      vectors,
+      embedder: isDense ? embedder : undefined,
+    },
     {
       mesh: meshId,
       nodeName: init.name,
@@ -261,6 +273,7 @@ async function startOn(
     },
   );
   const mesh = new MembershipAdmin({ peer, store }, init);
+  graphHost.watch(peer, mesh);
   const invitations = createInvitationAdmin({ peer, store, mesh });
   const people = createPeopleAdmin({ peer, mesh, invitations });
   const quotas = new QuotaWatch(peer);
@@ -323,6 +336,7 @@ async function startOn(
     transport,
     directory,
     peer,
+    graphHost,
     blobs,
     exchange,
     channels,

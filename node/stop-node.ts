@@ -1,4 +1,5 @@
 /** Stops the parts of a node, in the order in which they depend on each other. */
+
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FallbackEmbedder } from './adapters/embedders/index.ts';
@@ -12,6 +13,7 @@ import type { BlobStore } from './blobs/blob-store.ts';
 import type { ChannelService } from './channels/index.ts';
 import type { Gateway } from './gateway/gateway.ts';
 import type { ModelSharing } from './model-sharing/index.ts';
+import type { NodeGraphHost } from './open-graph-host.ts';
 import type { MeshPeer } from './runtime/mesh-peer.ts';
 
 export interface NodeParts {
@@ -20,6 +22,7 @@ export interface NodeParts {
   readonly transport: Libp2pTransport;
   readonly directory: Libp2pDirectory;
   readonly peer: MeshPeer;
+  readonly graphHost: NodeGraphHost;
   readonly blobs: BlobStore;
   readonly exchange: BlobExchange;
   readonly channels: ChannelService;
@@ -48,6 +51,7 @@ export async function stopAll(parts: NodeParts, gateway: Gateway, servers: reado
 
 export async function stopParts({
   peer,
+  graphHost,
   directory,
   transport,
   clock,
@@ -65,6 +69,7 @@ export async function stopParts({
   await embedder.stop();
   await transport.stop();
   clock.stop();
+  graphHost.views.close();
   store.close();
 }
 

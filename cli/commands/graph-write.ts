@@ -10,6 +10,7 @@ import {
   runBeliefRounds,
 } from '../../client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent, findNamed } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
@@ -19,6 +20,7 @@ import { addMemoryFlags, type MemoryFlags, shortEntity } from './memory-access.t
 
 interface Flags extends MemoryFlags {
   readonly evidence?: readonly string[];
+  readonly expires?: string;
   readonly among?: readonly string[];
 }
 
@@ -38,8 +40,21 @@ export function addGraphWriting(graph: Command): void {
   add('claim <text>', 'add a statement (a claim) that later jobs can use', async (agent, flags, text) => {
     if (text.trim() === '')
       throw new AmpError('AMP-1502', 'Give the text of the claim: ampmesh graph claim "The shop opens at 9"');
-    await showStanding(agent, flags, await openMemory(agent, flags.space).claim({ type: 'fact', text }));
-  });
+
+    const lifeMs = flags.expires === undefined ? undefined : (parseDurationMs(flags.expires) ?? 0);
+    if (lifeMs !== undefined && lifeMs < 1_000)
+      throw new AmpError(
+        'AMP-1502',
+        `--expires takes a time of at least 1s, like 12h or 30d, not "${flags.expires}".`,
+      );
+
+    const claim = {
+      type: 'fact',
+      text,
+      ...(lifeMs !== undefined && { expiresAt: Date.now() + lifeMs }),
+    } as const;
+    await showStanding(agent, flags, await openMemory(agent, flags.space).claim(claim));
+  }).option('--expires <time>', 'erase the claim on every node after this time, such as "12h" or "30d"');
   for (const stance of ['support', 'dispute'] as const)
     add(`${stance} <entity>`, `${stance} a claim`, async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
@@ -48,8 +63,13 @@ export function addGraphWriting(graph: Command): void {
     }).option('--evidence <source...>', 'sources that show why the claim is true or false');
   add(
     'retract <entity>',
-    'withdraw a claim that you made. Cached answers that relied on the claim become invalid',
+    'withdraw a claim or a relation that you made. A claim stays readable, unless you erase it. Cached answers that relied on the claim become invalid',
     async (agent, flags, said) => {
+      if (/^did:[^/]+\/r\//.test(said)) {
+        await openMemory(agent, flags.space).retract(said);
+        return print(flags.json === true ? json({ id: said, status: 'retracted' }) : said);
+      }
+
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).retract(id);
       await showStanding(agent, flags, id);
@@ -72,11 +92,21 @@ export function addGraphWriting(graph: Command): void {
 }
 
 /** Finds an entity by its full id or by the shortened id that tables show. */
-async function findEntity(agent: Agent, { space }: Flags, said: string): Promise<Known> {
-  const filter = said.startsWith('did:') ? { space, ids: [said] } : { space };
-  const { items } = await agent.askNode({ type: 'query', what: 'graph', filter, limit: 1_000 });
-  const found = (items as Known[]).find(({ id }) => id === said || shortEntity(id) === said);
-  if (found !== undefined) return found;
+export async function findEntity(agent: Agent, { space }: MemoryFlags, said: string): Promise<Known> {
+  const memory = openMemory(agent, space);
+  const isFull = said.startsWith('did:');
+
+  for (let page = await memory.query(isFull ? { ids: [said] } : { limit: 1_000 }); ; ) {
+    const found = page.find(({ id }) => id === said || shortEntity(id) === said);
+    if (found !== undefined) return found;
+    if (page.isCut !== true) break;
+
+    // The rest of another author's claims is skipped: "0" sorts right after "/".
+    const last = page.at(-1)!;
+    const isAuthor = last.author.endsWith(said.split('/')[0]!);
+    page = await memory.query({ after: isAuthor ? last.id : `${last.author}0`, limit: 1_000 });
+  }
+
   throw new AmpError(
     'AMP-1706',
     `The space ${space} has no ${said}. \`ampmesh graph query --json\` shows the full ids.`,

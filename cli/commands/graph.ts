@@ -1,12 +1,15 @@
 /**
  * `ampmesh graph query|known|open|show|history|export`: reads a space's knowledge graph, with the source of each claim.
  */
+
 import type { Command } from 'commander';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { exitCodes } from '../exit.ts';
 import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
 import { file, json, print, table } from '../screen.ts';
+import { addGraphEditing } from './graph-edit.ts';
 import { addGraphLinks } from './graph-links.ts';
 import { addGraphWriting } from './graph-write.ts';
 import {
@@ -17,14 +20,17 @@ import {
   shortEntity,
 } from './memory-access.ts';
 
-/** Entities in one export. */
+/** The most items that a node returns at once. */
 const exportMax = 100_000;
+/** An export reads this many at a time, so that the node stays responsive. */
+const pageItems = 5_000;
 const formats = ['json', 'graphml', 'turtle'] as const;
 
 interface QueryFlags extends MemoryFlags {
   readonly type?: string;
   readonly status?: string;
   readonly subject?: string;
+  readonly asOf?: string;
   readonly limit: string;
 }
 
@@ -41,6 +47,8 @@ export function addGraphCommand(program: Command): void {
   ampmesh graph known "the database is slow" --space <id>     has it been solved already?
   ampmesh graph open --space <id>                             questions, needs, goals and gaps
   ampmesh graph show <entity> --space <id>
+  ampmesh graph relate <entity> works-at <entity>
+  ampmesh graph erase <entity>                                erase its text on every node
   ampmesh graph history --space <id> --json
   ampmesh graph export --space <id> --format graphml > space.graphml
   ampmesh graph links "Douro Works"                           the shared documents that mention a name
@@ -60,6 +68,10 @@ export function addGraphCommand(program: Command): void {
       'list only entries with this status: "hypothesis", "fact", "disputed", "contested", "retracted", "open" or "closed"',
     )
     .option('--subject <subject>', 'list only claims about this subject')
+    .option(
+      '--as-of <time>',
+      'list the claims as they were at an earlier time, such as "2026-03-01T12:00Z", or "7d" for a week ago',
+    )
     .option('--limit <count>', 'maximum number of results', '50')
     .action(query);
   addMemoryFlags(
@@ -98,6 +110,7 @@ export function addGraphCommand(program: Command): void {
     .option('--format <format>', `output format: ${formats.join(', ')}`, 'json')
     .action(exportGraph);
   addGraphWriting(graph);
+  addGraphEditing(graph);
   addGraphLinks(graph);
 }
 
@@ -106,24 +119,43 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
     ...(flags.type === undefined ? {} : { types: flags.type.split(',') }),
     ...(flags.status === undefined ? {} : { statuses: flags.status.split(',') }),
     ...(flags.subject === undefined ? {} : { subject: flags.subject }),
+    ...(flags.asOf === undefined ? {} : { asOfMs: readEarlierTime(flags.asOf) }),
   };
   const limit = Number(flags.limit);
   if (!Number.isSafeInteger(limit) || limit < 1)
     throw new AmpError('AMP-1502', `"${flags.limit}" is not a count.`, { flag: '--limit' });
-  const found = await askSpace(flags, 'graph', { filter, limit, ...(text === undefined ? {} : { text }) });
+  const found = await askSpace(
+    flags,
+    'graph',
+    { filter, limit, ...(text === undefined ? {} : { text }) },
+    'More may match. Raise --limit, or add a filter.',
+  );
   showEntities(found, flags);
+}
+
+function readEarlierTime(text: string): number {
+  const atMs = /^\d{4}-\d\d-\d\d/.test(text)
+    ? Date.parse(text)
+    : Date.now() - (parseDurationMs(text) ?? Number.NaN);
+  if (Number.isNaN(atMs))
+    throw new AmpError('AMP-1502', `--as-of takes a time like 2026-03-01T12:00Z or 7d, not "${text}".`, {
+      flag: '--as-of',
+    });
+  return Math.max(0, atMs);
 }
 
 function showEntities(found: SpaceAnswer, flags: MemoryFlags): void {
   if (flags.json === true) return print(json(found));
   if (found.items.length === 0) return print('none');
-  const entities = found.items as unknown as (ExportedEntity & { lacks?: string })[];
-  const rows = entities.map(({ id, body, status, support, dispute, lacks }) => [
+  const entities = found.items as unknown as (ExportedEntity & { lacks?: string; score?: number })[];
+  const rows = entities.map(({ id, body, status, support, dispute, lacks, score }) => [
     ...[shortEntity(id), body.type, status, String(support), String(dispute)],
+    ...(score === undefined ? [] : [score.toFixed(2)]),
     printableLine(body.text, 70),
     lacks?.split(';')[0] ?? '',
   ]);
-  print(table(['entity', 'type', 'status', 'for', 'against', 'text', 'lacks'], rows));
+  const scored = entities[0]!.score === undefined ? [] : ['score'];
+  print(table(['entity', 'type', 'status', 'for', 'against', ...scored, 'text', 'lacks'], rows));
 }
 
 /** Prints what the graph knows about a problem. It exits with 1 if nothing is known, so that scripts can test this. */
@@ -174,14 +206,28 @@ async function exportGraph(flags: MemoryFlags & { readonly format: string }): Pr
 
 async function readGraph(flags: MemoryFlags): Promise<ExportedGraph & { readonly conflicts: unknown }> {
   const [entities, written, conflicts] = await Promise.all([
-    askSpace(flags, 'graph', { limit: exportMax }),
-    askSpace(flags, 'relations', { limit: exportMax }),
+    readAll(flags, 'graph'),
+    readAll(flags, 'relations'),
     askSpace(flags, 'conflicts', { limit: exportMax }),
   ]);
   return {
     space: flags.space,
-    entities: entities.items as unknown as ExportedEntity[],
-    relations: written.items as unknown as ExportedGraph['relations'],
+    entities: entities as unknown as ExportedEntity[],
+    relations: written as unknown as ExportedGraph['relations'],
     conflicts: conflicts.items,
   };
+}
+
+async function readAll(flags: MemoryFlags, what: 'graph' | 'relations'): Promise<SpaceAnswer['items']> {
+  let page = await askSpace(flags, what, { limit: pageItems }, false);
+  // An older node does not say whether it has more.
+  if (page.items.length === pageItems && page.explain.isCut !== true)
+    return (await askSpace(flags, what, { limit: exportMax })).items;
+
+  const items = [...page.items];
+  while (page.explain.isCut === true) {
+    page = await askSpace(flags, what, { filter: { after: items.at(-1)!.id }, limit: pageItems }, false);
+    items.push(...page.items);
+  }
+  return items;
 }

@@ -32,6 +32,7 @@ export async function askSpace(
   flags: MemoryFlags,
   what: string,
   more: { readonly filter?: object; readonly text?: string; readonly limit?: number } = {},
+  cutNotice: string | false = 'The result was cut at a limit, so more may exist.',
 ): Promise<SpaceAnswer> {
   const node: NodeAccess = findNodes(flags, 'operator')[0]!;
   const filter = { space: flags.space, ...more.filter };
@@ -40,7 +41,14 @@ export async function askSpace(
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ what, ...more, filter }),
   });
-  const { missingFrames } = answer.explain;
+  const { missingFrames, missingTexts, pendingEmbeddings, isCut } = answer.explain;
+  if (isCut === true && cutNotice !== false) note(cutNotice);
+  if (missingTexts !== undefined)
+    note(`This node still lacks the texts of ${countOf(Number(missingTexts), 'claim')}.`);
+  if (pendingEmbeddings !== undefined)
+    note(
+      `Up to ${countOf(Number(pendingEmbeddings), 'claim')} can be found only by words until the node has embedded them.`,
+    );
   if (missingFrames !== undefined)
     note(
       `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,

@@ -10,17 +10,17 @@ import {
   type TraceView,
 } from '../../crdt/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Known, MemoryQuery, SensedMark } from './memory-types.ts';
+import { type Known, type Listed, type MemoryQuery, type SensedMark, toListed } from './memory-types.ts';
 
 /** Synchronous versions of the `Memory` queries. Unsent local writes have `provenance.seq` -1. */
 export interface CopyAnswers {
-  query(query?: MemoryQuery): readonly Known[];
+  query(query?: MemoryQuery): Listed<Known>;
   conflicts(status?: 'open' | 'resolved'): readonly object[];
   open(): readonly Known[];
   /** Finds solved problems that are semantically similar to this one. */
   isKnown(problem: string, min?: number): readonly Known[];
   /** The relations that lead from one entity to another; none when nothing does. */
-  path(from: string, to: string): readonly object[];
+  path(from: string, to: string): Listed<object>;
   sense(location: string, isPrefix?: boolean): readonly SensedMark[];
 }
 
@@ -41,7 +41,8 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
       throw new AmpError('AMP-1690', 'A copy supports semantic search only with `embed`.', { space: 'none' });
     const vector = embed(text);
     index ??= new EntityVectorIndex(vector.length);
-    for (const [id, { body }] of graph.nodes) {
+    for (const id of graph.nodes.keys()) {
+      const { body } = graph.nodes.get(id)!;
       if (embedded.get(id) === body.text) continue;
       index.set(id, embed(body.text));
       embedded.set(id, body.text);
@@ -56,11 +57,16 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
 
   const say = (answers: readonly GraphAnswer[]) => answers as readonly Known[];
   return {
-    query({ text, min, ...filter } = {}) {
-      if (text === undefined) return say(queryGraph(graph, filter as object));
-      const { index, vector } = vectorsOf(text);
-      const near = min === undefined ? { vector } : { vector, min };
-      return say(queryGraph(graph, { ...(filter as object), near }, index));
+    query({ text, min, asOfMs, limit = 100, ...filter } = {}) {
+      if (asOfMs !== undefined)
+        throw new AmpError('AMP-1502', 'A copy keeps no history. Use `asOfMs` with `memory.query`.');
+
+      const sought = text === undefined ? undefined : vectorsOf(text);
+      const near = sought && { near: { vector: sought.vector, ...(min !== undefined && { min }) } };
+      const found = say(
+        queryGraph(graph, { ...(filter as object), ...near, limit: limit + 1 }, sought?.index),
+      );
+      return toListed(found.slice(0, limit), found.length > limit);
     },
     conflicts: (status) =>
       graph.listConflicts().filter((one) => status === undefined || one.status === status),
@@ -69,7 +75,10 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
       const { index, vector } = vectorsOf(problem);
       return say(isEntityKnown(graph, index, vector, min));
     },
-    path: (from, to) => findPath(graph, from, to) ?? [],
+    path(from, to) {
+      const { steps = [], isCut } = findPath(graph, from, to);
+      return toListed(steps, isCut);
+    },
     sense: (location, isPrefix = false) => traces.sense(location, Date.now(), isPrefix),
   };
 }

@@ -133,9 +133,12 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
   const at = () => Date.now();
   return {
     async claim(claim) {
-      const { id = makeId(), ...body } = claim;
+      const { id = makeId(), expiresAt, ...body } = claim;
       const said = { at: at(), ...body };
-      return put({ type: 'claim', claim: { id, ...said } }, claimEdit(id, said));
+      return put(
+        { type: 'claim', claim: { id, ...said }, ...(expiresAt !== undefined && { expiresAt }) },
+        claimEdit(id, said),
+      );
     },
     async attest(target, said) {
       const node = graph.nodes.get(target);

@@ -5,6 +5,7 @@
  *
  * A node can withhold data, but cannot alter, forge or reorder it undetected.
  */
+
 import {
   createMembership,
   createScopes,
@@ -26,6 +27,7 @@ import {
   type ReplicaInput,
   TraceView,
 } from '../../crdt/index.ts';
+import { erasableFeature } from '../../crdt/texts/index.ts';
 import type { NodeId, SpaceId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -36,6 +38,7 @@ import { createChecker } from './checker.ts';
 import { answerFrom, type CopyAnswers } from './copy-answers.ts';
 import { type CopyOutbox, createCopyOutbox } from './copy-outbox.ts';
 import { type CopyStore, createCopyRecords, createCopyRows } from './copy-records.ts';
+import { createCopyTexts } from './copy-texts.ts';
 
 export interface FollowInit {
   /** Where the copy keeps what it holds. @default memory only */
@@ -82,7 +85,8 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   const traces = new TraceView();
   const timers = new Map<string, ReturnType<typeof setTimeout>>();
   const listeners = new Set<() => void>();
-  const place = { mesh: agent.mesh, space, hash: sha256, attachments: records };
+  const sealed = createCopyTexts({ agent, space, store, onChanged: reopen });
+  const place = { mesh: agent.mesh, space, hash: sha256, attachments: records, texts: sealed.texts };
   let scopes: Scopes = createScopes(undefined);
   let policyText = '';
   let isClosed = false;
@@ -93,6 +97,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     if (isClosed) return;
     const effects = replica.step({ ...input, atMs: Date.now() } as ReplicaInput);
     for (const effect of effects) perform(effect);
+    if (input.type === 'timer-fired') sealed.sweep();
   }
 
   function perform(effect: ReplicaEffect): void {
@@ -108,6 +113,8 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
         const fire = () => give({ type: 'timer-fired', timer: effect.timer });
         return void timers.set(effect.timer, setTimeout(fire, Math.max(0, effect.dueAtMs - Date.now())));
       }
+      case 'stubs-added':
+        return sealed.keep(effect.entries);
       case 'view-changed':
         return show(effect.changes);
       case 'frozen': {
@@ -139,11 +146,17 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   // Views.
 
   function show(changes: readonly EntryChange[]): void {
-    const within = scopes.isOpen ? changes : changes.map(scoped);
+    const within = (scopes.isOpen ? changes : changes.map(scoped)).map(sealed.open);
     graph.apply(within);
     traces.apply(within);
     outbox.show(within);
     for (const listener of listeners) listener();
+  }
+
+  function reopen(entities: readonly string[]): void {
+    const places = entities.flatMap((entity) => sealed.texts.placesOf(entity));
+    const entries = places.flatMap(({ author, key }) => replica.entry(author, key) ?? []);
+    if (entries.length > 0) show(entries);
   }
 
   function scoped(change: EntryChange): EntryChange {
@@ -179,6 +192,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     if (!hasVouchers || !areSigned || !areVouched)
       return report('A record from the node is not signed by its author.', { kind: body.kind });
     graph.learnOwners(records.owners());
+    sealed.receive(body);
     // The node is the only other replica, so any fixed id can stand for it.
     const from = agent.did as string as NodeId;
     for (const input of inputs) give({ ...input, from } as DistributiveOmit<ReplicaInput, 'atMs'>);
@@ -210,6 +224,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
         // This fails while offline, or before the node knows the space. The next connection retries it.
         if (!(error instanceof AmpError)) throw error;
       });
+      sealed.greet();
       give({ type: 'timer-fired', timer: summaryTimer });
     });
   }
@@ -230,7 +245,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   outbox.load();
 
   async function untilCurrent(): Promise<void> {
-    const { items } = await agent.query('heads', undefined, { space });
+    const { items, explain } = await agent.query('heads', undefined, { space });
     const isHere = ({ author, epoch, seq, hash }: Head) =>
       replica
         .heads()
@@ -240,7 +255,10 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
             one.epoch === epoch &&
             (one.seq > seq || (one.seq === seq && one.hash === hash)),
         );
-    const areHere = () => (items as Head[]).every(isHere);
+    // An older node has no sealed texts to give.
+    const isOlder = agent.nodeFeatures?.includes(erasableFeature) === false;
+    const hasTexts = () => isOlder || sealed.texts.missingCount <= Number(explain?.missingTexts ?? 0);
+    const areHere = () => (items as Head[]).every(isHere) && hasTexts();
     if (areHere()) return;
     const lost = 'The connection to the node was lost before the copy was complete.';
     const complete = waitFor({}, (resolve, reject) => [

@@ -20,10 +20,14 @@ export type {
   Attestation,
   BlockScope,
   Claim,
+  ErasedClaim,
   Known,
+  KnownRelation,
+  Listed,
   Mark,
   MemoryChange,
   MemoryQuery,
+  MemorySearch,
   SensedMark,
 } from './memory-types.ts';
 export {

@@ -9,6 +9,8 @@ export interface Claim extends Omit<EntityBody, 'value' | 'at'> {
   /** An id chosen by the author. A new claim with the same id replaces the old one. */
   readonly id?: string;
   readonly value?: unknown;
+  /** When every node erases the claim, in Unix ms. To postpone that, claim it again with the same id. */
+  readonly expiresAt?: number;
 }
 
 export interface Attestation extends Pick<AttestationBody, 'stance' | 'confidence' | 'evidence' | 'model'> {}
@@ -21,6 +23,7 @@ export interface Known {
   readonly status: string;
   /** Integer Unix ms. */
   readonly at: number;
+  readonly expiresAt?: number;
   readonly support: number;
   readonly dispute: number;
   /** A description of the support that the claim still needs to become a fact. */
@@ -36,9 +39,9 @@ export interface Known {
 }
 
 export interface MemoryQuery {
-  /** Searches semantically for this text, and returns the best matches first. */
+  /** Searches by words and meaning, and returns the best matches first. */
   readonly text?: string;
-  /** With `text`: the minimum similarity, from 0 to 1. */
+  /** With `text`: the minimum similarity by the built-in embedder, from 0 to 1. No embedding model is used then. */
   readonly min?: number;
   readonly ids?: readonly string[];
   readonly types?: readonly string[];
@@ -47,10 +50,53 @@ export interface MemoryQuery {
   readonly subject?: string;
   readonly predicate?: string;
   readonly thread?: string;
+  /** Matches claims that have all these tags. */
+  readonly tags?: readonly string[];
+  /** For paging without `text`: the last id of the previous result. */
+  readonly after?: string;
+  /** At most 1,000. @default 100 */
+  readonly limit?: number;
+  /** Returns the claims and their statuses as they were at this time, in Unix ms. */
+  readonly asOfMs?: number;
   /** The time range in which the claim was made, Unix ms. */
   readonly fromMs?: number;
   readonly toMs?: number;
   readonly relation?: { readonly kind: string; readonly to?: string; readonly from?: string };
+}
+
+/** The results of a query. `isCut` is set if a limit was reached, so that more may exist. */
+export type Listed<Item> = readonly Item[] & { readonly isCut?: true };
+
+/** The notice is not enumerable, so the list still equals a plain array. */
+export function toListed<Item>(items: readonly Item[], isCut: boolean): Listed<Item> {
+  return isCut ? Object.defineProperty(items, 'isCut', { value: true }) : items;
+}
+
+export interface MemorySearch {
+  readonly items: readonly Known[];
+  /** More claims match than were returned. */
+  readonly isCut: boolean;
+  /** Up to this many claims are not embedded yet. They are found by their words. */
+  readonly pendingEmbeddings: number;
+  /** Edits and texts that this node has not received yet. */
+  readonly missingCount: number;
+}
+
+export interface KnownRelation {
+  readonly kind: string;
+  readonly from: string;
+  readonly to: string;
+  readonly author: string;
+}
+
+export interface ErasedClaim {
+  readonly entity: string;
+  /** `hidden`: no query returns the text, but the signed log keeps it, because it was written in the plain format. */
+  readonly outcome: 'erased' | 'hidden';
+  /** Nodes whose release cannot erase. */
+  readonly olderNodes: readonly { readonly did: string; readonly name?: string }[];
+  /** Nodes that did not confirm in time. An offline node erases the claim when it is back. */
+  readonly unconfirmedNodes: readonly { readonly did: string; readonly name?: string }[];
 }
 
 export interface Mark {

@@ -14,14 +14,22 @@ export interface Written {
 export type MemoryMessage = { readonly type: string } & Readonly<Record<string, unknown>>;
 
 /** Writes without retrying, for operations that are not idempotent. @throws AmpError the node's error, or AMP-1505. */
-export async function writeOnce(agent: Agent, space: string, message: MemoryMessage): Promise<Written> {
+export async function writeOnce<Reply = Written>(
+  agent: Agent,
+  space: string,
+  message: MemoryMessage,
+): Promise<Reply> {
   const answer = await agent.askNode({ ...message, space });
-  return (answer.items as Written[])[0]!;
+  return (answer.items as Reply[])[0]!;
 }
 
 /** Retries an idempotent write until the node replies. @throws AmpError the node's error. */
-export function writeSurely(agent: Agent, space: string, message: MemoryMessage): Promise<Written> {
-  return untilAnswered(agent, () => writeOnce(agent, space, message));
+export function writeSurely<Reply = Written>(
+  agent: Agent,
+  space: string,
+  message: MemoryMessage,
+): Promise<Reply> {
+  return untilAnswered(agent, () => writeOnce<Reply>(agent, space, message));
 }
 
 /** Repeats an idempotent request until the node replies. @throws AmpError the node's error. */

@@ -9,7 +9,7 @@
  */
 
 export { createMembership, findCut, type KnownAttachments, writeCuts } from './membership.ts';
-export { type MemoryBody, memoryPageBytesMax, readMemoryBody } from './memory-body.ts';
+export { type MemoryBody, memoryPageBytesMax, namesPerPacketMax, readMemoryBody } from './memory-body.ts';
 export { readBody } from './read-body.ts';
 export {
   type AgentScope,

@@ -17,6 +17,12 @@ export const memoryPageBytesMax = 40 * 1024;
 export const proofsPerPacketMax = 8;
 
 const attachments = z.array(attachmentSchema).max(proofsPerPacketMax);
+/** Seals or erased claims in one message. */
+export const namesPerPacketMax = 256;
+
+/** Sealed texts. Earlier releases ignore the field. */
+const texts = z.array(f.base64url).max(4_096);
+const names = z.array(z.string().max(384)).max(namesPerPacketMax);
 const epoch = z.string().regex(/^[0-9a-f]{32}$/);
 
 /** Inner records are checked by `crdt`, which knows their form. */
@@ -26,6 +32,7 @@ const bodySchema = z.discriminatedUnion('kind', [
     space: f.spaceId,
     frames: z.array(f.jsonObject).max(framesPerPacketMax),
     attachments,
+    texts: texts.optional(),
   }),
   z.strictObject({
     kind: z.literal('page'),
@@ -35,11 +42,16 @@ const bodySchema = z.discriminatedUnion('kind', [
     run: f.base64url,
     hasMore: z.boolean(),
     attachments,
+    texts: texts.optional(),
   }),
   z.strictObject({ kind: z.literal('summary'), space: f.spaceId, summary: f.jsonObject }),
   z.strictObject({ kind: z.literal('ranges'), space: f.spaceId, ranges: z.array(f.jsonObject) }),
   z.strictObject({ kind: z.literal('proof'), space: f.spaceId, proof: f.jsonObject, attachments }),
   z.strictObject({ kind: z.literal('checkpoint'), space: f.spaceId, checkpoint: f.jsonObject, attachments }),
+  z.strictObject({ kind: z.literal('want-texts'), space: f.spaceId, seals: names }),
+  z.strictObject({ kind: z.literal('texts'), space: f.spaceId, texts }),
+  /** A copy sends an empty list to subscribe, and its node lists the erased claims. */
+  z.strictObject({ kind: z.literal('erased'), space: f.spaceId, entities: names }),
 ]);
 
 export type MemoryBody = z.infer<typeof bodySchema>;

@@ -1,4 +1,5 @@
 /** Converts a replication message into replica inputs and the signatures that must be verified before applying them. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
@@ -10,6 +11,7 @@ import { type Frame, frameSignature, type HashBytes, readFrameRecord } from '../
 import { decodeRun } from '../frames/frame-run.ts';
 import type { ReplicaInput } from '../replica/replica-types.ts';
 import { readRanges, readSummary } from '../replica/summary-form.ts';
+import { digestText, sealsIn } from '../texts/seal.ts';
 import type { MemoryBody } from './memory-body.ts';
 
 type WithoutShell<T> = T extends unknown ? Omit<T, 'atMs' | 'from'> : never;
@@ -56,10 +58,15 @@ export function readBody(
         type: 'frame-received' as const,
         frame: frame as Verified<Frame>,
       }));
+      if (!areSealedBy(frames, body.texts, hash)) return unsealedText();
       return accept({ inputs, claims: frames.map(frameSignature), signers: [] });
     }
     case 'page':
       return readPage(body, place);
+    case 'want-texts':
+    case 'texts':
+    case 'erased':
+      return accept({ inputs: [], claims: [], signers: [] });
     case 'summary': {
       const summary = readSummary(body.summary);
       return summary.ok ? plain({ type: 'summary-received', summary: summary.value }) : summary;
@@ -93,7 +100,7 @@ function plain(input: ReceivedReplicaInput): Checked<ReceivedBody> {
 }
 
 function readPage(
-  { space, author, epoch, run, hasMore }: Extract<MemoryBody, { kind: 'page' }>,
+  { space, author, epoch, run, hasMore, texts }: Extract<MemoryBody, { kind: 'page' }>,
   { mesh, hash }: { readonly mesh: string; readonly hash: HashBytes },
 ): Checked<ReceivedBody> {
   const bytes = fromBase64Url(run);
@@ -101,6 +108,20 @@ function readPage(
   const frames = decodeRun(bytes, { mesh, space, author: author as Did, epoch }, hash);
   if (frames instanceof Refused)
     return refuse('AMP-1701', `The run of frames is invalid: ${frames.reason}.`, 'run');
+  if (!areSealedBy(frames, texts, hash)) return unsealedText();
   const input = { type: 'page-received', frames: frames as Verified<Frame>[], hasMore } as const;
   return accept({ inputs: [input], claims: frames.map(frameSignature), signers: [] });
 }
+
+function areSealedBy(
+  frames: readonly Frame[],
+  texts: readonly string[] | undefined,
+  hash: HashBytes,
+): boolean {
+  if (texts === undefined) return true;
+
+  const digests = new Set(frames.flatMap(sealsIn).map(({ digest }) => digest));
+  return texts.map(fromBase64Url).every((text) => text !== undefined && digests.has(digestText(text, hash)));
+}
+
+const unsealedText = () => refuse('AMP-1701', 'A text matches no hash in its frames.', 'texts');

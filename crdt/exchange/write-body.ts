@@ -1,4 +1,5 @@
 /** Converts a replica's send effects into messages that fit in a packet. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import type { Attachment } from '../../protocol/records.ts';
@@ -7,6 +8,8 @@ import { toForkProofRecord } from '../frames/fork-proof.ts';
 import { type Frame, type HashBytes, toFrameRecord } from '../frames/frame.ts';
 import { decodeRun } from '../frames/frame-run.ts';
 import type { ReplicaEffect } from '../replica/replica-types.ts';
+import type { ClaimTexts } from '../texts/claim-texts.ts';
+import { sealsIn } from '../texts/seal.ts';
 import type { KnownAttachments } from './membership.ts';
 import {
   framesPerPacketMax,
@@ -35,6 +38,7 @@ export interface BodyPlace {
   readonly hash: HashBytes;
   /** The source of the attachment records that accompany data signed with session keys. */
   readonly attachments: Pick<KnownAttachments, 'find'>;
+  readonly texts?: Pick<ClaimTexts, 'pack'> | undefined;
 }
 
 export function writeBody(effect: Sendable, place: BodyPlace): MemoryBody {
@@ -58,8 +62,8 @@ export function writeBody(effect: Sendable, place: BodyPlace): MemoryBody {
     case 'send-page': {
       const { author, epoch, run, hasMore } = effect.page;
       const frames = decodeRun(run, { mesh: place.mesh, space, author, epoch }, place.hash);
-      const attachments = vouchersOf(place, frames instanceof Refused ? [] : frames);
-      return { kind: 'page', space, author, epoch, run: toBase64Url(run), hasMore, attachments };
+      const companions = companionsOf(place, frames instanceof Refused ? [] : frames);
+      return { kind: 'page', space, author, epoch, run: toBase64Url(run), hasMore, ...companions };
     }
   }
 }
@@ -70,8 +74,13 @@ export function writeFrameBodies(frames: readonly Frame[], place: BodyPlace): re
     kind: 'frames',
     space: place.space,
     frames: batch.map((one) => ({ ...toFrameRecord(one) })),
-    attachments: vouchersOf(place, batch),
+    ...companionsOf(place, batch),
   }));
+}
+
+function companionsOf(place: BodyPlace, frames: readonly Frame[]) {
+  const texts = place.texts?.pack(frames.flatMap(sealsIn)) ?? [];
+  return { attachments: vouchersOf(place, frames), ...(texts.length > 0 && { texts }) };
 }
 
 /** Returns the attachment records that authorize the keys of these signed items. */
@@ -92,12 +101,13 @@ function packFrames(frames: readonly Frame[]): Frame[][] {
   let bytes = 0;
   for (const frame of frames) {
     const last = batches.at(-1);
-    bytes += frame.update.length;
+    const size = sealsIn(frame).reduce((sum, seal) => sum + seal.bytes, frame.update.length);
+    bytes += size;
     if (last !== undefined && last.length < framesPerPacketMax && bytes <= packetUpdateBytesMax)
       last.push(frame);
     else {
       batches.push([frame]);
-      bytes = frame.update.length;
+      bytes = size;
     }
   }
   return batches;

@@ -52,64 +52,24 @@ const fewKeys = 32;
 const cellsEach = 4;
 type Cell = string | number | EntryValue | FrameMark | undefined;
 
-export class GrammarIndex implements WriteState {
+/** The rules of the grammar, for an index in memory or on disk. */
+export abstract class ChainIndex implements WriteState {
   readonly client: number;
   endClock = 0;
-  private count = 0;
-  private cells: Cell[] = [];
-  /** A lookup table, created only above {@link fewKeys} keys. */
-  private table: TailTable | undefined;
+  /** The number of keys. */
+  count = 0;
 
   constructor(client: number) {
     this.client = client;
   }
 
-  *entries(): Generator<Slot> {
-    for (let place = 0; place < this.count; place++) yield this.slotAt(place);
-  }
-
-  slot(key: string): Slot | undefined {
-    const place = this.placeOf(key);
-    return place < 0 ? undefined : this.slotAt(place);
-  }
-
-  has(key: string): boolean {
-    return this.placeOf(key) >= 0;
-  }
-
-  find(key: string): { tail: number; isLive: boolean } | undefined {
-    const place = this.placeOf(key);
-    return place < 0 ? undefined : { tail: this.tailAt(place), isLive: this.valueAt(place) !== undefined };
-  }
-
-  /** Whether the write of `key` that ends at `clock` is the current, undeleted one. */
-  isLive(key: string, clock: number): boolean {
-    const place = this.placeOf(key);
-    return place >= 0 && this.tailAt(place) === clock && this.valueAt(place) !== undefined;
-  }
-
-  private placeOf(key: string): number {
-    if (this.table !== undefined) return this.table.places.get(key) ?? -1;
-    for (let place = 0; place < this.count; place++) if (this.cells[place * cellsEach] === key) return place;
-    return -1;
-  }
-
-  private slotAt(place: number): Slot {
-    const key = this.cells[place * cellsEach] as string;
-    return { key, tail: this.tailAt(place), value: this.valueAt(place), mark: this.markAt(place) };
-  }
-
-  private tailAt(place: number): number {
-    return this.cells[place * cellsEach + 1] as number;
-  }
-
-  private valueAt(place: number): EntryValue | undefined {
-    return this.cells[place * cellsEach + 2] as EntryValue | undefined;
-  }
-
-  private markAt(place: number): FrameMark {
-    return this.cells[place * cellsEach + 3] as FrameMark;
-  }
+  abstract entries(): Iterable<Slot>;
+  abstract slot(key: string): Slot | undefined;
+  abstract has(key: string): boolean;
+  abstract find(key: string): { tail: number; isLive: boolean } | undefined;
+  abstract apply(checked: CheckedUpdate, mark: FrameMark): Slot[];
+  /** The key whose last write ends at this clock. */
+  protected abstract keyAtTail(clock: number): string | undefined;
 
   check(update: ParsedUpdate): CheckedUpdate | Refused {
     if (update.client !== this.client) return new Refused('client');
@@ -165,9 +125,66 @@ export class GrammarIndex implements WriteState {
       const key = keys[at];
       return key !== undefined && tails.get(key) === clock ? key : undefined;
     }
-    const place = this.placeOfTail(clock);
-    const key = place < 0 ? undefined : (this.cells[place * cellsEach] as string);
+    const key = this.keyAtTail(clock);
     return key !== undefined && !tails.has(key) ? key : undefined;
+  }
+}
+
+export class GrammarIndex extends ChainIndex {
+  private cells: Cell[] = [];
+  /** A lookup table, created only above {@link fewKeys} keys. */
+  private table: TailTable | undefined;
+
+  *entries(): Generator<Slot> {
+    for (let place = 0; place < this.count; place++) yield this.slotAt(place);
+  }
+
+  slot(key: string): Slot | undefined {
+    const place = this.placeOf(key);
+    return place < 0 ? undefined : this.slotAt(place);
+  }
+
+  has(key: string): boolean {
+    return this.placeOf(key) >= 0;
+  }
+
+  find(key: string): { tail: number; isLive: boolean } | undefined {
+    const place = this.placeOf(key);
+    return place < 0 ? undefined : { tail: this.tailAt(place), isLive: this.valueAt(place) !== undefined };
+  }
+
+  /** Whether the write of `key` that ends at `clock` is the current, undeleted one. */
+  isLive(key: string, clock: number): boolean {
+    const place = this.placeOf(key);
+    return place >= 0 && this.tailAt(place) === clock && this.valueAt(place) !== undefined;
+  }
+
+  private placeOf(key: string): number {
+    if (this.table !== undefined) return this.table.places.get(key) ?? -1;
+    for (let place = 0; place < this.count; place++) if (this.cells[place * cellsEach] === key) return place;
+    return -1;
+  }
+
+  private slotAt(place: number): Slot {
+    const key = this.cells[place * cellsEach] as string;
+    return { key, tail: this.tailAt(place), value: this.valueAt(place), mark: this.markAt(place) };
+  }
+
+  private tailAt(place: number): number {
+    return this.cells[place * cellsEach + 1] as number;
+  }
+
+  private valueAt(place: number): EntryValue | undefined {
+    return this.cells[place * cellsEach + 2] as EntryValue | undefined;
+  }
+
+  private markAt(place: number): FrameMark {
+    return this.cells[place * cellsEach + 3] as FrameMark;
+  }
+
+  protected keyAtTail(clock: number): string | undefined {
+    const place = this.placeOfTail(clock);
+    return place < 0 ? undefined : (this.cells[place * cellsEach] as string);
   }
 
   private placeOfTail(clock: number): number {

@@ -36,7 +36,7 @@ export {
   toFrameRecord,
 } from './frame.ts';
 export { decodeRun, encodeRun } from './frame-run.ts';
-export { type FrameMark, GrammarIndex } from './grammar-index.ts';
+export { type FrameMark, GrammarIndex, type Slot } from './grammar-index.ts';
 export { type ParsedUpdate, parseUpdate, rootName } from './update-parser.ts';
 export { type Edit, writeUpdate } from './update-writer.ts';
 export { ValuePool } from './value-pool.ts';

@@ -4,23 +4,52 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
 import {
   type ClaimConflict,
-  type EntityLinks,
   type EntityNode,
+  type EntityStatus,
   isLive,
   type Resolution,
 } from './graph-entity.ts';
+import {
+  type EntitySelection,
+  type EntityTable,
+  type GraphStore,
+  type Groups,
+  polarSubjectOf,
+  valueTextOf,
+} from './graph-store.ts';
 import { type FactVerdict, type Policy, type PolicyFacts, weigh } from './policy.ts';
-import { SubjectIndex } from './subject-index.ts';
 
 const oppositeSimilarityDefault = 0.85;
+/** The statuses that the other sides of a conflict decide between. */
+const supported: readonly EntityStatus[] = ['fact', 'contested'];
+const standing: readonly EntityStatus[] = [
+  ...supported,
+  'hypothesis',
+  'disputed',
+  'open',
+  'closed',
+  'active',
+  'waiting',
+  'settled',
+];
+
+interface Pair {
+  readonly kind: 'contradicts' | 'opposite';
+  readonly sides: readonly [string, string];
+}
+
+/** The claims that give a value to one subject and an exclusive predicate. */
+interface ValueGroup {
+  readonly subject: string;
+  readonly predicate: string;
+}
 
 /** The parts of the graph view that conflict detection needs. */
 export interface ConflictSource {
-  readonly nodes: ReadonlyMap<string, EntityNode>;
-  readonly around: ReadonlyMap<string, EntityLinks>;
+  readonly nodes: EntityTable;
+  readonly store: GraphStore;
   readonly policy: Policy;
   readonly policyFacts: PolicyFacts;
   judge(id: string, node: EntityNode): FactVerdict;
@@ -29,118 +58,112 @@ export interface ConflictSource {
 export class ConflictIndex {
   private readonly view: ConflictSource;
   private readonly similarity: ((a: string, b: string) => number) | undefined;
-  private readonly groups: SubjectIndex;
-  /** Ids with a polarity, by subject. */
-  private readonly polar = new Map<string, Set<string>>();
-  private readonly pairs = new Map<string, { kind: 'contradicts' | 'opposite'; sides: [string, string] }>();
-  /** Pair conflicts of each entity. */
-  private readonly pairsOf = new Map<string, Set<string>>();
+  /** The conflicts of two claims, by each of their sides and then by id. */
+  private readonly pairs: Groups<Pair>;
   private readonly votes = new Map<string, Map<Did, Resolution>>();
   private readonly voteAt = new Map<string, string>();
 
   constructor(view: ConflictSource, similarity: ((a: string, b: string) => number) | undefined) {
     this.view = view;
     this.similarity = similarity;
-    this.groups = new SubjectIndex((id) => view.nodes.get(id)?.body);
+    this.pairs = view.store.groups('pairs');
   }
 
-  /** Returns the ids of the entities with this subject and predicate. */
-  said(subject: string, predicate: string): readonly string[] {
-    return this.groups.find(subject, predicate);
+  private groupOf({ body: { subject, predicate, value } }: EntityNode): ValueGroup | undefined {
+    if (subject === undefined || predicate === undefined || value === undefined) return undefined;
+    return this.isExclusive(predicate) ? { subject, predicate } : undefined;
   }
 
-  /**
-   * Returns the claims, including this one, that conflict unless their values are equal. Empty for non-exclusive
-   * claims.
-   */
-  private groupOf({ body }: EntityNode): readonly string[] {
-    const { subject, predicate } = body;
-    if (subject === undefined || predicate === undefined || body.value === undefined) return noIds;
-    return this.groupAt(subject, predicate);
+  private isExclusive(predicate: string): boolean {
+    return this.view.policy.multiValued?.includes(predicate) !== true;
   }
 
-  private groupAt(subject: string, predicate: string): readonly string[] {
-    if (this.view.policy.multiValued?.includes(predicate)) return noIds;
-    const ids = this.groups.find(subject, predicate);
-    return ids.length < 2 ? ids : ids.filter((id) => this.view.nodes.get(id)?.body.value !== undefined);
+  /** The claim's group, if that has several values. */
+  private rivalGroupOf(node: EntityNode): ValueGroup | undefined {
+    const group = this.groupOf(node);
+    return group && this.view.nodes.hasSeveralValues(group.subject, group.predicate) ? group : undefined;
   }
 
-  /** Adds a claim and returns the entities whose status may change. */
+  private membersOf(group: ValueGroup | undefined, selection: EntitySelection = {}): string[] {
+    return group === undefined ? [] : this.view.nodes.select({ ...group, hasValue: true, ...selection });
+  }
+
+  /** Call it after storing a claim. Returns the entities whose status may change. */
   add(id: string, node: EntityNode): string[] {
-    const touched: string[] = [];
-    if (this.groups.add(id, node.body)) touched.push(...this.groupOf(node));
-    if (node.body.polarity !== undefined && this.similarity !== undefined)
-      touched.push(...this.addPolar(id, node));
-    return touched;
+    this.addPolar(id, node);
+    return [...this.touch(id, node), ...this.replaceable(node, { statuses: standing })];
   }
 
+  /** Call it before deleting a claim. Returns the entities whose status may change. */
   remove(id: string, node: EntityNode): string[] {
-    const touched = this.touch(id, node);
-    this.groups.remove(id, node.body);
-    this.polar.get(node.body.subject ?? '')?.delete(id);
-    for (const pair of [...(this.pairsOf.get(id) ?? [])]) {
-      if (this.pairs.get(pair)?.kind === 'opposite') this.dropPair(pair);
-    }
+    const touched = [...this.touch(id, node), ...this.replaceable(node, { isUnretracted: true })];
+    this.dropOpposites(id);
     return touched;
   }
 
-  /** Returns all entities that may be in conflict with this one. */
+  /** The claims that this one may replace; see `isReplaced`. */
+  private replaceable(node: EntityNode, selection: EntitySelection): string[] {
+    if (this.view.policyFacts.instanceOf?.(node.author) === undefined) return [];
+    return this.membersOf(this.rivalGroupOf(node), selection).filter(
+      (id) => !id.startsWith(`${node.author}/`),
+    );
+  }
+
+  /** Returns the entities that this one may contest. The earlier values of a subject are not read. */
   touch(id: string, node: EntityNode): string[] {
-    const ids = this.groupOf(node);
-    const paired = [...(this.pairsOf.get(id) ?? [])].flatMap((pair) => this.pairs.get(pair)?.sides ?? []);
-    return ids.length < 2 ? paired : [...ids, ...paired];
+    return [...this.membersOf(this.rivalGroupOf(node), { statuses: supported }), ...this.pairedWith(id)];
+  }
+
+  /** The other sides of the entity's contradictions and opposites. */
+  pairedWith(id: string): string[] {
+    return [...this.pairs.get(id).values()].map(({ sides }) => (sides[0] === id ? sides[1] : sides[0]));
   }
 
   rebuild(): void {
-    this.groups.clear();
-    this.polar.clear();
-    for (const [pair, { kind }] of [...this.pairs]) if (kind === 'opposite') this.dropPair(pair);
-    for (const id of [...this.view.nodes.keys()].sort(compareText)) {
-      const node = this.view.nodes.get(id)!;
-      if (node.cutOff === undefined) this.add(id, node);
+    for (const id of this.pairs.names()) this.dropOpposites(id);
+    for (const id of this.view.nodes.keys()) this.addPolar(id, this.view.nodes.get(id)!);
+  }
+
+  private addPolar(id: string, node: EntityNode): void {
+    const polarSubject = polarSubjectOf(node);
+    if (polarSubject === undefined || this.similarity === undefined) return;
+
+    const min = this.view.policy.oppositeSimilarity ?? oppositeSimilarityDefault;
+    for (const other of this.view.nodes.select({ polarSubject })) {
+      const { polarity, text } = this.view.nodes.get(other)!.body;
+      if (polarity !== node.body.polarity && this.similarity(text, node.body.text) >= min)
+        this.addPair('opposite', id, other);
     }
   }
 
-  private addPolar(id: string, node: EntityNode): string[] {
-    const subject = node.body.subject ?? '';
-    const ids = this.polar.get(subject) ?? new Set<string>();
-    this.polar.set(subject, ids);
-    const min = this.view.policy.oppositeSimilarity ?? oppositeSimilarityDefault;
-    const touched: string[] = [];
-    for (const other of ids) {
-      const known = this.view.nodes.get(other);
-      if (known === undefined || known.body.polarity === node.body.polarity) continue;
-      if (this.similarity!(known.body.text, node.body.text) < min) continue;
-      this.addPair('opposite', id, other);
-      touched.push(id, other);
-    }
-    ids.add(id);
-    return touched;
+  private dropOpposites(id: string): void {
+    for (const { kind, sides } of [...this.pairs.get(id).values()])
+      if (kind === 'opposite') this.dropPair(kind, ...sides);
   }
 
   /** Updates the conflict between two entities after a `contradicts` relation was added or removed. */
   contradict(a: string, b: string): string[] {
     if (a === b) return [];
     const says = (from: string, to: string) =>
-      [...(this.view.around.get(from)?.from.values() ?? [])].some(
-        ({ body }) => body.kind === 'contradicts' && body.to === to,
-      );
-    const pair = pairId('contradicts', a, b);
+      this.view.store.relations
+        .at('from', from, { kinds: ['contradicts'] })
+        .some(({ body }) => body.to === to);
     if (says(a, b) || says(b, a)) this.addPair('contradicts', a, b);
-    else this.dropPair(pair);
+    else this.dropPair('contradicts', a, b);
     return [a, b];
   }
 
-  private addPair(kind: 'contradicts' | 'opposite', a: string, b: string): void {
+  private addPair(kind: Pair['kind'], a: string, b: string): void {
     const sides: [string, string] = a < b ? [a, b] : [b, a];
-    const pair = pairId(kind, a, b);
-    this.pairs.set(pair, { kind, sides });
-    for (const side of sides) this.pairsOf.set(side, (this.pairsOf.get(side) ?? new Set()).add(pair));
+    for (const side of sides) this.pairs.set(side, pairId(kind, a, b), { kind, sides });
   }
 
-  private dropPair(pair: string): void {
-    for (const side of this.pairs.get(pair)?.sides ?? []) this.pairsOf.get(side)?.delete(pair);
-    this.pairs.delete(pair);
+  private dropPair(kind: Pair['kind'], a: string, b: string): void {
+    for (const side of [a, b]) this.pairs.delete(side, pairId(kind, a, b));
+  }
+
+  listVotes(): Resolution[] {
+    return [...this.votes.values()].flatMap((votes) => [...votes.values()]);
   }
 
   /** Records or removes an author's vote on how to resolve a conflict. */
@@ -154,14 +177,15 @@ export class ConflictIndex {
       this.votes.set(conflict, (this.votes.get(conflict) ?? new Map()).set(author, vote));
       this.voteAt.set(place, conflict);
     }
-    const conflict = vote?.body.conflict ?? before;
-    return conflict === undefined ? [] : this.sidesOf(conflict);
+    return [before, vote?.body.conflict].flatMap((conflict) =>
+      conflict === undefined ? [] : this.sidesOf(conflict),
+    );
   }
 
-  private sidesOf(conflict: string): string[] {
-    const pair = this.pairs.get(conflict);
-    if (pair !== undefined) return pair.sides;
-    return [...this.groupNamed(conflict)];
+  private sidesOf(conflict: string): readonly string[] {
+    return (
+      this.pairNamed(conflict)?.sides ?? this.membersOf(this.groupNamed(conflict), { statuses: supported })
+    );
   }
 
   /**
@@ -173,9 +197,9 @@ export class ConflictIndex {
     const identity = policyFacts.instanceOf?.(node.author)?.identity;
     if (identity === undefined) return false;
 
-    return this.groupOf(node).some((id) => {
+    return this.membersOf(this.groupOf(node), { writtenAfterMs: node.mark.at }).some((id) => {
       const other = nodes.get(id)!;
-      if (other.author === node.author || other.mark.at <= node.mark.at) return false;
+      if (other.author === node.author) return false;
 
       const instance = policyFacts.instanceOf?.(other.author);
       const isSameAgent = instance?.identity === identity && other.mark.at < (instance.endedAtMs ?? Infinity);
@@ -183,25 +207,16 @@ export class ConflictIndex {
     });
   }
 
-  /** A cheap check of whether the entity may be part of any conflict, open or resolved. */
-  has(id: string): boolean {
-    if ((this.pairsOf.get(id)?.size ?? 0) > 0) return true;
-    const node = this.view.nodes.get(id);
-    return node !== undefined && this.groupOf(node).length > 1;
-  }
-
   /** Ids of the conflicts that name the entity, sorted. */
   of(id: string): string[] {
-    if (!this.has(id)) return [];
-    const node = this.view.nodes.get(id)!;
-    const own = this.describeGroup(this.groupOf(node));
-    return [...(own === undefined ? [] : [own.id]), ...(this.pairsOf.get(id) ?? [])].sort(compareText);
+    const group = this.rivalGroupOf(this.view.nodes.get(id)!);
+    return [...(group === undefined ? [] : [groupId(group)]), ...this.pairs.get(id).keys()].sort(compareText);
   }
 
   /** Whether a claim is contested: another side of an open conflict also has a quorum, or a vote chose another side. */
   isContested(id: string): boolean {
     return this.of(id).some((conflictId) => {
-      const conflict = this.describe(conflictId);
+      const conflict = this.describe(conflictId, 0);
       if (conflict === undefined || conflict.resolution?.by === 'retraction') return false;
       if (conflict.resolution?.by === 'vote') return !this.isSameSide(conflict, id, conflict.resolution.keep);
       return conflict.sides.some((other) => {
@@ -218,43 +233,59 @@ export class ConflictIndex {
     return left !== undefined && right !== undefined && valueTextOf(left) === valueTextOf(right);
   }
 
-  private describe(id: string): ClaimConflict | undefined {
-    const pair = this.pairs.get(id);
-    if (pair === undefined) return this.describeGroup(this.groupNamed(id));
-    return this.finish(id, pair.kind, pair.sides, (node) => node.key);
+  /** Describes a conflict. With `latestMax`, retracted values are listed only if they are among that many latest claims. */
+  describe(id: string, latestMax?: number): ClaimConflict | undefined {
+    const pair = this.pairNamed(id);
+    if (pair !== undefined) return this.finish(id, pair.kind, pair.sides);
+
+    const group = this.groupNamed(id);
+    if (group === undefined) return undefined;
+
+    const conflict = this.finish(id, 'exclusive-values', this.membersOf(group, { isUnretracted: true }));
+    if (latestMax === undefined) return { ...conflict, sides: this.membersOf(group) };
+
+    const latest = this.view.nodes.latestValues(
+      group.subject,
+      group.predicate,
+      latestMax + conflict.sides.length + 1,
+    );
+    const sides = [...new Set([...conflict.sides, ...latest.slice(0, latestMax)])].sort(compareText);
+    return { ...conflict, sides, ...(latest.length > sides.length && { isCut: true }) };
   }
 
-  /** Returns the claims of a value conflict by its id. Subject and predicate may both contain the separator. */
-  private groupNamed(conflict: string): readonly string[] {
-    if (!conflict.startsWith(groupPrefix)) return noIds;
-    for (let at = conflict.indexOf('\u0000'); at >= 0; at = conflict.indexOf('\u0000', at + 1)) {
-      const ids = this.groupAt(conflict.slice(groupPrefix.length, at), conflict.slice(at + 1));
-      if (ids.length > 0) return ids;
+  /** The id of a side may contain the separator. */
+  private pairNamed(conflict: string): Pair | undefined {
+    const start = /^conflict:(contradicts|opposite):/.exec(conflict)?.[0].length;
+    if (start === undefined) return undefined;
+
+    for (let at = conflict.indexOf('|'); at >= 0; at = conflict.indexOf('|', at + 1)) {
+      const pair = this.pairs.get(conflict.slice(start, at)).get(conflict);
+      if (pair !== undefined) return pair;
     }
-    return noIds;
+    return undefined;
   }
 
-  private describeGroup(ids: readonly string[]): ClaimConflict | undefined {
-    if (ids.length < 2) return undefined;
-    const values = new Set(ids.map((id) => valueTextOf(this.view.nodes.get(id)!)));
-    if (values.size < 2) return undefined;
-    const { subject, predicate } = this.view.nodes.get(ids[0]!)!.body;
-    return this.finish(`${groupPrefix}${subject}\u0000${predicate}`, 'exclusive-values', ids, valueTextOf);
+  /** Subject and predicate may both contain the separator. */
+  private groupNamed(conflict: string): ValueGroup | undefined {
+    if (!conflict.startsWith(groupPrefix)) return undefined;
+
+    for (let at = conflict.indexOf('\u0000'); at >= 0; at = conflict.indexOf('\u0000', at + 1)) {
+      const subject = conflict.slice(groupPrefix.length, at);
+      const predicate = conflict.slice(at + 1);
+      if (this.isExclusive(predicate) && this.view.nodes.hasSeveralValues(subject, predicate))
+        return { subject, predicate };
+    }
+    return undefined;
   }
 
-  private finish(
-    id: string,
-    kind: ClaimConflict['kind'],
-    sides: readonly string[],
-    sideOf: (node: EntityNode) => string,
-  ): ClaimConflict {
+  private finish(id: string, kind: ClaimConflict['kind'], sides: readonly string[]): ClaimConflict {
     const live = sides.filter((side) => {
       const node = this.view.nodes.get(side);
       return node !== undefined && isLive(node) && !this.isReplaced(node);
     });
     const liveSides =
       kind === 'exclusive-values'
-        ? new Set(live.map((side) => sideOf(this.view.nodes.get(side)!)))
+        ? new Set(live.map((side) => valueTextOf(this.view.nodes.get(side)!)))
         : new Set(live);
     const resolution = liveSides.size < 2 ? ({ by: 'retraction' } as const) : this.countVotes(id, live);
     const status = resolution === undefined ? 'open' : 'resolved';
@@ -283,22 +314,25 @@ export class ConflictIndex {
     return winners.length === 1 ? winners[0] : undefined;
   }
 
+  /** The ids of all conflicts, sorted. */
+  ids(): string[] {
+    const groups = this.view.nodes
+      .listSeveralValues()
+      .filter(([, predicate]) => this.isExclusive(predicate))
+      .map(([subject, predicate]) => groupId({ subject, predicate }));
+    const pairs = this.pairs.names().flatMap((side) => [...this.pairs.get(side).keys()]);
+    return [...new Set([...groups, ...pairs])].sort(compareText);
+  }
+
   list(): ClaimConflict[] {
-    const groups = this.groups.shared().flatMap(([subject, predicate]) => {
-      return this.describeGroup(this.groupAt(subject, predicate)) ?? [];
-    });
-    const pairs = [...this.pairs].map(([id, { kind, sides }]) =>
-      this.finish(id, kind, sides, (node) => node.key),
-    );
-    return [...groups, ...pairs].sort((a, b) => compareText(a.id, b.id));
+    return this.ids().flatMap((id) => this.describe(id) ?? []);
   }
 }
 
-const noIds: readonly string[] = [];
 const groupPrefix = 'conflict:values:';
 
-function valueTextOf(node: EntityNode): string {
-  return toCanonicalJson(node.body.value ?? null);
+function groupId({ subject, predicate }: ValueGroup): string {
+  return `${groupPrefix}${subject}\u0000${predicate}`;
 }
 
 function pairId(kind: string, a: string, b: string): string {

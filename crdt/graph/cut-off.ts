@@ -9,12 +9,12 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
 import type { ExternalFacts } from './external-facts.ts';
-import type { CutOffContent, EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
+import type { Attestations, CutOffContent, EntityNode, WrittenEntity } from './graph-entity.ts';
 import type { EntityBody, QuoteBody } from './graph-entry.ts';
 
 export interface CutOffSource {
   readonly id: string;
-  readonly around: EntityLinks | undefined;
+  readonly attestations: Attestations;
   readonly quotes: ReadonlyMap<Did, WrittenEntity<QuoteBody>> | undefined;
   readonly facts: ExternalFacts;
   readonly digestOf: (body: EntityBody) => string;
@@ -25,8 +25,8 @@ const lostText =
 
 /** Builds the placeholder for a dropped entity, or returns `undefined` if it has no attestation or certificate. */
 export function makeCutOff(source: CutOffSource): EntityNode | undefined {
-  const { id, around, quotes, facts } = source;
-  const attested = collectAttesters(around);
+  const { id, attestations, quotes, facts } = source;
+  const attested = collectAttesters(attestations);
   const certified = facts.contentsOf(id);
   const names = [...new Set([...attested.keys(), ...certified.keys()])];
   if (names.length === 0) return undefined;
@@ -45,7 +45,8 @@ export function makeCutOff(source: CutOffSource): EntityNode | undefined {
     author: id.slice(0, slash) as Did,
     key: `e/${id.slice(slash + 1)}`,
     body: first?.body.body ?? { type: 'hypothesis', text: lostText },
-    mark: first?.mark ?? markOf(around, quotes),
+    mark: first?.mark ?? markOf(attestations, quotes),
+    seal: first?.seal,
     status: 'author-forked',
     retraction: undefined,
     cutOff: { reason: 'author-forked', contents },
@@ -58,9 +59,9 @@ function compareContents(a: CutOffContent, b: CutOffContent): number {
 }
 
 /** Groups supporters by the content digest that they attested. Attestations without a digest are skipped. */
-function collectAttesters(around: EntityLinks | undefined): Map<string, Set<Did>> {
+function collectAttesters(attestations: Attestations): Map<string, Set<Did>> {
   const attested = new Map<string, Set<Did>>();
-  for (const { author, body } of around?.attestations.values() ?? []) {
+  for (const { author, body } of attestations.values()) {
     if (body.content === undefined || body.stance !== 'support') continue;
     attested.set(body.content, (attested.get(body.content) ?? new Set()).add(author));
   }
@@ -79,8 +80,8 @@ function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, WrittenE
 }
 
 /** Returns the placeholder's provenance: the first attestation or quote in author order. */
-function markOf(around: EntityLinks | undefined, quotes: CutOffSource['quotes']): FrameMark {
-  const voices = [...(around?.attestations.values() ?? []), ...(quotes?.values() ?? [])];
+function markOf(attestations: Attestations, quotes: CutOffSource['quotes']): FrameMark {
+  const voices = [...attestations.values(), ...(quotes?.values() ?? [])];
   const first = voices.sort((a, b) => compareText(a.author, b.author))[0];
   return first?.mark ?? { epoch: '', seq: -1, at: 0, members: '' };
 }

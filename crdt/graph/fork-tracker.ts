@@ -1,10 +1,12 @@
 /** Tracks equivocating authors, the quotes of their entities, and attested entities that a fork is about to drop. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
+import { stubOf } from '../texts/seal.ts';
 import { makeCutOff } from './cut-off.ts';
 import type { ExternalFacts } from './external-facts.ts';
-import type { EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
+import type { Attestations, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
 
 /** An attested or certified entity that a fork is dropping. Its attesters can preserve it with `quoteEdit`. */
@@ -47,7 +49,7 @@ export class ForkTracker {
   }
 
   /** Records an added, changed or deleted quote, and returns the affected entities. */
-  recordQuote({ author, key, value, mark }: EntryChange): string[] {
+  recordQuote({ author, key, value, mark, seal }: EntryChange): string[] {
     const place = `${author}/${key}`;
     const touched: string[] = [];
     const old = this.targets.get(place);
@@ -61,7 +63,7 @@ export class ForkTracker {
     // The key names the target, so that one author has one quote of each entity.
     if (body === undefined || key !== `q/${body.target}`) return touched;
     const known = this.quotes.get(body.target) ?? new Map<Did, WrittenEntity<QuoteBody>>();
-    this.quotes.set(body.target, known.set(author, { author, key, body, mark }));
+    this.quotes.set(body.target, known.set(author, { author, key, body, mark, seal }));
     this.targets.set(place, body.target);
     return [...touched, body.target];
   }
@@ -69,22 +71,20 @@ export class ForkTracker {
   /**
    * Called when a forked author's entity changes from `old`. Queues the old content for quoting if others rely on it.
    */
-  offer(
-    id: string,
-    old: EntityBody,
-    now: EntityBody | undefined,
-    around: EntityLinks | undefined,
-  ): undefined {
-    const content = this.digestOf(old);
+  offer(id: string, old: EntityNode, now: EntityBody | undefined, attestations: Attestations): undefined {
+    const content = this.digestOf(old.body);
     if (now !== undefined && this.digestOf(now) === content) return;
-    const attesters = [...(around?.attestations.values() ?? [])]
+    const attesters = [...attestations.values()]
       .filter(({ body }) => body.stance === 'support' && body.content === content)
       .map(({ author }) => author)
       .filter((author) => this.quotes.get(id)?.has(author) !== true)
       .sort(compareText);
     const certificate = this.world.isCertified(id) ? this.world.certificateOf(id, content) : undefined;
     if (attesters.length === 0 && certificate === undefined) return;
-    this.quotable.push({ entity: id, body: old, attesters, certificate });
+
+    // A quote of an erasable claim must not copy its text into the log.
+    const body = old.seal === undefined ? old.body : stubOf(old.body, old.seal);
+    this.quotable.push({ entity: id, body, attesters, certificate });
   }
 
   /** Returns and clears the queue of entities to quote. */
@@ -95,10 +95,10 @@ export class ForkTracker {
   }
 
   /** Builds the placeholder for a forked author's missing entity; see `cut-off.ts`. */
-  makeCutOff(id: string, around: EntityLinks | undefined): EntityNode | undefined {
+  makeCutOff(id: string, attestations: Attestations): EntityNode | undefined {
     const author = id.slice(0, Math.max(0, id.indexOf('/'))) as Did;
     if (!this.forked.has(author)) return undefined;
     const { world, digestOf } = this;
-    return makeCutOff({ id, around, quotes: this.quotes.get(id), facts: world, digestOf });
+    return makeCutOff({ id, attestations, quotes: this.quotes.get(id), facts: world, digestOf });
   }
 }

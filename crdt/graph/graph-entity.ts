@@ -30,6 +30,8 @@ export interface WrittenEntity<Body> {
   readonly key: string;
   readonly body: Body;
   readonly mark: FrameMark;
+  /** Set if the text is erasable; see `texts/`. */
+  readonly seal?: string | undefined;
 }
 
 export interface EntityNode extends WrittenEntity<EntityBody> {
@@ -37,13 +39,15 @@ export interface EntityNode extends WrittenEntity<EntityBody> {
   retraction: WrittenEntity<RetractionBody> | undefined;
   /** Present only with the status `author-forked`. */
   readonly cutOff?: CutOff;
+  /** The text was deleted before a crash, and `body` is only its stub. */
+  readonly isTextLost?: true;
 }
 
-/** The attestations and relations of an entity. They are stored by id, since they may arrive before the entity. */
-export interface EntityLinks {
-  readonly attestations: Map<Did, WrittenEntity<AttestationBody>>;
-  readonly from: Map<string, WrittenEntity<RelationBody>>;
-  readonly to: Map<string, WrittenEntity<RelationBody>>;
+/** An entity's attestations, by author. They may arrive before the entity. */
+export type Attestations = ReadonlyMap<string, WrittenEntity<AttestationBody>>;
+
+export interface Relation extends WrittenEntity<RelationBody> {
+  readonly isRetracted: boolean;
 }
 
 export interface ClaimConflict {
@@ -52,6 +56,8 @@ export interface ClaimConflict {
   readonly kind: 'exclusive-values' | 'contradicts' | 'opposite';
   /** Ids of the entities, sorted. All stay listed, retracted ones too. */
   readonly sides: readonly string[];
+  /** `sides` omits some retracted claims. The query `conflicts` lists them all. */
+  readonly isCut?: true;
   readonly status: 'open' | 'resolved';
   readonly resolution:
     | { readonly by: 'retraction' }
@@ -67,6 +73,8 @@ export interface FoundEntity {
   readonly status: EntityStatus;
   /** The creation time that the author states, capped at the frame's timestamp. */
   readonly at: number;
+  /** When the claim's text is erased, in Unix ms. */
+  readonly expiresAt?: number;
   readonly support: number;
   readonly dispute: number;
   /** A human-readable description of what it still needs to become a fact. */
@@ -100,6 +108,12 @@ export type Resolution = WrittenEntity<ResolutionBody>;
 
 export function entityId(author: Did, key: string): string {
   return `${author}/${key.slice(2)}`;
+}
+
+/** The author and key of the entry that holds an entity. */
+export function entryOfEntity(id: string): { readonly author: Did; readonly key: string } {
+  const slash = id.indexOf('/');
+  return { author: id.slice(0, Math.max(0, slash)) as Did, key: `e/${id.slice(slash + 1)}` };
 }
 
 /** Whether the entity is live: neither retracted nor dropped because its author equivocated. */

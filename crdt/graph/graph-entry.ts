@@ -31,6 +31,7 @@ export const entityTypes = [
 /** The entity types that an author may write. Conflicts are derived, and a written `fact` starts as a hypothesis. */
 export type EntityType = (typeof entityTypes)[number];
 
+/** The kinds that every release knows. */
 export const relationKinds = [
   'supports',
   'contradicts',
@@ -47,7 +48,9 @@ export const relationKinds = [
   'replies-to',
   'about',
 ] as const;
-export type RelationKind = (typeof relationKinds)[number];
+/** A built-in kind, or one of the user's own, such as `works-at`. */
+export type RelationKind = (typeof relationKinds)[number] | (string & {});
+export const relationKindPattern = /^[A-Za-z][\w-]{0,31}$/;
 
 export const stances = ['support', 'dispute', 'abstain'] as const;
 export type Stance = (typeof stances)[number];
@@ -141,7 +144,6 @@ function fieldsOf(value: EntryValue | undefined): Fields | undefined {
 }
 
 const entityTypeSet: ReadonlySet<unknown> = new Set(entityTypes);
-const relationKindSet: ReadonlySet<unknown> = new Set(relationKinds);
 const stanceSet: ReadonlySet<unknown> = new Set(stances);
 
 /** Returns the first invalid field of an entity, or `undefined`. Unknown fields are allowed. */
@@ -172,7 +174,7 @@ export function readRelation(value: EntryValue | undefined): RelationBody | unde
   const body = fieldsOf(value);
   const isWhole =
     body !== undefined &&
-    relationKindSet.has(body.kind) &&
+    isRelationKind(body.kind) &&
     isText(body.from, idLengthMax) &&
     isText(body.to, idLengthMax) &&
     isTimeOrNone(body.at);
@@ -219,6 +221,10 @@ export function readQuote(value: EntryValue | undefined): QuoteBody | undefined 
   return isWhole ? (quote as QuoteBody) : undefined;
 }
 
+function isRelationKind(kind: unknown): boolean {
+  return typeof kind === 'string' && relationKindPattern.test(kind);
+}
+
 function isText(value: unknown, lengthMax: number): boolean {
   return typeof value === 'string' && value.length <= lengthMax;
 }
@@ -250,6 +256,13 @@ export function claimEdit(id: string, body: unknown): Checked<Edit> {
 }
 
 export function relateEdit(id: string, body: unknown): Checked<Edit> {
+  if (!isRelationKind(fieldsOf(body as EntryValue)?.kind))
+    return refuse(
+      'AMP-1705',
+      'A kind starts with a letter, and has up to 32 characters: A-Z, a-z, 0-9, "_", "-".',
+      'kind',
+    );
+
   const isWhole = readRelation(body as EntryValue) !== undefined;
   return isWhole ? keyed(`r/${id}`, body as EntryValue) : refuse('AMP-1705', 'The relation is malformed.');
 }

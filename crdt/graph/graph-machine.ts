@@ -13,10 +13,7 @@ import { quoteEdit } from './graph-entry.ts';
 import { type GraphFilter, matches } from './graph-queries.ts';
 import { type GraphComponents, GraphView } from './graph-view.ts';
 import type { Policy } from './policy.ts';
-import { EntityVectorIndex } from './vector-index.ts';
 
-/** Texts handed to the embedder in one effect. */
-const embedBatchMax = 256;
 export const subscriptionsMax = 1_024;
 
 export type GraphInput =
@@ -30,15 +27,6 @@ export type GraphInput =
   /** Claims with a decision certificate that the runtime verified. They are sent again after each start. */
   | (MachineInput & { readonly type: 'claims-certified'; readonly claims: readonly CertifiedClaim[] })
   | (MachineInput & { readonly type: 'policy-changed'; readonly policy?: Policy })
-  | (MachineInput & {
-      readonly type: 'vectors-known';
-      /** `text` is the text that was embedded. The vector is discarded if the entity's text has changed since. */
-      readonly vectors: readonly {
-        readonly id: string;
-        readonly vector: Float32Array;
-        readonly text?: string;
-      }[];
-    })
   | (MachineInput & {
       readonly type: 'subscribe';
       readonly subscription: string;
@@ -63,27 +51,25 @@ export type GraphEffect =
       readonly certificate: string | undefined;
       readonly edit: Edit;
     }
-  /** Requests embeddings for these texts. The runtime responds with `vectors-known`. */
-  | { readonly type: 'embed'; readonly texts: readonly { readonly id: string; readonly text: string }[] };
+  /** These entities are new, gone or have another text. The runtime updates its search index. */
+  | { readonly type: 'texts-changed'; readonly ids: readonly string[] };
 
 export interface GraphInit {
   readonly policy?: Policy;
-  /** The dimensions of the mesh's embedding space. If absent, nothing is embedded. */
-  readonly dimensions?: number;
+  /** Whether to report `texts-changed`. */
+  readonly isSearched?: boolean;
 }
 
 export interface Graph extends Machine<GraphInput, GraphEffect> {
   readonly view: GraphView;
-  readonly vectors: EntityVectorIndex | undefined;
 }
 
 export function createGraph(components: GraphComponents = {}, init: GraphInit = {}): Graph {
   const view = new GraphView(components, init.policy);
-  const vectors = init.dimensions === undefined ? undefined : new EntityVectorIndex(init.dimensions);
   const subscriptions = new Map<string, GraphFilter>();
   const tell = (changes: readonly GraphChange[]) => [
+    ...(init.isSearched ? reportTexts(changes) : []),
     ...followNeeds(view, changes),
-    ...wantVectors(view, vectors, changes),
     ...wantQuotes(view),
     ...notify(view, subscriptions, changes),
   ];
@@ -99,9 +85,6 @@ export function createGraph(components: GraphComponents = {}, init: GraphInit = 
         return tell(view.learnCertified(input.claims));
       case 'policy-changed':
         return tell(view.rejudge(input.policy));
-      case 'vectors-known':
-        for (const known of input.vectors) indexVector(view, vectors, known);
-        return [];
       case 'subscribe':
         if (subscriptions.size >= subscriptionsMax) return ignore('too-many-subscriptions');
         subscriptions.set(input.subscription, input.filter);
@@ -110,11 +93,12 @@ export function createGraph(components: GraphComponents = {}, init: GraphInit = 
         return subscriptions.delete(input.subscription) ? [] : ignore('unknown-subscription');
     }
   };
-  return { step, view, vectors };
+  return { step, view };
 }
 
 function followNeeds(view: GraphView, changes: readonly GraphChange[]): GraphEffect[] {
   return changes.flatMap(({ id, before, status }): GraphEffect[] => {
+    if (status === 'hypothesis') return [];
     const body = view.nodes.get(id)?.body;
     if (body?.type !== 'need' || before === status) return [];
     const isOver = (one: EntityStatus | undefined) => one === 'closed' || one === 'retracted';
@@ -123,34 +107,11 @@ function followNeeds(view: GraphView, changes: readonly GraphChange[]): GraphEff
   });
 }
 
-function wantVectors(
-  view: GraphView,
-  vectors: EntityVectorIndex | undefined,
-  changes: readonly GraphChange[],
-): GraphEffect[] {
-  if (vectors === undefined) return [];
-  const texts: { id: string; text: string }[] = [];
-  for (const { id, status, isRewritten } of changes) {
-    const node = view.nodes.get(id);
-    const isGone = status === undefined || node === undefined;
-    // The old text's vector would match content that no longer exists.
-    if (isGone || isRewritten) vectors.delete(id);
-    if (!isGone && !vectors.has(id)) texts.push({ id, text: node.body.text });
-  }
-  const effects: GraphEffect[] = [];
-  for (let at = 0; at < texts.length; at += embedBatchMax) {
-    effects.push({ type: 'embed', texts: texts.slice(at, at + embedBatchMax) });
-  }
-  return effects;
-}
-
-function indexVector(
-  view: GraphView,
-  vectors: EntityVectorIndex | undefined,
-  { id, vector, text }: { readonly id: string; readonly vector: Float32Array; readonly text?: string },
-): undefined {
-  const node = view.nodes.get(id);
-  if (node !== undefined && (text === undefined || text === node.body.text)) vectors?.set(id, vector);
+function reportTexts(changes: readonly GraphChange[]): GraphEffect[] {
+  const ids = changes
+    .filter(({ before, status, isRewritten }) => isRewritten || before === undefined || status === undefined)
+    .map(({ id }) => id);
+  return ids.length === 0 ? [] : [{ type: 'texts-changed', ids }];
 }
 
 function wantQuotes(view: GraphView): GraphEffect[] {

@@ -1,25 +1,16 @@
-/** Graph queries: filters by id, type, author, status, relation and time, semantic search, paths and open items. */
+/** Graph queries: filters by id, type, author, status, relation and time, semantic search and open items. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { aggregateBelief, type Belief } from './belief.ts';
-import { createdAt, type EntityStatus, type FoundEntity, isLive } from './graph-entity.ts';
-import type { EntityType, RelationKind } from './graph-entry.ts';
+import { createdAt, type FoundEntity, isLive } from './graph-entity.ts';
+import type { RelationKind } from './graph-entry.ts';
+import { type EntityFilter, isSelected } from './graph-store.ts';
 import type { GraphView } from './graph-view.ts';
 import type { EntityVectorIndex } from './vector-index.ts';
 
-export interface GraphFilter {
+export interface GraphFilter extends EntityFilter {
   readonly ids?: readonly string[];
-  readonly types?: readonly EntityType[];
-  readonly authors?: readonly Did[];
-  readonly statuses?: readonly EntityStatus[];
-  readonly subject?: string;
-  readonly predicate?: string;
-  readonly thread?: string;
-  /** For paging: matches only greater ids. */
-  readonly after?: string;
-  /** Bounds on the creation time, in ms. */
-  readonly fromMs?: number;
-  readonly toMs?: number;
   /** Matches entities with a relation of this kind to the entity `to`, or from the entity `from`. */
   readonly relation?: { readonly kind: RelationKind; readonly to?: string; readonly from?: string };
 }
@@ -31,27 +22,15 @@ export interface GraphQuery extends GraphFilter {
   readonly limit?: number;
 }
 
-export type GraphAnswer = FoundEntity & { readonly similarity?: number };
+export type GraphAnswer = FoundEntity & { readonly similarity?: number; readonly score?: number };
 
 const limitDefault = 100;
-/** Maximum path length. Heuristic: as long a path as a person can follow. */
-const hopsMax = 8;
-const visitedMax = 10_000;
 
 export function matches(view: GraphView, id: string, filter: GraphFilter): boolean {
   const node = view.nodes.get(id);
   if (node === undefined) return false;
-  const { body, author, mark, status } = node;
   if (filter.ids !== undefined && !filter.ids.includes(id)) return false;
-  if (filter.types !== undefined && !filter.types.includes(body.type)) return false;
-  if (filter.authors !== undefined && !filter.authors.includes(author)) return false;
-  if (filter.statuses !== undefined && !filter.statuses.includes(status)) return false;
-  if (filter.subject !== undefined && body.subject !== filter.subject) return false;
-  if (filter.predicate !== undefined && body.predicate !== filter.predicate) return false;
-  if (filter.thread !== undefined && body.thread !== filter.thread) return false;
-  if (filter.after !== undefined && compareText(id, filter.after) <= 0) return false;
-  const at = createdAt(body, mark);
-  if (at < (filter.fromMs ?? 0) || at > (filter.toMs ?? Number.POSITIVE_INFINITY)) return false;
+  if (!isSelected(id, node, filter)) return false;
   return filter.relation === undefined || isRelated(view, id, filter.relation);
 }
 
@@ -60,10 +39,9 @@ function isRelated(
   id: string,
   { kind, to, from }: NonNullable<GraphFilter['relation']>,
 ): boolean {
-  const around = view.around.get(id);
-  if (around === undefined) return false;
-  const out = [...around.from.values()].some(({ body }) => body.kind === kind && body.to === to);
-  const back = [...around.to.values()].some(({ body }) => body.kind === kind && body.from === from);
+  const { relations } = view.store;
+  const out = relations.at('from', id, { kinds: [kind] }).some(({ body }) => body.to === to);
+  const back = relations.at('to', id, { kinds: [kind] }).some(({ body }) => body.from === from);
   return (
     (to === undefined || out) && (from === undefined || back) && (to !== undefined || from !== undefined)
   );
@@ -77,89 +55,56 @@ export function queryGraph(view: GraphView, query: GraphQuery, vectors?: EntityV
     const found = vectors?.search(near.vector, limit, near.min, (id) => matches(view, id, filter)) ?? [];
     return found.map(({ id, similarity }) => ({ ...view.find(id)!, similarity }));
   }
-  const ids = [...candidates(view, filter)].filter((id) => matches(view, id, filter));
-  return ids
-    .sort(compareText)
-    .slice(0, limit)
-    .map((id) => view.find(id)!);
+  return selectIds(view, filter, limit).map((id) => view.find(id)!);
 }
 
-/** The smallest known set that holds all matches. */
-function candidates(view: GraphView, filter: GraphFilter): Iterable<string> {
-  if (filter.ids !== undefined) return new Set(filter.ids);
-  const { types, relation, subject, predicate } = filter;
-  if (subject !== undefined && predicate !== undefined) return view.conflicts.said(subject, predicate);
-  if (relation?.to !== undefined)
-    return [...(view.around.get(relation.to)?.to.values() ?? [])].map(({ body }) => body.from);
-  if (relation?.from !== undefined)
-    return [...(view.around.get(relation.from)?.from.values() ?? [])].map(({ body }) => body.to);
-  const isFew = types?.every((type) => isListed(type));
-  return isFew ? types!.flatMap((type) => [...(view.listed.get(type) ?? [])]) : view.nodes.keys();
+/** The first matching ids, in their order. */
+export function selectIds(view: GraphView, filter: GraphFilter, limit: number): string[] {
+  const named = namedBy(view, filter);
+  if (named === undefined) return view.nodes.select(filter, limit);
+
+  const sorted = [...new Set(named)].sort(compareText);
+  return [
+    ...sorted
+      .values()
+      .filter((id) => matches(view, id, filter))
+      .take(limit),
+  ];
 }
 
-function isListed(type: EntityType): boolean {
-  return (
-    type !== 'fact' &&
-    type !== 'hypothesis' &&
-    type !== 'solution' &&
-    type !== 'intention' &&
-    type !== 'message'
-  );
+/** The entities that a filter names by id or by a relation, or `undefined` if it does neither. */
+export function namedBy(
+  { store }: GraphView,
+  { ids, relation }: GraphFilter,
+  withRetracted = false,
+): readonly string[] | undefined {
+  if (ids !== undefined || relation === undefined) return ids;
+
+  const { kind, from, to } = relation;
+  const selection = { kinds: [kind], withRetracted };
+  if (to !== undefined) return store.relations.at('to', to, selection).map(({ body }) => body.from);
+  return from === undefined ? [] : store.relations.at('from', from, selection).map(({ body }) => body.to);
 }
 
-export interface Step {
-  readonly from: string;
-  readonly kind: RelationKind;
-  readonly to: string;
-  /** The provenance of the relation: its author and frame. */
-  readonly author: Did;
-  readonly epoch: string;
-  readonly seq: number;
-}
+/** Matches the open questions, needs, goals, requirements and gaps. */
+export const openFilter: GraphFilter = {
+  types: ['question', 'need', 'goal', 'requirement', 'gap'],
+  statuses: ['open'],
+};
 
-/**
- * A shortest path of relations, each with its provenance, or `undefined`. Ties go by id, so it is the same everywhere.
- */
-export function findPath(
-  view: GraphView,
-  from: string,
-  to: string,
-  options: { readonly kinds?: readonly RelationKind[]; readonly hops?: number } = {},
-): Step[] | undefined {
-  const cameBy = new Map<string, Step | undefined>([[from, undefined]]);
-  let edge = [from];
-  for (let hop = 0; hop < Math.min(options.hops ?? hopsMax, hopsMax) && !cameBy.has(to); hop++) {
-    const next: string[] = [];
-    for (const step of edge.flatMap((id) => stepsFrom(view, id, options.kinds))) {
-      if (cameBy.has(step.to) || cameBy.size > visitedMax) continue;
-      cameBy.set(step.to, step);
-      next.push(step.to);
-    }
-    edge = next;
-  }
-  if (!cameBy.has(to)) return undefined;
-  const path: Step[] = [];
-  for (let step = cameBy.get(to); step !== undefined; step = cameBy.get(step.from)) path.unshift(step);
-  return path;
-}
-
-function stepsFrom(view: GraphView, id: string, kinds: readonly RelationKind[] | undefined): Step[] {
-  return [...(view.around.get(id)?.from.values() ?? [])]
-    .filter(({ body }) => kinds === undefined || kinds.includes(body.kind))
-    .map(({ author, body, mark }) => ({ ...body, author, epoch: mark.epoch, seq: mark.seq }))
-    .map(({ from, kind, to, author, epoch, seq }) => ({ from, kind, to, author, epoch, seq }))
-    .sort(
-      (a, b) => compareText(a.to, b.to) || compareText(a.author, b.author) || compareText(a.kind, b.kind),
-    );
-}
-
-/** Lists the open questions, needs, goals, requirements and gaps. */
 export function listOpen(view: GraphView): FoundEntity[] {
-  return queryGraph(view, {
-    types: ['question', 'need', 'goal', 'requirement', 'gap'],
-    statuses: ['open'],
-    limit: Number.POSITIVE_INFINITY,
-  });
+  return queryGraph(view, { ...openFilter, limit: Number.POSITIVE_INFINITY });
+}
+
+/** The nearest entities among which a solved problem is sought. */
+export const knownQuery = {
+  min: 0.8,
+  limit: 5,
+  types: ['solution', 'fact', 'hypothesis', 'question'],
+} as const;
+
+export function isSolved({ body, status }: FoundEntity): boolean {
+  return status === 'fact' || (body.type === 'solution' && status === 'hypothesis') || status === 'closed';
 }
 
 /** Finds existing answers to a similar problem: facts, undisputed solutions and closed questions. */
@@ -167,16 +112,10 @@ export function isEntityKnown(
   view: GraphView,
   vectors: EntityVectorIndex,
   problem: Float32Array,
-  min = 0.8,
+  min: number = knownQuery.min,
 ): GraphAnswer[] {
-  return queryGraph(
-    view,
-    { near: { vector: problem, min }, limit: 5, types: ['solution', 'fact', 'hypothesis', 'question'] },
-    vectors,
-  ).filter(
-    ({ body, status }) =>
-      status === 'fact' || (body.type === 'solution' && status === 'hypothesis') || status === 'closed',
-  );
+  const { limit, types } = knownQuery;
+  return queryGraph(view, { near: { vector: problem, min }, limit, types }, vectors).filter(isSolved);
 }
 
 /** Returns the DeGroot consensus of the authors' numeric claims about a subject and predicate. */
@@ -187,7 +126,7 @@ export function askBelief(
   trust?: (a: Did, b: Did) => number,
 ): Belief | undefined {
   const latest = new Map<Did, { value: number; confidence: number; at: number; id: string }>();
-  for (const id of view.conflicts.said(subject, predicate)) {
+  for (const id of view.nodes.select({ subject, predicate, isUnretracted: true })) {
     const node = view.nodes.get(id)!;
     const { author, body, mark } = node;
     if (!isLive(node)) continue;

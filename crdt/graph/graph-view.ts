@@ -2,18 +2,20 @@
  * The knowledge graph of a space, as a deterministic, incrementally updated view of all authors' entries. Statuses and
  * conflicts depend only on the current entries, never on their arrival order or the clock.
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
-import { canClose, isClosed } from './closing.ts';
+import { readSeal } from '../texts/seal.ts';
+import { canClose, closingKinds, isClosed } from './closing.ts';
 import { ConflictIndex } from './conflicts.ts';
 import { type AgentOwner, type CertifiedClaim, ExternalFacts } from './external-facts.ts';
 import { ForkTracker, type Quotable } from './fork-tracker.ts';
 import {
+  type Attestations,
   type ClaimConflict,
   createdAt,
-  type EntityLinks,
   type EntityNode,
   type EntityStatus,
   entityId,
@@ -32,6 +34,8 @@ import {
   readResolution,
   readRetraction,
 } from './graph-entry.ts';
+import type { EntityTable, GraphStore, Groups } from './graph-store.ts';
+import { HeapGraphStore } from './heap-graph-store.ts';
 import { describeMissingSupport } from './missing-support.ts';
 import {
   type CountedAttestation,
@@ -49,6 +53,8 @@ export interface GraphComponents {
   readonly similarity?: (a: string, b: string) => number;
   /** Lower-case hexadecimal digest of a text; binds attestations to content. */
   readonly digest?: (text: string) => string;
+  /** What it already holds must have been judged by the same policy. @default an empty store in memory */
+  readonly store?: GraphStore | undefined;
 }
 
 interface Before {
@@ -56,22 +62,33 @@ interface Before {
   readonly text: string;
 }
 
-const claimTypes: ReadonlySet<string> = new Set(['fact', 'hypothesis', 'solution', 'intention', 'message']);
+/** The key in groups that hold a single value. */
+const only = '';
+
 export class GraphView {
-  readonly nodes = new Map<string, EntityNode>();
-  readonly around = new Map<string, EntityLinks>();
+  readonly store: GraphStore;
+  readonly nodes: EntityTable;
   readonly conflicts: ConflictIndex;
-  /** An index of the rare entity types, so that listing needs and gaps takes no full scan. */
-  readonly listed = new Map<string, Set<string>>();
-  private readonly written = new Map<string, WrittenEntity<RelationBody> | WrittenEntity<AttestationBody>>();
-  private readonly retractions = new Map<string, WrittenEntity<RetractionBody>>();
-  private readonly world = new ExternalFacts();
+  /** By entity, then by author. */
+  readonly attestations: Groups<WrittenEntity<AttestationBody>>;
+  /** By `<author>/<key>` of the retracted entry. */
+  private readonly retractions: Groups<WrittenEntity<RetractionBody>>;
+  /** The owner of each author, as the stored statuses assume it. */
+  private readonly judgedOwners: Groups<string>;
+  private lastAuthor: Did | undefined;
+  private readonly world: ExternalFacts;
   private readonly forks: ForkTracker;
   private readonly components: GraphComponents;
   private policyNow: Policy;
   private dirty = new Set<string>();
 
-  constructor(components: GraphComponents = {}, policy: Policy = defaultPolicy) {
+  constructor(components: GraphComponents = {}, policy: Policy = defaultPolicy, world = new ExternalFacts()) {
+    this.store = components.store ?? new HeapGraphStore();
+    this.nodes = this.store.entities;
+    this.attestations = this.store.groups('attestations');
+    this.retractions = this.store.groups('retractions');
+    this.judgedOwners = this.store.groups('owners');
+    this.world = world;
     this.components = components;
     this.policyNow = policy;
     this.forks = new ForkTracker(this.world, (body) => this.digestOf(body));
@@ -86,6 +103,11 @@ export class GraphView {
     return this.world;
   }
 
+  /** An empty view in memory, with the same policy, owners and certificates. */
+  createEmpty(): GraphView {
+    return new GraphView({ ...this.components, store: undefined }, this.policyNow, this.world);
+  }
+
   /** Applies the changes from a `view-changed` effect. Returns each changed entity once, sorted by id. */
   apply(changes: readonly EntryChange[]): GraphChange[] {
     const before = new Map<string, Before | undefined>();
@@ -95,10 +117,35 @@ export class GraphView {
 
   /** Updates agents' owners, and re-evaluates everything that has attestations or votes. */
   learnOwners(owners: readonly AgentOwner[]): GraphChange[] {
-    if (owners.filter((one) => this.world.learnOwner(one)).length === 0) return [];
-    for (const id of this.around.keys()) this.touchClaim(id);
-    for (const conflict of this.listConflicts()) for (const id of conflict.sides) this.dirty.add(id);
+    const moved = owners
+      .filter((one) => this.world.learnOwner(one))
+      .filter(({ agent }) => {
+        const judged = this.judgedOwners.get(agent).get(only);
+        return judged !== undefined && judged !== this.describeOwner(agent);
+      });
+    if (moved.length === 0) return [];
+
+    for (const { agent } of moved) this.judgedOwners.set(agent, only, this.describeOwner(agent));
+    this.touchDependent();
     return this.settle(new Map());
+  }
+
+  private describeOwner(author: Did): string {
+    const instance = this.world.instanceOf(author);
+    return [this.world.ownerOf(author), instance?.identity, instance?.endedAtMs].join(' ');
+  }
+
+  /** Marks every claim whose status depends on other authors. */
+  private touchDependent(): undefined {
+    const { nodes } = this;
+    this.touch(this.attestations.names());
+    this.touch(nodes.select({ statuses: ['fact', 'contested', 'retracted'], isUnretracted: true }));
+    for (const [subject, predicate] of nodes.listSeveralValues())
+      this.touch(nodes.select({ subject, predicate, isUnretracted: true }));
+  }
+
+  private touch(ids: Iterable<string>): undefined {
+    for (const id of ids) this.dirty.add(id);
   }
 
   /** Adds decision certificates, and re-evaluates their claims and any conflicting ones. */
@@ -126,12 +173,17 @@ export class GraphView {
   markForked(author: Did): GraphChange[] {
     if (!this.forks.add(author)) return [];
     const isOwn = (id: string) => id.startsWith(`${author}/`);
-    for (const ids of [this.around.keys(), this.forks.quoted(), this.world.certifiedEntities()])
+    for (const ids of [this.attestations.names(), this.forks.quoted(), this.world.certifiedEntities()])
       for (const id of ids) if (isOwn(id)) this.dirty.add(id);
     return this.settle(new Map());
   }
 
   private applyEntry(change: EntryChange, before: Map<string, Before | undefined>): undefined {
+    const { author } = change;
+    if (author !== this.lastAuthor && this.judgedOwners.get(author).size === 0)
+      this.judgedOwners.set(author, only, this.describeOwner(author));
+    this.lastAuthor = author;
+
     switch (change.key.slice(0, 2)) {
       case 'e/':
         return this.applyEntity(change, before);
@@ -159,24 +211,31 @@ export class GraphView {
     const id = entityId(change.author, change.key);
     const old = this.nodes.get(id);
     if (!before.has(id)) before.set(id, old && { status: old.status, text: old.body.text });
-    if (old !== undefined) {
-      this.listed.get(old.body.type)?.delete(id);
-      if (old.cutOff === undefined) for (const other of this.conflicts.remove(id, old)) this.dirty.add(other);
-    }
+    if (old !== undefined && old.cutOff === undefined) this.touch(this.conflicts.remove(id, old));
+    // Without its text, the claim's rivals are unknown.
+    if (old?.isTextLost) this.touchDependent();
     this.dirty.add(id);
+    this.touchClosed(id);
+
     const body = readEntity(change.value);
     if (old !== undefined && old.cutOff === undefined && this.forks.has(change.author))
-      this.forks.offer(id, old.body, body, this.around.get(id));
+      this.forks.offer(id, old, body, this.attestations.get(id));
     if (body === undefined) {
       this.nodes.delete(id);
       return;
     }
-    const { author, key, mark } = change;
-    const retraction = this.retractions.size === 0 ? undefined : this.retractions.get(`${author}/${key}`);
-    const node: EntityNode = { author, key, body, mark, status: 'hypothesis', retraction };
+
+    const { author, key, mark, seal } = change;
+    const retraction = this.retractions.get(`${author}/${key}`).get(only);
+    const node: EntityNode = { author, key, body, mark, seal, status: 'hypothesis', retraction };
     this.nodes.set(id, node);
-    if (!claimTypes.has(body.type)) this.list(body.type).add(id);
-    for (const other of this.conflicts.add(id, node)) this.dirty.add(other);
+    this.touch(this.conflicts.add(id, node));
+  }
+
+  /** Marks the questions and needs that this entity may close. */
+  private touchClosed(id: string): undefined {
+    for (const { body } of this.store.relations.at('from', id, { kinds: closingKinds }))
+      this.dirty.add(body.to);
   }
 
   private digestOf(body: EntityBody): string {
@@ -184,63 +243,36 @@ export class GraphView {
     return digest === undefined ? '' : contentDigest({ body }, digest);
   }
 
-  private list(type: string): Set<string> {
-    let ids = this.listed.get(type);
-    if (ids === undefined) {
-      ids = new Set();
-      this.listed.set(type, ids);
+  private applyRelation({ author, key, value, mark }: EntryChange): undefined {
+    const body = readRelation(value);
+    this.replaceRelation(`${author}/${key}`, body && { author, key, body, mark });
+  }
+
+  private replaceRelation(place: string, next: WrittenEntity<RelationBody> | undefined): undefined {
+    const { relations } = this.store;
+    const old = relations.get(place);
+    if (old !== undefined) {
+      relations.delete(place);
+      this.touchRelation(old.body);
     }
-    return ids;
-  }
+    if (next === undefined) return;
 
-  private applyRelation(change: EntryChange): undefined {
-    const place = `${change.author}/${change.key}`;
-    this.unlinkRelation(place);
-    this.written.delete(place);
-    const body = readRelation(change.value);
-    if (body === undefined) return;
-    this.written.set(place, { author: change.author, key: change.key, body, mark: change.mark });
-    this.linkRelation(place);
-  }
-
-  /** Adds a relation to the adjacency index, unless it is retracted. */
-  private linkRelation(place: string): undefined {
-    const relation = this.written.get(place) as WrittenEntity<RelationBody> | undefined;
-    if (relation === undefined || this.retractions.has(place)) return;
-    this.aroundOf(relation.body.from).from.set(place, relation);
-    this.aroundOf(relation.body.to).to.set(place, relation);
-    this.touchRelation(relation.body);
-  }
-
-  private unlinkRelation(place: string): undefined {
-    const relation = this.written.get(place) as WrittenEntity<RelationBody> | undefined;
-    if (relation === undefined) return;
-    this.around.get(relation.body.from)?.from.delete(place);
-    this.around.get(relation.body.to)?.to.delete(place);
-    this.touchRelation(relation.body);
+    relations.add(place, { ...next, isRetracted: this.retractions.get(place).size > 0 });
+    this.touchRelation(next.body);
   }
 
   private touchRelation({ kind, from, to }: RelationBody): undefined {
-    this.dirty.add(from);
-    this.dirty.add(to);
-    if (kind === 'contradicts') for (const id of this.conflicts.contradict(from, to)) this.dirty.add(id);
+    if (closingKinds.includes(kind)) this.dirty.add(to);
+    if (kind === 'contradicts') this.touch(this.conflicts.contradict(from, to));
   }
 
-  private applyAttestation(change: EntryChange): undefined {
-    const place = `${change.author}/${change.key}`;
-    const old = this.written.get(place) as WrittenEntity<AttestationBody> | undefined;
-    if (old !== undefined) {
-      this.aroundOf(old.body.target).attestations.delete(change.author);
-      this.touchClaim(old.body.target);
-      this.written.delete(place);
-    }
-    const body = readAttestation(change.value);
+  private applyAttestation({ author, key, value, mark }: EntryChange): undefined {
+    const target = key.slice(2);
+    const body = readAttestation(value);
     // The key names the target, so each author has at most one attestation per entity.
-    if (body === undefined || change.key !== `a/${body.target}`) return;
-    const attestation = { author: change.author, key: change.key, body, mark: change.mark };
-    this.written.set(place, attestation);
-    this.aroundOf(body.target).attestations.set(change.author, attestation);
-    this.touchClaim(body.target);
+    if (body?.target === target) this.attestations.set(target, author, { author, key, body, mark });
+    else this.attestations.delete(target, author);
+    this.touchClaim(target);
   }
 
   /** Marks a claim and all conflicting claims for re-evaluation. */
@@ -256,29 +288,18 @@ export class GraphView {
     const body = readRetraction(change.value);
     const retraction =
       body === undefined ? undefined : { author: change.author, key, body, mark: change.mark };
-    if (retraction === undefined) this.retractions.delete(place);
-    else this.retractions.set(place, retraction);
-    if (key.startsWith('r/')) {
-      this.unlinkRelation(place);
-      this.linkRelation(place);
-    }
+    if (retraction === undefined) this.retractions.delete(place, only);
+    else this.retractions.set(place, only, retraction);
+    if (key.startsWith('r/')) this.replaceRelation(place, this.store.relations.get(place));
     if (!key.startsWith('e/')) return;
     const id = entityId(change.author, key);
     const node = this.nodes.get(id);
     this.dirty.add(id);
     if (node === undefined) return;
-    node.retraction = retraction;
-    for (const other of this.conflicts.touch(id, node)) this.dirty.add(other);
-    for (const { body: relation } of this.around.get(id)?.from.values() ?? []) this.dirty.add(relation.to);
-  }
 
-  private aroundOf(id: string): EntityLinks {
-    let around = this.around.get(id);
-    if (around === undefined) {
-      around = { attestations: new Map(), from: new Map(), to: new Map() };
-      this.around.set(id, around);
-    }
-    return around;
+    this.nodes.set(id, { ...node, retraction });
+    this.touch(this.conflicts.touch(id, node));
+    this.touchClosed(id);
   }
 
   /** Re-evaluates the marked entities. A status depends on another entity's status only through a conflict. */
@@ -292,10 +313,16 @@ export class GraphView {
       const old = isWritten ? before.get(id)?.status : known?.status;
       const oldText = isWritten ? before.get(id)?.text : known?.body.text;
       const node = known === undefined || known.cutOff !== undefined ? this.settleCutOff(id, known) : known;
-      if (node !== undefined && node.cutOff === undefined) node.status = this.statusOf(id, node);
+      const status = node === undefined || node.cutOff !== undefined ? node?.status : this.statusOf(id, node);
+      if (status !== undefined && status !== node?.status) this.nodes.setStatus(id, status);
+
+      // A replaced claim contests no other.
+      if ((old === 'retracted') !== (status === 'retracted'))
+        for (const other of this.conflicts.pairedWith(id)) touched.add(other);
+
       const isRewritten = oldText !== undefined && node !== undefined && oldText !== node.body.text;
-      if (!isWritten && !isRewritten && old === node?.status) continue;
-      const change = { id, before: old, status: node?.status };
+      if (!isWritten && !isRewritten && old === status) continue;
+      const change = { id, before: old, status };
       changes.push(isRewritten ? { ...change, isRewritten } : change);
     }
     return changes.length > 1 ? changes.sort((a, b) => compareText(a.id, b.id)) : changes;
@@ -303,15 +330,13 @@ export class GraphView {
 
   /** Creates, updates or removes the placeholder for a forked author's dropped entity. */
   private settleCutOff(id: string, known: EntityNode | undefined): EntityNode | undefined {
-    const made = this.forks.makeCutOff(id, this.around.get(id));
+    const made = this.forks.makeCutOff(id, this.attestations.get(id));
     if (known === undefined && made === undefined) return undefined;
-    if (known !== undefined) this.listed.get(known.body.type)?.delete(id);
     if (made === undefined) {
       this.nodes.delete(id);
       return undefined;
     }
     this.nodes.set(id, made);
-    if (!claimTypes.has(made.body.type)) this.list(made.body.type).add(id);
     return made;
   }
 
@@ -319,19 +344,19 @@ export class GraphView {
     if (node.retraction !== undefined || this.conflicts.isReplaced(node)) return 'retracted';
     const { type } = node.body;
     if (type === 'thread') return node.body.state ?? 'active';
-    const around = this.around.get(id);
-    if (canClose(type)) return isClosed(type, around, this.nodes) ? 'closed' : 'open';
-    if (around === undefined && !this.conflicts.has(id)) {
-      if (this.policyNow.quorum.min > 0 && !this.world.isCertified(id)) return 'hypothesis';
-    }
-    const { outcome } = this.judge(id, node);
+    if (canClose(type)) return isClosed(id, type, this.store) ? 'closed' : 'open';
+
+    const attestations = this.attestations.get(id);
+    if (attestations.size === 0 && this.policyNow.quorum.min > 0 && !this.world.isCertified(id))
+      return 'hypothesis';
+
+    const { outcome } = this.judge(id, node, attestations);
     return outcome === 'fact' && this.conflicts.isContested(id) ? 'contested' : outcome;
   }
 
   /** Evaluates a claim under the policy, ignoring conflicts. */
-  judge(id: string, node: EntityNode): FactVerdict {
-    const around = this.around.get(id);
-    const attestations = around === undefined ? [] : this.countable(node, around);
+  judge(id: string, node: EntityNode, all = this.attestations.get(id)): FactVerdict {
+    const attestations = all.size === 0 ? [] : this.countable(node, all);
     const content = this.world.isCertified(id) ? this.contentOf(node) : undefined;
     return judgeClaim(this.policyNow, this.world, { id, author: node.author, content }, attestations);
   }
@@ -341,10 +366,10 @@ export class GraphView {
   }
 
   /** Returns the attestations that apply to the entity's current content, sorted by author. */
-  private countable(node: EntityNode, around: EntityLinks): CountedAttestation[] {
+  private countable(node: EntityNode, attestations: Attestations): CountedAttestation[] {
     const digest = this.contentOf(node);
     const list: CountedAttestation[] = [];
-    for (const { author, body } of around.attestations.values()) {
+    for (const { author, body } of attestations.values()) {
       if (body.content !== undefined && digest !== undefined && body.content !== digest) continue;
       const { stance, confidence = 1, model, evidence = [] } = body;
       list.push({ author, stance, confidence, model, evidence });
@@ -356,12 +381,14 @@ export class GraphView {
   find(id: string): FoundEntity | undefined {
     const node = this.nodes.get(id);
     if (node === undefined) return undefined;
-    const { support, dispute } = this.judge(id, node);
+    const all = this.attestations.get(id);
+    const expiresAt = readSeal(node.seal)?.expiresAt;
+    const { support, dispute } = this.judge(id, node, all);
     const lacks = describeMissingSupport(this.policyNow, node.status, { support, dispute });
     const certificate = this.world.isCertified(id)
       ? this.world.certificateOf(id, this.contentOf(node))
       : undefined;
-    const attestations = [...(this.around.get(id)?.attestations.values() ?? [])]
+    const attestations = [...all.values()]
       .map(({ author, body, mark }) => ({ author, stance: body.stance, epoch: mark.epoch, seq: mark.seq }))
       .sort((a, b) => compareText(a.author, b.author));
     return {
@@ -370,6 +397,7 @@ export class GraphView {
       body: node.body,
       status: node.status,
       at: createdAt(node.body, node.mark),
+      ...(expiresAt === undefined ? {} : { expiresAt }),
       support,
       dispute,
       ...(lacks === undefined ? {} : { lacks }),

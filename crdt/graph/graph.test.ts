@@ -195,33 +195,15 @@ describe('a claim removed by a fork', () => {
   });
 });
 
-describe('vectors', () => {
-  test('a changed text is embedded again, and its old or late vector is discarded', () => {
-    const graph = createGraph({}, { policy, dimensions: 2 });
-    const give = (changes: EntryChange[]) => graph.step({ type: 'entries-changed', atMs: 1, changes });
-    expect(give([claim(ann, 'c')])).toMatchObject([
-      { type: 'embed', texts: [{ id: id(ann, 'c'), text: 'c' }] },
-    ]);
-    const vector = Float32Array.of(1, 0);
-    const learn = (text?: string) =>
-      graph.step({
-        type: 'vectors-known',
-        atMs: 1,
-        vectors: [{ id: id(ann, 'c'), vector, ...(text === undefined ? {} : { text }) }],
-      });
-    learn('c');
-    expect(graph.vectors!.has(id(ann, 'c'))).toBe(true);
-    expect(give([claim(ann, 'c', { confidence: 0.9 })])).toEqual([]);
-    const changed = [{ id: id(ann, 'c'), text: 'quite another thing' }];
-    expect(give([entry(ann, 'e/c', { type: 'fact', text: 'quite another thing' })])).toMatchObject([
-      { type: 'embed', texts: changed },
-    ]);
-    expect(graph.vectors!.has(id(ann, 'c'))).toBe(false);
-    learn('c');
-    expect(graph.vectors!.has(id(ann, 'c'))).toBe(false);
-    learn('quite another thing');
-    expect(graph.vectors!.has(id(ann, 'c'))).toBe(true);
-  });
+test('only a new, changed or deleted text is reported to the search index', () => {
+  const graph = createGraph({}, { policy, isSearched: true });
+  const give = (change: EntryChange) => graph.step({ type: 'entries-changed', atMs: 1, changes: [change] });
+  const reported = [{ type: 'texts-changed', ids: [id(ann, 'c')] }];
+
+  expect(give(claim(ann, 'c'))).toEqual(reported);
+  expect(give(claim(ann, 'c', { confidence: 0.9 }))).toEqual([]);
+  expect(give(claim(ann, 'c', { text: 'quite another thing' }))).toEqual(reported);
+  expect(give(entry(ann, 'e/c', undefined))).toEqual(reported);
 });
 
 describe('contradictions', () => {
@@ -328,8 +310,8 @@ describe('questions', () => {
       entry(ben, 'r/1', { kind: 'refines', from: id(ann, 'a'), to: id(ann, 'b') }),
       entry(cat, 'r/2', { kind: 'supports', from: id(ann, 'b'), to: id(ann, 'c') }),
     ]);
-    expect(findPath(view, id(ann, 'a'), id(ann, 'c'))?.map((step) => step.author)).toEqual([ben, cat]);
-    expect(findPath(view, id(ann, 'c'), id(ann, 'a'))).toBeUndefined();
+    expect(findPath(view, id(ann, 'a'), id(ann, 'c')).steps?.map((step) => step.author)).toEqual([ben, cat]);
+    expect(findPath(view, id(ann, 'c'), id(ann, 'a'))).toEqual({ steps: undefined, isCut: false });
     expect(
       queryGraph(view, { relation: { kind: 'refines', to: id(ann, 'b') } }).map((one) => one.id),
     ).toEqual([id(ann, 'a')]);

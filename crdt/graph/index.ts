@@ -8,19 +8,53 @@
  * ```
  */
 export { aggregateBelief } from './belief.ts';
+export { EarlierView, type EditHistory, type EntryPlace } from './earlier-view.ts';
 export { type AgentOwner, type CertifiedClaim, claimDecision, readClaimDecision } from './external-facts.ts';
-export type { ClaimConflict } from './graph-entity.ts';
-export { attestEdit, claimEdit, relateEdit, resolveEdit, retractEdit } from './graph-entry.ts';
+export { findPath } from './find-path.ts';
+export {
+  type ClaimConflict,
+  createdAt,
+  type EntityNode,
+  type EntityStatus,
+  entryOfEntity,
+  type Relation,
+} from './graph-entity.ts';
+export {
+  attestEdit,
+  claimEdit,
+  type EntityBody,
+  entityTypes,
+  relateEdit,
+  resolveEdit,
+  retractEdit,
+} from './graph-entry.ts';
 export { createGraph, type Graph, type GraphEffect, type GraphInput } from './graph-machine.ts';
 export {
   askBelief,
-  findPath,
   type GraphAnswer,
   type GraphFilter,
   isEntityKnown,
+  isSolved,
+  knownQuery,
   listOpen,
+  namedBy,
+  openFilter,
   queryGraph,
+  selectIds,
 } from './graph-queries.ts';
+export {
+  type EntityFilter,
+  type EntitySelection,
+  type EntityTable,
+  type GraphStore,
+  type Groups,
+  isSelected,
+  polarSubjectOf,
+  type RelationSelection,
+  type RelationTable,
+  valueTextOf,
+} from './graph-store.ts';
 export { contentDigest, GraphView } from './graph-view.ts';
+export { HeapGraphStore } from './heap-graph-store.ts';
 export { choosePolicy, defaultPolicy, type Independence, type Policy } from './policy.ts';
 export { EntityVectorIndex } from './vector-index.ts';

@@ -17,10 +17,6 @@ export class SubjectIndex {
     this.bodyOf = bodyOf;
   }
 
-  clear(): void {
-    this.ids.clear();
-  }
-
   /** Adds an entity. Returns whether others with the same subject and predicate may exist. */
   add(id: string, { subject, predicate }: Said): boolean {
     if (subject === undefined || predicate === undefined) return false;

@@ -1,15 +1,19 @@
 /**
  * Loads a replica from the store: fork proofs, checkpoints and writer markers first, then all frames in chain order. A
  * corrupt or out-of-sequence row ends its chain. The rest of that chain is deleted and fetched again from peers.
+ * With a `ChainStore`, only the frames that it lacks are read.
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import { applyCheckpoints, storeCheckpoint } from './checkpoints.ts';
 import { EpochLog } from './epoch-log.ts';
+import { shortenChain } from './forks.ts';
 import {
   checkpointBucket,
   frameBucket,
+  frameRowKey,
   parseRow,
   proofBucket,
   readCheckpointRow,
@@ -24,36 +28,79 @@ import { touch } from './sync.ts';
 
 /** Rows read in one go. */
 const bootRows = 2_000;
+/** With an index on disk, the decoded rows are most of the memory that a start needs. */
+const storedBootRows = 128;
 const smallRows = 100_000;
 
 /** Read the store, then call `ready`. */
 export function loadAll(state: ReplicaState, ready: () => undefined): undefined {
   const range = spaceRange(state.settings.space);
+  restoreChains(state);
   state.load(proofBucket, range, smallRows, (proofs) => {
     for (const row of proofs) loadProof(state, row);
     state.load(checkpointBucket, range, smallRows, (checkpoints) => {
       for (const row of checkpoints) loadCheckpoint(state, row);
       state.load(writerBucket, range, smallRows, (markers) => {
         for (const row of markers) loadMarker(state, row);
-        loadFrames(state, range, ready);
+        loadFrames(state, range, state.components.chains === undefined ? bootRows : 1, ready);
       });
     });
   });
 }
 
+function restoreChains(state: ReplicaState): undefined {
+  const { chains, membership } = state.components;
+  if (chains === undefined) return;
+
+  for (const stored of chains.list()) {
+    const { author, epoch, key, lastAt } = stored.state!;
+    const log = new EpochLog(author, epoch, key, stored);
+    log.cutAt = membership.cutAt(author, epoch);
+    state.author(author).epochs.set(epoch, log);
+    state.lastAt = Math.max(state.lastAt, lastAt);
+  }
+
+  for (const slot of chains.residentSlots()) state.reportChanges(state.author(slot.author), [slot]);
+}
+
 function loadFrames(
   state: ReplicaState,
   range: readonly [string, string],
+  limit: number,
   ready: () => undefined,
 ): undefined {
-  state.load(frameBucket, range, bootRows, (rows) => {
-    for (const row of rows) loadFrame(state, row);
-    const last = rows.at(-1);
-    if (last !== undefined && rows.length >= bootRows)
-      return loadFrames(state, [`${last.key}\0`, range[1]], ready);
-    for (const author of state.authors.values()) applyCheckpoints(state, author);
+  state.load(frameBucket, range, limit, (rows) => {
+    for (const row of rows) {
+      const next = skipIndexed(state, row);
+      if (next !== undefined) return loadFrames(state, [next, range[1]], 1, ready);
+      loadFrame(state, row);
+    }
+
+    if (rows.length >= limit)
+      return loadFrames(
+        state,
+        [`${rows.at(-1)!.key}\0`, range[1]],
+        limit === bootRows ? limit : Math.min(storedBootRows, 8 * limit),
+        ready,
+      );
+
+    for (const author of state.authors.values()) {
+      applyCheckpoints(state, author);
+      for (const log of author.epochs.values()) shortenChain(state, log);
+    }
     ready();
   });
+}
+
+/** For a row that is already indexed, returns the next key that may not be. */
+function skipIndexed(state: ReplicaState, row: StoredRow): string | undefined {
+  const { space } = state.settings;
+  const { author, epoch, seq } = readRowKey(row.key);
+  const log = state.log(author, epoch);
+  if (log?.stored === undefined) return undefined;
+
+  if (log.isSuperseded) return spaceRange(`${space}/${author}/${epoch}`)[1];
+  return seq <= log.seq ? frameRowKey(space, author, epoch, log.seq + 1) : undefined;
 }
 
 function loadFrame(state: ReplicaState, row: StoredRow): undefined {
@@ -61,7 +108,7 @@ function loadFrame(state: ReplicaState, row: StoredRow): undefined {
   const { author, epoch } = readRowKey(row.key);
   const frame = readRow(row, mesh, space, state.components.hash);
   const known = state.log(author, epoch);
-  const log = known ?? new EpochLog(author, epoch, frame?.key);
+  const log = known ?? state.createLog(author, epoch, frame?.key);
   if (known?.seq === -1 && frame !== undefined && known.key !== frame.key)
     return dropRow(state, row, 'other-key');
   if (frame === undefined) return dropRow(state, row, 'torn-row');

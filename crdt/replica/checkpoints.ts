@@ -42,6 +42,7 @@ export function storeCheckpoint(author: AuthorState, checkpoint: Checkpoint): un
 /** Supersedes the epochs whose successor is complete. */
 export function applyCheckpoints(state: ReplicaState, author: AuthorState): undefined {
   for (const { supersedes, next } of author.checkpoints) {
+    if (supersedes.every(({ epoch }) => author.epochs.get(epoch)?.isSuperseded)) continue;
     const successor = author.epochs.get(next.epoch);
     if (successor === undefined || !successor.hasName(next.seq, next.head)) continue;
     for (const { epoch } of supersedes) {
@@ -55,6 +56,7 @@ function supersede(state: ReplicaState, author: AuthorState, log: EpochLog): und
   touch(state, log);
   log.isSuperseded = true;
   const slots = [...log.index.entries()];
+  log.stored?.supersede();
   log.index = new GrammarIndex(log.index.client);
   state.reportChanges(author, slots);
 }

@@ -1,11 +1,13 @@
 /** One author's epoch (a hash chain of frames): its head, its frame hashes and its grammar index. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import { clientOfEpoch, type Frame } from '../frames/frame.ts';
-import { type FrameMark, GrammarIndex, type Slot } from '../frames/grammar-index.ts';
+import { type ChainIndex, type FrameMark, GrammarIndex, type Slot } from '../frames/grammar-index.ts';
 import { parseUpdate } from '../frames/update-parser.ts';
 import type { ValuePool } from '../frames/value-pool.ts';
+import { type StoredChain, StoredIndex } from './chain-store.ts';
 
 /** Maximum total size of one epoch's updates. An author that needs more starts a new epoch with a checkpoint. */
 export const epochBytesMax = 64 * 1024 * 1024;
@@ -26,7 +28,9 @@ export class EpochLog {
   readonly epoch: string;
   /** The session key of the whole epoch, if any. */
   readonly key: Did | undefined;
-  index: GrammarIndex;
+  /** Holds the index and the hashes, if they are on disk. */
+  readonly stored: StoredChain | undefined;
+  index: ChainIndex;
   seq = -1;
   /** The hex hash of the frame at `seq`. Empty before the first frame. */
   head = '';
@@ -45,11 +49,21 @@ export class EpochLog {
   private members = '';
   private hashes = new Uint8Array(4 * hashBytesKept);
 
-  constructor(author: Did, epoch: string, key: Did | undefined) {
+  constructor(author: Did, epoch: string, key: Did | undefined, stored?: StoredChain) {
     this.author = author;
     this.epoch = epoch;
     this.key = key;
-    this.index = new GrammarIndex(clientOfEpoch(epoch));
+    this.stored = stored;
+
+    const client = clientOfEpoch(epoch);
+    this.index = stored === undefined ? new GrammarIndex(client) : new StoredIndex(client, stored);
+    if (stored?.state === undefined) return;
+
+    this.seq = stored.state.seq;
+    this.head = stored.state.head;
+    this.lastAt = stored.state.lastAt;
+    this.bytes = stored.state.bytes;
+    this.isSuperseded = stored.state.isSuperseded;
   }
 
   /** The highest seq that can be valid. */
@@ -58,17 +72,18 @@ export class EpochLog {
   }
 
   hasHash(seq: number, hash: Uint8Array): boolean {
-    const from = seq * hashBytesKept;
-    for (let i = 0; i < hashBytesKept; i++) if (this.hashes[from + i] !== hash[i]) return false;
-    return true;
+    return this.hashAt(seq).every((byte, at) => byte === hash[at]);
+  }
+
+  private hashAt(seq: number): Uint8Array {
+    return this.stored?.hashAt(seq) ?? this.hashes.subarray(seq * hashBytesKept, (seq + 1) * hashBytesKept);
   }
 
   /** Whether `hash` (hex) is the hash of the local frame at `seq`. */
   hasName(seq: number, hash: string): boolean {
     if (seq < 0) return false;
     if (seq === this.seq) return hash === this.head;
-    const kept = this.hashes.subarray(seq * hashBytesKept, (seq + 1) * hashBytesKept);
-    return seq < this.seq && toHex(kept) === hash.slice(0, 2 * hashBytesKept);
+    return seq < this.seq && toHex(this.hashAt(seq)) === hash.slice(0, 2 * hashBytesKept);
   }
 
   /** Returns why this frame cannot be appended to the chain, or `undefined` if it can. */
@@ -87,12 +102,22 @@ export class EpochLog {
     if (parsed instanceof Refused) return parsed;
     const checked = this.index.check(parsed);
     if (checked instanceof Refused) return checked;
-    this.keepHash(frame.seq, frame.hash);
     this.seq = frame.seq;
     this.head = nameOf(frame.hash);
     this.lastAt = frame.at;
     this.bytes += frame.update.length;
-    return this.index.apply(checked, this.markOf(frame));
+
+    const slots = this.index.apply(checked, this.markOf(frame));
+    if (this.stored === undefined) this.keepHash(frame.seq, frame.hash);
+    else this.save(this.stored, frame.hash);
+    return slots;
+  }
+
+  private save(stored: StoredChain, hash: Uint8Array): undefined {
+    const { author, epoch, key, seq, head, lastAt, bytes, isSuperseded } = this;
+    const { endClock, count: keyCount } = this.index;
+    const state = { author, epoch, key, seq, head, lastAt, bytes, isSuperseded, endClock, keyCount };
+    stored.advance(state, hash.subarray(0, hashBytesKept));
   }
 
   /** Builds a frame's position marker. It reuses the chain's strings instead of retaining a copy per frame. */

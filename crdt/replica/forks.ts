@@ -7,7 +7,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { type ForkProof, proveFork, toForkProofRecord } from '../frames/fork-proof.ts';
 import type { Frame } from '../frames/frame.ts';
-import { EpochLog, logId } from './epoch-log.ts';
+import { type EpochLog, logId } from './epoch-log.ts';
 import { frameBucket, frameRowKey, frameRowRange, proofBucket, readRow } from './frame-rows.ts';
 import { dropParked } from './parked-frames.ts';
 import { epochCostBytes, type ReplicaState } from './replica-state.ts';
@@ -86,7 +86,7 @@ export function shortenChain(state: ReplicaState, log: EpochLog): undefined {
       value: null,
     });
   }
-  const fresh = new EpochLog(author, epoch, log.key);
+  const fresh = state.createLog(author, epoch, log.key);
   fresh.frozenAt = log.frozenAt;
   fresh.cutAt = log.cutAt;
   log.isRebuilding = true;
@@ -112,7 +112,7 @@ function rebuild(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined
 
 function replace(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined {
   const author = state.author(log.author);
-  if (author.epochs.get(log.epoch) !== log) return;
+  if (author.epochs.get(log.epoch) !== log) return void fresh.stored?.delete();
   // A lower proof or an earlier cut may have come in meanwhile.
   fresh.frozenAt = log.frozenAt;
   fresh.cutAt = log.cutAt;
@@ -121,6 +121,7 @@ function replace(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined
   const emptied = [...log.index.entries()].map(
     (slot) => fresh.index.slot(slot.key) ?? { ...slot, value: undefined },
   );
+  log.stored?.delete();
   state.reportChanges(author, emptied);
   shortenChain(state, fresh);
 }

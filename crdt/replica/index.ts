@@ -6,6 +6,8 @@
  * for (const effect of replica.step({ type: 'start', atMs })) runtime.do(effect);
  * ```
  */
+
+export { type ChainState, type ChainStore, isResident, type StoredChain } from './chain-store.ts';
 export {
   checkpointBucket,
   frameBucket,
@@ -26,5 +28,6 @@ export type {
   ReplicaInit,
   ReplicaInput,
 } from './replica-types.ts';
-export { readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
+export { isIndexOfLog, readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
 export { readRanges, readSummary } from './summary-form.ts';
+export { normalizeEdits } from './writer.ts';

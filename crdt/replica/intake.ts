@@ -7,6 +7,8 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import type { Frame } from '../frames/frame.ts';
+import type { Slot } from '../frames/grammar-index.ts';
+import { sealOf } from '../texts/seal.ts';
 import { fetchChain } from './catch-up.ts';
 import { applyCheckpoints } from './checkpoints.ts';
 import { type ChainProblem, EpochLog } from './epoch-log.ts';
@@ -41,7 +43,7 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = fals
   const cost = frame.update.length + (log === undefined ? epochCostBytes : 0);
   const isHistory = isFetched && frame.at <= state.joinedAtMs + limits.clockSkewMs;
   if (!state.spend(author, cost, isHistory)) return state.ignore('over-quota');
-  return append(state, author, log, frame);
+  return append(state, author, log, frame, isHistory ? 'historyAllowance' : 'allowance');
 }
 
 function findWritePermission(state: ReplicaState, frame: Frame): 'yes' | 'no' | 'unknown' {
@@ -73,8 +75,9 @@ function append(
   author: AuthorState,
   known: EpochLog | undefined,
   frame: Frame,
+  bucket?: 'allowance' | 'historyAllowance',
 ): AuthorState | undefined {
-  const log = known ?? new EpochLog(frame.author, frame.epoch, frame.key);
+  const log = known ?? state.createLog(frame.author, frame.epoch, frame.key);
   if (known === undefined) {
     log.cutAt = state.components.membership.cutAt(frame.author, frame.epoch);
     if (frame.seq > log.limit) return state.ignore('removed');
@@ -83,11 +86,25 @@ function append(
   if (slots instanceof Refused) return state.ignore(`grammar-${slots.reason}`);
   if (known === undefined) author.epochs.set(log.epoch, log);
   state.effects.push(persistFrame(frame, state.components.hash));
+
+  // The sizes of sealed texts are known only now. A debt delays the author's next frames.
+  const textBytes = reportStubs(state, author, slots);
+  if (bucket !== undefined) author[author[bucket] >= textBytes ? bucket : 'allowance'] -= textBytes;
+
   state.lastAt = Math.max(state.lastAt, frame.at);
   touch(state, log);
   state.reportChanges(author, slots);
   applyCheckpoints(state, author);
   return author;
+}
+
+/** Returns the size of the stubs' texts. */
+function reportStubs(state: ReplicaState, { author }: AuthorState, slots: readonly Slot[]): number {
+  const stubs = slots.filter(({ value }) => sealOf(value) !== undefined);
+  if (stubs.length === 0) return 0;
+
+  state.effects.push({ type: 'stubs-added', entries: stubs.map((slot) => ({ ...slot, author })) });
+  return stubs.reduce((sum, { value }) => sum + sealOf(value)!.bytes, 0);
 }
 
 /** Applies the buffered frames that now continue the chain. */

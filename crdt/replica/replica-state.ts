@@ -8,6 +8,7 @@ import type { Frame, FrameContent } from '../frames/frame.ts';
 import type { Slot } from '../frames/grammar-index.ts';
 import type { Edit } from '../frames/update-writer.ts';
 import { ValuePool } from '../frames/value-pool.ts';
+import type { ChainStore } from './chain-store.ts';
 import { EpochLog, logId } from './epoch-log.ts';
 import type { EntryChange, ReplicaComponents, ReplicaEffect, ReplicaInit } from './replica-types.ts';
 
@@ -23,6 +24,7 @@ export interface ParkedFrame {
 
 export interface AuthorState {
   readonly author: Did;
+  readonly chains: ChainStore | undefined;
   readonly epochs: Map<string, EpochLog>;
   /** Buffered frames by `epoch/seq`. Allocated on demand. */
   parked: Map<string, ParkedFrame> | undefined;
@@ -133,6 +135,7 @@ export class ReplicaState {
     if (state === undefined) {
       state = {
         author,
+        chains: this.components.chains,
         epochs: new Map(),
         parked: undefined,
         parkedBytes: 0,
@@ -151,8 +154,13 @@ export class ReplicaState {
     return this.authors.get(author)?.epochs.get(epoch);
   }
 
+  /** An empty chain that is not yet part of the replica. */
+  createLog(author: Did, epoch: string, key: Did | undefined): EpochLog {
+    return new EpochLog(author, epoch, key, this.components.chains?.create(author, epoch));
+  }
+
   addLog(author: Did, epoch: string, key: Did | undefined): EpochLog {
-    const log = new EpochLog(author, epoch, key);
+    const log = this.createLog(author, epoch, key);
     log.cutAt = this.components.membership.cutAt(author, epoch);
     this.author(author).epochs.set(epoch, log);
     return log;
@@ -227,6 +235,12 @@ function isCounted(state: AuthorState, slot: Slot): boolean {
  */
 export function findWinner(state: AuthorState, key: string): Slot | undefined {
   let winner: Slot | undefined;
+  if (state.chains !== undefined) {
+    for (const slot of state.chains.slotsOf(state.author, key))
+      if (winner === undefined || isLater(slot, winner)) winner = slot;
+    return winner;
+  }
+
   for (const log of state.epochs.values()) {
     if (log.isSuperseded) continue;
     const slot = log.index.slot(key);

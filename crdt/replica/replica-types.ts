@@ -1,4 +1,5 @@
 /** The inputs, effects and options of a replica. */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../../protocol/machine.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
@@ -9,6 +10,7 @@ import type { ForkProof } from '../frames/fork-proof.ts';
 import type { Frame, FrameContent, HashBytes } from '../frames/frame.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
 import type { Edit } from '../frames/update-writer.ts';
+import type { ChainStore } from './chain-store.ts';
 
 /** A permission result. `unknown` buffers the frame until `membership-changed`, and `no` rejects it. */
 export type WritePermission = 'yes' | 'no' | 'unknown';
@@ -32,6 +34,8 @@ export interface Membership {
 export interface ReplicaComponents {
   readonly hash: HashBytes;
   readonly membership: Membership;
+  /** It must not be ahead of the log; see `isIndexOfLog`. */
+  readonly chains?: ChainStore | undefined;
 }
 
 export interface ReplicaInit {
@@ -186,6 +190,8 @@ export interface EntryChange {
   /** `undefined`: the key is empty. */
   readonly value: EntryValue | undefined;
   readonly mark: FrameMark;
+  /** The seal of the stub that `value` was opened from; see `texts/`. */
+  readonly seal?: string;
 }
 
 export type ReplicaEffect =
@@ -242,6 +248,8 @@ export type ReplicaEffect =
       readonly seq: number;
       readonly proof: ForkProof;
     }
+  /** The log has accepted these stubs, so their texts should be stored. */
+  | { readonly type: 'stubs-added'; readonly entries: readonly EntryChange[] }
   | { readonly type: 'view-changed'; readonly changes: readonly EntryChange[] }
   /** A local edit is durable. `seq` is -1 when it changed nothing. */
   | { readonly type: 'edited'; readonly request: string; readonly epoch: string; readonly seq: number }

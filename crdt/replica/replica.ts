@@ -45,7 +45,13 @@ import {
 
 export interface Replica extends Machine<ReplicaInput, ReplicaEffect> {
   /** Returns the current entries, by author and key. */
-  entries(): Iterable<EntryChange>;
+  entries(author?: Did): Iterable<EntryChange>;
+  /** The last write of a key, which may be its deletion. */
+  entry(author: Did, key: string): EntryChange | undefined;
+  /** Counts an author's current entries, up to `max`. */
+  countEntries(author: Did, max: number): number;
+  /** The authors that have a frame with a later timestamp. */
+  authorsAfter(atMs: number): readonly Did[];
   find(author: Did, key: string): EntryValue | undefined;
   /** Returns the head of every live chain, in the same order on every replica. */
   heads(): readonly Head[];
@@ -63,12 +69,15 @@ export function createReplica(components: ReplicaComponents, init: ReplicaInit):
   const state = new ReplicaState(components, init);
   return {
     step: (input) => step(state, input),
-    entries: () => entriesOf(state),
-    find: (author, key) => {
-      const known = state.authors.get(author);
-      const value = known === undefined ? undefined : findWinner(known, key)?.value;
-      return value === null ? undefined : value;
-    },
+    entries: (author) => entriesOf(state, author),
+    entry: (author, key) => entryOf(state, author, key),
+    countEntries: (author, max) =>
+      components.chains?.countKeys(author, max) ?? [...entriesOf(state, author).take(max)].length,
+    authorsAfter: (atMs) =>
+      [...state.authors.values()]
+        .filter(({ epochs }) => epochs.values().some((log) => !log.isSuperseded && log.lastAt > atMs))
+        .map(({ author }) => author),
+    find: (author, key) => entryOf(state, author, key)?.value,
     heads: () => headsOf(state),
     viewText: () => viewText(state),
     proofs: () => [...state.authors.values()].flatMap((author) => [...(author.proofs?.values() ?? [])]),
@@ -172,8 +181,15 @@ function applyMembership(state: ReplicaState): undefined {
   retryParked(state);
 }
 
-function* entriesOf(state: ReplicaState): Iterable<EntryChange> {
+function entryOf(state: ReplicaState, author: Did, key: string): EntryChange | undefined {
+  const known = state.authors.get(author);
+  const slot = known && findWinner(known, key);
+  return slot && { author, key, value: slot.value ?? undefined, mark: slot.mark };
+}
+
+function* entriesOf(state: ReplicaState, only?: Did): Generator<EntryChange> {
   for (const author of state.authors.values()) {
+    if (only !== undefined && author.author !== only) continue;
     for (const log of author.epochs.values()) {
       if (log.isSuperseded) continue;
       for (const slot of log.index.entries()) {

@@ -2,14 +2,19 @@
  * Reads a replica's stored frames, fork proofs and checkpoints offline, and replays them into the same state as the
  * live replica. Frames alone do not show which epochs are frozen or superseded.
  */
+
 import type { Store } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
-import type { Frame, HashBytes } from '../frames/frame.ts';
+import { type Frame, frameName, type HashBytes } from '../frames/frame.ts';
+import { erasureBucket, textBucket } from '../texts/claim-texts.ts';
+import { digestText, readSeal } from '../texts/seal.ts';
+import type { ChainStore } from './chain-store.ts';
 import {
   checkpointBucket,
   frameBucket,
+  frameRowKey,
   proofBucket,
   readCheckpointRow,
   readProofRow,
@@ -27,6 +32,10 @@ export interface StoredLog {
   readonly frames: readonly Frame[];
   readonly proofs: readonly ForkProof[];
   readonly checkpoints: readonly Checkpoint[];
+  /** The sealed texts, by the name of their seal. */
+  readonly texts: ReadonlyMap<string, Uint8Array>;
+  /** The ids of the erased claims. */
+  readonly erased: ReadonlySet<string>;
   /** The bucket and key of each corrupt row. */
   readonly damaged: readonly string[];
 }
@@ -56,8 +65,39 @@ export function readStoredLog(
     frames: readAll(frameBucket, (row) => readRow(row, mesh, space, hash)),
     proofs: readAll(proofBucket, (row) => readProofRow(row, hash)),
     checkpoints: readAll(checkpointBucket, (row) => readCheckpointRow(row)),
+    texts: new Map(
+      readAll(textBucket, ({ key, value }) => {
+        const name = key.slice(space.length + 1);
+        const isWhole = typeof value !== 'string' && digestText(value, hash) === readSeal(name)?.digest;
+        return isWhole ? ([name, value] as const) : undefined;
+      }),
+    ),
+    erased: new Set(readAll(erasureBucket, ({ key }) => key.slice(space.length + 1))),
     damaged,
   };
+}
+
+/** Whether the log has all that was indexed. After a restore from a backup, for example, it may not. */
+export function isIndexOfLog(
+  chains: ChainStore,
+  store: Pick<Store, 'get' | 'scan'>,
+  { mesh, space, hash }: { readonly mesh: string; readonly space: string; readonly hash: HashBytes },
+): boolean {
+  const superseded = new Set(
+    store
+      .scan(checkpointBucket, ...spaceRange(space), Number.MAX_SAFE_INTEGER)
+      .flatMap((row) => readCheckpointRow(row) ?? [])
+      .flatMap(({ author, supersedes }) => supersedes.map(({ epoch }) => `${author}/${epoch}`)),
+  );
+
+  return chains.list().every(({ state }) => {
+    const { author, epoch, seq, head, isSuperseded } = state!;
+    if (isSuperseded) return superseded.has(`${author}/${epoch}`);
+
+    const key = frameRowKey(space, author, epoch, seq);
+    const frame = readRow({ key, value: store.get(frameBucket, key) ?? '' }, mesh, space, hash);
+    return frame !== undefined && frameName(frame) === head;
+  });
 }
 
 export interface ReplaySource {

@@ -8,6 +8,7 @@ import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import type { Frame } from '../frames/frame.ts';
 import { encodeRun } from '../frames/frame-run.ts';
+import { sealsIn } from '../texts/seal.ts';
 import { fetchChain, rangesMax, sendRequest, skipsComparison, sweepDownloads } from './catch-up.ts';
 import { type EpochLog, logId } from './epoch-log.ts';
 import { frameBucket, frameRowRange, readRow } from './frame-rows.ts';
@@ -352,12 +353,17 @@ function sendPage(
   const frames: Frame[] = [];
   let bytes = 64;
   for (const row of rows) {
-    bytes += (row.value as Uint8Array).length;
-    if (frames.length > 0 && bytes > pageBytesMax) break;
     const frame = readRow(row, mesh, space, state.components.hash);
+    bytes += row.value.length;
+    for (const seal of frame === undefined ? [] : sealsIn(frame)) bytes += seal.bytes;
+    if (frames.length > 0 && bytes > pageBytesMax) break;
+
     const isNext = frame !== undefined && (frames.length === 0 || frame.seq === frames.at(-1)!.seq + 1);
     // Stop at a corrupt row. This replica repairs it when it next loads its store.
-    if (!isNext) break;
+    if (!isNext) {
+      state.components.chains?.distrust();
+      break;
+    }
     frames.push(frame);
   }
   if (frames.length === 0) return state.ignore('nothing-to-send');

@@ -10,7 +10,7 @@ import { Refused } from '../frames/byte-reader.ts';
 import { type Checkpoint, type CheckpointContent, supersededMax } from '../frames/checkpoint.ts';
 import { normalizeValue } from '../frames/entry-value.ts';
 import { clientOfEpoch, type Frame, type FrameContent } from '../frames/frame.ts';
-import { GrammarIndex } from '../frames/grammar-index.ts';
+import { type ChainIndex, GrammarIndex } from '../frames/grammar-index.ts';
 import { keyBytesMax, parseUpdate } from '../frames/update-parser.ts';
 import { type Edit, writeUpdate } from '../frames/update-writer.ts';
 import { admitCheckpoint } from './checkpoints.ts';
@@ -175,7 +175,7 @@ function mayBegin(state: ReplicaState, { author, epoch }: Writer, { members }: E
 }
 
 /** Writes a deletion as a `null` tombstone if the key's value is in an earlier epoch of the author. */
-function reachEarlierEpochs(state: ReplicaState, writer: Writer, index: GrammarIndex, edit: Edit): Edit {
+function reachEarlierEpochs(state: ReplicaState, writer: Writer, index: ChainIndex, edit: Edit): Edit {
   if (edit.value !== undefined || index.has(edit.key)) return edit;
   const author = state.authors.get(writer.author);
   const winner = author === undefined ? undefined : findWinner(author, edit.key);

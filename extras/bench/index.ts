@@ -217,6 +217,18 @@ export const benches: Readonly<Record<string, Bench>> = {
         ifTiny(flags, { claimCount: 500, pairCount: 1, largeCount: 1_000, authorCount: 100 }),
       ),
   },
+  memory: {
+    about:
+      'start, memory and queries with 100,000 claims, or a million with --size large; with --data, recall against shared folders',
+    run: async ({ data, size = 'normal', progress }) =>
+      data === undefined
+        ? (await import('./graph/large-graphs.ts')).runLargeGraphsBench({
+            progress,
+            counts: { tiny: [50, 100], normal: [10_000, 100_000], large: [10_000, 100_000, 1_000_000] }[size],
+            ...ifTiny({ size }, { roundCount: 1 }),
+          })
+        : (await import('./graph/claim-recall.ts')).runRecallBench(data, progress),
+  },
   teams: {
     about: 'forming teams and awarding work',
     run: async (flags) =>

@@ -4,6 +4,7 @@
  *
  * Once `commit` returns, its writes survive `kill -9` and a power failure, provided that the disk honours fsync.
  */
+
 import assert from 'node:assert/strict';
 import {
   closeSync,
@@ -22,6 +23,7 @@ import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
 import { checkStoreFile } from './check-store-file.ts';
+import { ErasableValues, hasErasableValues, isErasable } from './erasable-values.ts';
 import { migrateStore } from './store-formats.ts';
 import { removeMark, takeMark, writeMark } from './store-marks.ts';
 
@@ -99,6 +101,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   let failure: AmpError | undefined;
   let hasReadFailed = false;
   let cancelCheck: (() => void) | undefined;
+  let erasable: ErasableValues | undefined;
 
   /** Without checkpoints, commits go only to the log, so the file stays as it is. */
   function startCheck(): void {
@@ -148,9 +151,12 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     for (const write of writes) checkWrite(write);
     if (writes.length === 0) return;
     try {
+      if (writes.some(({ bucket }) => isErasable(bucket))) erasable ??= new ErasableValues(database);
       statements.begin.run();
-      for (const write of writes) applyWrite(statements, write);
+      for (const write of writes)
+        applyWrite(statements, isErasable(write.bucket) ? moveToCell(write) : write);
       statements.commit.run();
+      erasable?.clearLog();
     } catch (cause) {
       const error = storeFailed(init.file, cause);
       rollBack(database);
@@ -159,6 +165,15 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       throw error;
     }
   }
+
+  function moveToCell({ bucket, key, value }: Write): Write {
+    assert(typeof value !== 'string', 'an erasable bucket holds bytes');
+    const old = statements.get.get(bucket, key);
+    if (old !== undefined) erasable!.erase(old.value as string);
+    return { bucket, key, value: value && erasable!.add(value) };
+  }
+
+  const readCell = (pointer: unknown) => reading(() => erasable!.read(pointer as string));
 
   const store: SqliteStore = {
     file: init.file,
@@ -195,7 +210,8 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     get(bucket, key) {
       assert(isOpen, 'the store is closed');
       const row = reading(() => statements.get.get(bucket, key));
-      return row === undefined ? undefined : (row.value as StoreValue);
+      if (row === undefined) return undefined;
+      return isErasable(bucket) ? readCell(row.value) : (row.value as StoreValue);
     },
     scan(bucket, fromKey, toKey, limit) {
       assert(isOpen, 'the store is closed');
@@ -204,6 +220,8 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
           ? statements.scanToEnd.all(bucket, fromKey, limit)
           : statements.scan.all(bucket, fromKey, toKey, limit),
       );
+      if (isErasable(bucket))
+        return rows.map(({ key, value }) => ({ key: key as string, value: readCell(value) }));
       return rows as unknown as readonly StoredRow[];
     },
     close() {
@@ -217,6 +235,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     },
   };
   try {
+    if (hasErasableValues(database)) erasable = reading(() => new ErasableValues(database));
     migrateStore(store, init.file);
     if (init.onDamage !== undefined) writeMark(init.file, 'open', passed);
   } catch (error) {

@@ -1,3 +1,4 @@
+import { erasableFeature } from '../../crdt/texts/index.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
@@ -25,6 +26,7 @@ const features = [
   ballotTopicFeature,
   callsFeature,
   directJobsFeature,
+  erasableFeature,
   learningFeature,
   longFeature,
   privacyFeature,

@@ -351,7 +351,8 @@ export function createMaintenance(
 function findGraphLag(frameCount: number): readonly Problem[] {
   if (frameCount < reportedLagMin) return [];
   const what = `This node's copy of the mesh-wide knowledge graph (the commons) lacks ${frameCount} edits that its neighbours have.`;
-  const todo = 'Wait. After the first 8 MiB, a node accepts 4 KiB per second from one author.';
+  const todo =
+    'Wait. From one author, a node accepts 256 MiB of history and 8 MiB of new edits at once, and then 4 KiB per second.';
   return [{ kind: 'graph', level: 'note', what, todo }];
 }
 

@@ -15,5 +15,6 @@ export function purgeNode(peer: MeshPeer, data: string): Purged {
   const purged = peer.agents.erasePrivateJobs();
   for (const name of globSync('*.sqlite', { cwd: data }))
     if (!name.startsWith('snapshot-')) compactStore(join(data, name));
+  peer.memory.compactViews();
   return purged;
 }

@@ -26,7 +26,7 @@ import type { ApprovalService, ConsensusService, DecisionService, VoteFault } fr
 import { DecisionsModule } from './decisions/index.ts';
 import { DeliveryModule, type DeliveryService } from './delivery/index.ts';
 import { CapabilityService, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
-import { GraphModule, type MemoryService } from './graph/index.ts';
+import { type GraphHost, GraphModule, type MemoryService } from './graph/index.ts';
 import { type AgentService, type CallService, MessagingModule } from './messaging/index.ts';
 import type { Modules } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
@@ -48,6 +48,7 @@ export interface MeshPeerComponents extends PeerCoreComponents {
   readonly vectors: VectorSource;
   /** An optional embedding model, used in addition to the built-in embedder. */
   readonly embedder?: DenseEmbedder | undefined;
+  readonly graphHost?: GraphHost | undefined;
   /** The DHT, for looking up agents that gossip does not cover. */
   readonly directory?: Directory;
   /** Decodes and verifies incoming data. Each peer has its own by default; simulated peers share one. */
@@ -128,7 +129,17 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
   });
   const deciding = new DecisionsModule({ core, presence, spaces, speaker: above, heldListener: above }, init);
   const memory = new GraphModule(
-    { core, presence, spaces, handover, vectors, dense: capabilities.dense, speaker: above },
+    {
+      core,
+      tokens,
+      host: components.graphHost,
+      presence,
+      spaces,
+      handover,
+      vectors,
+      dense: capabilities.dense,
+      speaker: above,
+    },
     { independence: init.independence, ownerOf: init.ownerOf, traceRule: rules?.trace },
   );
   const keeping = new ReplicationModule(core, tokens, init);

@@ -11,10 +11,15 @@ const { did, space } = shown;
 
 export const graphTypes = {
   claim: withNode({
-    fields: { space: f.spaceId, claim: f.jsonObject, request: f.name.optional() },
+    fields: {
+      space: f.spaceId,
+      claim: f.jsonObject,
+      expiresAt: f.unixMs.optional(),
+      request: f.name.optional(),
+    },
     example: { space, claim: { id: 'c1', type: 'hypothesis', text: 'The valve leaks' }, request: 'c1' },
     effect:
-      'Writes a claim (a statement) to the knowledge graph of a space, under an id that you choose. Other agents refer to the claim as `<your DID>/<id>`, for example in `attest`.',
+      'Writes a claim (a statement) to the knowledge graph of a space, under an id that you choose. Other agents refer to the claim as `<your DID>/<id>`, for example in `attest`. With `expiresAt`, every node erases the claim at that time.',
   }),
   /** `{ target, stance }`, or `{ conflict, keep }` as a vote how to resolve a conflict. */
   attest: withNode({
@@ -26,12 +31,20 @@ export const graphTypes = {
   relate: withNode({
     fields: { space: f.spaceId, relation: f.jsonObject, request: f.name.optional() },
     example: { space, relation: { kind: 'supports', from: `${did}/c2`, to: `${did}/c1` } },
-    effect: 'Links two entries of the knowledge graph.',
+    effect:
+      'Links two entries of the knowledge graph. The field `kind` is a built-in kind, or a name of your own such as `works-at`.',
   }),
   retract: withNode({
-    fields: { space: f.spaceId, entity: f.line, reason: f.line.optional(), request: f.name.optional() },
+    fields: {
+      space: f.spaceId,
+      entity: f.line,
+      reason: f.line.optional(),
+      erase: z.literal(true).optional(),
+      request: f.name.optional(),
+    },
     example: { space, entity: `${did}/c1`, reason: 'measured wrongly' },
-    effect: 'Withdraws an entry that the sender wrote to the knowledge graph.',
+    effect:
+      'Withdraws an entry that the sender wrote to the knowledge graph. With `erase: true`, the author or an operator erases a claim on every node. The `found` reply then says whether the text is `erased` or only `hidden`, and lists the nodes that have not confirmed it.',
   }),
   /** Updates a shared counter, register, set or lease. The `found` reply contains its new value. */
   amend: withNode({

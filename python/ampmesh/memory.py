@@ -5,17 +5,32 @@ from collections.abc import Callable
 from typing import Any, Literal
 
 from .connection import Connection
-from .wire import AmpError, Message, new_id
+from .wire import AmpError, Message, new_id, now_ms
+
+
+class Listed(list[Message]):
+    """The results of a query. `is_cut` is true if a limit was reached, so that more may exist."""
+
+    is_cut = False
 
 
 class Memory:
     def __init__(self, connection: Connection, space: str) -> None:
         self._connection, self._request, self._space = connection, connection.request, space
 
-    async def claim(self, text: str, type: str = "fact", **more: Any) -> str:
-        """Add a claim and return its id. It is a hypothesis until others attest it."""
+    async def claim(self, text: str, type: str = "fact", *, expires_in: float | None = None, **more: Any) -> str:
+        """Add a claim and return its id. It is a hypothesis until others attest it.
+
+        With `expires_in`, every node erases it after that many seconds.
+        """
         claim = {"id": new_id(), "type": type, "text": text, **more}
-        return str((await self._request(type="claim", space=self._space, claim=claim))["items"][0]["entity"])
+        expiry: Message = {} if expires_in is None else {"expiresAt": now_ms() + round(expires_in * 1000)}
+        return str((await self._request(type="claim", space=self._space, claim=claim, **expiry))["items"][0]["entity"])
+
+    async def relate(self, kind: str, source: str, target: str) -> str:
+        """Link two claims, and return the relation's id. `kind` may be your own, such as "works-at"."""
+        relation = {"kind": kind, "from": source, "to": target}
+        return str((await self._request(type="relate", space=self._space, relation=relation))["items"][0]["entity"])
 
     async def attest(self, claim: str, stance: Literal["support", "dispute", "abstain"] = "support") -> None:
         await self._request(type="attest", space=self._space, attestation={"target": claim, "stance": stance})
@@ -23,10 +38,23 @@ class Memory:
     async def retract(self, claim: str) -> None:
         await self._request(type="retract", space=self._space, entity=claim)
 
-    async def query(self, text: str | None = None, **filter: Any) -> list[Message]:
-        """Search claims semantically, the best first, each with `id`, `author`, `status` and `body["text"]`."""
-        found = await self._request(type="query", what="graph", text=text, filter={"space": self._space, **filter})
-        return list(found["items"])
+    async def erase(self, claim: str) -> Message:
+        """Erase a claim on every node. Returns `outcome` ("erased" or "hidden"), `olderNodes`, `unconfirmedNodes`."""
+        return dict((await self._request(type="retract", space=self._space, entity=claim, erase=True))["items"][0])
+
+    async def query(self, text: str | None = None, *, limit: int = 100, **filter: Any) -> Listed:
+        """Search by words and meaning, the best first. Each has `id`, `author`, `status`, `score`, `body["text"]`."""
+        return await self._ask("graph", filter, text=text, limit=limit)
+
+    async def path(self, source: str, target: str) -> Listed:
+        """A shortest path of relations. If it is empty and not cut, no path exists."""
+        return await self._ask("path", {"from": source, "to": target})
+
+    async def _ask(self, what: str, filter: Message, **more: Any) -> Listed:
+        found = await self._request(type="query", what=what, filter={"space": self._space, **filter}, **more)
+        items = Listed(found["items"])
+        items.is_cut = found.get("explain", {}).get("isCut", False)
+        return items
 
     async def subscribe(self, listener: Callable[[Message], object], **filter: Any) -> Callable[[], None]:
         """Call `listener` with each change: `id`, `status`, `before` and `entity`. Returns a function that stops it.

@@ -3,7 +3,7 @@
  * published schema shows what that service accepts.
  */
 import * as z from 'zod';
-import { entityTypes, relationKinds, stances } from '../../crdt/graph/graph-entry.ts';
+import { entityTypes, relationKindPattern, relationKinds, stances } from '../../crdt/graph/graph-entry.ts';
 import { filterSchema } from '../../discovery/query.ts';
 import { queries } from '../../node/permissions/operations.ts';
 import {
@@ -41,7 +41,13 @@ export const innerForms: Partial<Record<EdgeType, z.ZodRawShape>> = {
       optional({ reason: text }).extend({ conflict: text, keep: text }),
     ]),
   },
-  relate: { relation: z.looseObject({ kind: z.enum(relationKinds), from: text, to: text }) },
+  relate: {
+    relation: z.looseObject({
+      kind: z.union([z.enum(relationKinds), text.regex(relationKindPattern)]),
+      from: text,
+      to: text,
+    }),
+  },
   query: {
     what: z.enum(Object.keys(queries)),
     filter: z

@@ -21,7 +21,6 @@ export type MemoryLookAsked = z.infer<typeof memoryLookSchema>;
 const itemsMax = 100;
 /** The number of recent spaces that a search covers, in addition to the commons. */
 const searchedMax = 30;
-const relationsMax = 100_000;
 
 export function listMemories({ peer, journal }: Observability, viewer: PageViewer) {
   const spaces = peer.spaces
@@ -82,14 +81,5 @@ export async function lookIntoMemory(
     return changes.filter(({ key }) => isOperator || !key.startsWith('r/'));
   }
   if (asked.what !== 'around') return read(asked.what, asked.filter as JsonObject, asked.text);
-  const all = (await read('relations', { space }, undefined, relationsMax)) as readonly {
-    from: string;
-    to: string;
-  }[];
-  const touching = (ids: ReadonlySet<string>) => all.filter(({ from, to }) => ids.has(from) || ids.has(to));
-  const first = touching(new Set([entity]));
-  return [...new Set([...first, ...touching(new Set(first.flatMap(({ from, to }) => [from, to])))])].slice(
-    0,
-    itemsMax,
-  );
+  return read('relations', { space, entity });
 }

@@ -48,6 +48,7 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
+  memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
   'task-board': 'test/board/guide.system.test.ts',
   build: 'test/build/guide.system.test.ts',

@@ -133,13 +133,15 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
   let isLying = true;
   const { agentUrl, token } = mesh.nodes[1]!;
   const attacker = await startAttacker(agentUrl, (message) => {
-    const body = message.body as { kind?: string; run?: string } | undefined;
+    const body = message.body as { kind?: string; texts?: string[] } | undefined;
     if (!isLying || message.type !== 'sync' || body?.kind !== 'page') return;
     // Flip one bit of a claim's text.
-    const bytes = Buffer.from(body.run!, 'base64url');
-    const at = bytes.indexOf('pump');
-    if (at >= 0) bytes[at] = bytes[at]! ^ 1;
-    body.run = bytes.toString('base64url');
+    body.texts = (body.texts ?? []).map((text) => {
+      const bytes = Buffer.from(text, 'base64url');
+      const at = bytes.indexOf('pump');
+      if (at >= 0) bytes[at] = bytes[at]! ^ 1;
+      return bytes.toString('base64url');
+    });
   });
   const cat = await connectAgent({
     nodes: [{ url: attacker.url, token }],

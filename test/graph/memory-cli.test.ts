@@ -1,13 +1,15 @@
 /** The commands about memory, against a real node and then against its files. */
+
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '../../cli/main.ts';
 import { type Agent, openMemory } from '../../client/index.ts';
 import { commandFlags } from '../../node/local/spawn-node.ts';
 import { bin as command } from '../harness/command.ts';
-import { type NodesAsProcesses, nodesAsProcesses } from '../harness/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, nodesInProcess } from '../harness/nodes.ts';
 
 interface Ended {
   readonly code: number;
@@ -122,4 +124,31 @@ describe('the knowledge graph on the command line', () => {
     expect(problems[0]).toContain(row.key);
     expect(problems[1]).toContain('is out of sequence');
   });
+});
+
+test('the commands of docs/memory.md work', async () => {
+  const own = nodesInProcess();
+  onTestFinished(() => own.stop());
+  const { httpUrl, token } = await own.start();
+
+  const lines = /```sh\n([^`]+)\n```/.exec(readFileSync('docs/memory.md', 'utf8'))![1]!.split('\n');
+  const files = new Map<string | undefined, string>();
+  const printed: string[] = [];
+  for (const line of lines) {
+    const [typed, file] = line.replace(/ +#.*/, '').split(' > ');
+    const words = typed!.replaceAll(/\$\(cat (\S+)\)/g, (_, name) => files.get(name)!).match(/"[^"]*"|\S+/g)!;
+    const ended = await run(
+      ...words.slice(1).map((word) => word.replaceAll('"', '')),
+      '--node',
+      httpUrl,
+      '--token',
+      token,
+    );
+
+    expect(ended.code, ended.err).toBe(0);
+    files.set(file, ended.out.trim());
+    printed.push(ended.out);
+  }
+
+  expect(printed.join('')).toMatch(/score.*U-10012.*Ida.*looks-after.*none\nerased did:/s);
 });

@@ -252,7 +252,7 @@ describe('the knowledge graph across peers', () => {
     expect(codeOf({ type: 'attest', space, attestation: { target: 'nobody/1', stance: 'support' } })).toBe(
       'AMP-1706',
     );
-    expect(codeOf({ type: 'relate', space, relation: { kind: 'likes', from: 'a', to: 'b' } })).toBe(
+    expect(codeOf({ type: 'relate', space, relation: { kind: 'likes a lot', from: 'a', to: 'b' } })).toBe(
       'AMP-1705',
     );
     expect(codeOf({ type: 'query', what: 'graph', filter: { space, colour: 1 } })).toMatch(/^AMP-10/);

@@ -1,6 +1,11 @@
 /** A small mesh of full peers in virtual time, with agents that only record what they receive. */
 
-import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import {
+  createMeshPeer,
+  type MeshPeer,
+  type MeshPeerComponents,
+  type MeshPeerInit,
+} from '../../node/runtime/mesh-peer.ts';
 import type { LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { envelopeDomain } from '../../protocol/decode.ts';
@@ -21,10 +26,16 @@ export interface TestAgent {
   disconnect(): void;
 }
 
+export interface SimMeshInit extends Partial<Pick<PeerWorldInit, 'faults' | 'link' | 'connections'>> {
+  readonly lossShare?: number;
+  /** Called at each start of a peer. */
+  readonly addComponents?: (at: number, given: MeshPeerComponents) => Partial<MeshPeerComponents>;
+}
+
 export function createSimMesh(
   peerCount: number,
   seed = 1,
-  { lossShare = 0, ...init }: Pick<PeerWorldInit, 'faults'> & { readonly lossShare?: number } = {},
+  { lossShare = 0, addComponents, ...init }: SimMeshInit = {},
   /** Settings of single peers, by index. */
   peerInits: Readonly<Record<number, Partial<MeshPeerInit>>> = {},
 ) {
@@ -36,7 +47,10 @@ export function createSimMesh(
     ...init,
     createPeer: (components, peerInit) => {
       const at = Number(peerInit.nodeName.slice(1));
-      made[at] = [components, { ...peerInit, ...peerInits[at] }];
+      made[at] = [
+        { ...components, ...addComponents?.(at, components) },
+        { ...peerInit, ...peerInits[at] },
+      ];
       return createMeshPeer(...made[at]);
     },
   });

@@ -188,6 +188,9 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await region('History').getByText('Ada L disputes it; evidence: net prices').waitFor();
     await page.getByText('2 for, 1 against').waitFor();
     await page.getByText('Only independent agents').waitFor();
+    const drawn = page.getByRole('group', { name: 'Neighbours, sources and disputes' }).locator('title');
+    expect(await drawn.allTextContents()).toContain('disputes: Ada L');
+    await inspect('claim-map');
     await press('Withdraw');
     await page.getByText('2 for, 0 against').waitFor();
   });

@@ -1,11 +1,10 @@
 /** The view of one claim: its history, its neighbours in the graph, and its conflicts. */
 import { h } from 'preact';
-import { useMemo } from 'preact/hooks';
-import type { Known } from '../../client/graph/index.ts';
+import type { Known, KnownRelation } from '../../client/graph/index.ts';
 import type { ClaimConflict } from '../../crdt/index.ts';
+import { drawClaimMap, listSpokes } from './claim-map.ts';
 import { claimPlace, statusBadge, useClaims, useMemory, useNames } from './claims.ts';
-import { ConflictSides } from './memory-view.ts';
-import { drawGraph } from './parts/draw-graph.ts';
+import { ConflictSides, cutNote } from './memory-view.ts';
 import { momentText, shortly } from './parts/format.ts';
 import { doAct } from './parts/node-calls.ts';
 import {
@@ -31,12 +30,6 @@ interface ClaimChange {
   readonly value?: Readonly<Record<string, unknown>>;
 }
 
-interface Relation {
-  readonly kind: string;
-  readonly from: string;
-  readonly to: string;
-}
-
 const drawnMax = 24;
 const stances: Readonly<Record<string, string>> = {
   support: 'supports it',
@@ -56,7 +49,7 @@ export function ClaimView({
   const nameOf = useNames();
   const { value: found, error } = useMemory<Known>({ what: 'graph', filter: { space, ids: [id] } });
   const claim = found?.[0];
-  // The node replays its log for a history: asked again when the claim has changed.
+  // The history is asked for again when the claim has changed.
   const seen =
     claim && [claim.status, claim.provenance.seq, ...claim.attestations.map(({ stance }) => stance)].join();
   const history = useMemory<ClaimChange>(
@@ -64,23 +57,28 @@ export function ClaimView({
     600_000,
   );
   const relations =
-    useMemory<Relation>({ what: 'around', filter: { space, entity: id } }, 15_000).value ?? [];
+    useMemory<KnownRelation>({ what: 'around', filter: { space, entity: id } }, 15_000).value ?? [];
   const conflicts = useMemory<ClaimConflict>(
-    Boolean(claim?.conflicts.length) && { what: 'conflicts', filter: { space } },
+    Boolean(claim?.conflicts.length) && { what: 'conflicts', filter: { space, entity: id } },
   ).value;
-  const ids = [...new Set([id, ...relations.flatMap(({ from, to }) => [from, to])])];
+  const sides = (conflicts ?? []).flatMap((one) => (one.status === 'open' ? one.sides.slice(-drawnMax) : []));
+  const ids = [...new Set([id, ...sides, ...relations.flatMap(({ from, to }) => [from, to])])];
   const others = useClaims(space, ids);
   const textOf = (one: string) => others.find((other) => other.id === one)?.body.text ?? `…${one.slice(-12)}`;
-  const picture = useMemo(
-    () =>
-      h(AtWidth, { draw: (width) => drawAround(space, ids.slice(0, drawnMax), relations, textOf, width) }),
-    [relations, others],
-  );
   if (claim === undefined)
     return found === undefined
       ? loading(error)
       : h1('', 'This claim is not on this node, or you cannot read it.');
   const { body, status, lacks } = claim;
+  const agrees = (other: Known) =>
+    body.value !== undefined && JSON.stringify(other.body.value) === JSON.stringify(body.value);
+  const rivals = others
+    .filter(
+      (other) =>
+        other.id !== id && sides.includes(other.id) && other.status !== 'retracted' && !agrees(other),
+    )
+    .map((other) => other.id);
+  const spokes = listSpokes({ space, claim, relations, rivals, textOf, nameOf });
   const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
   const [pro, contra] = ['support', 'dispute'].map(
     (said) => claim.attestations.filter(({ stance }) => stance === said).length,
@@ -96,12 +94,20 @@ export function ClaimView({
         'row',
         statusBadge(status),
         small(`by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${pro} for, ${contra} against`),
+        claim.expiresAt !== undefined && small(`expires ${new Date(claim.expiresAt).toLocaleString()}`),
       ),
     ),
     div(
       'split',
       div(
         'stack',
+        card(
+          'Relations',
+          h(AtWidth, { draw: (width) => drawClaimMap(spokes.slice(0, drawnMax), width) }),
+          spokes.length > drawnMax && para('quiet', `The picture shows the first ${drawnMax} links.`),
+          relations.map(({ from, kind, to }) => para('', end(from), ' ', strong(kind), ' ', end(to))),
+          cutNote(relations, '“ampmesh graph export” has all relations.'),
+        ),
         card(
           'History',
           history.value === undefined && loading(history.error),
@@ -120,13 +126,6 @@ export function ClaimView({
               ),
             ),
           ),
-        ),
-        card(
-          'Relations',
-          relations.length === 0 ? para('quiet', 'This claim has no relations.') : picture,
-          relations
-            .filter(({ from, to }) => from === id || to === id)
-            .map(({ from, kind, to }) => para('', end(from), ' ', strong(kind), ' ', end(to))),
         ),
       ),
       div(
@@ -184,26 +183,11 @@ export function ClaimView({
 
 function describeChange({ key, value }: ClaimChange, quote: (id: string) => string): string {
   if (!value) return 'retracts an entry';
+  if (value.isUnavailable) return 'claims a text that has expired or is not on this node';
   const evidence = value.evidence ? `; evidence: ${[value.evidence].flat().join('; ')}` : '';
   if (key.startsWith('a/')) return `${stances[String(value.stance)]}${evidence}`;
   if (key.startsWith('r/'))
     return `notes that ${quote(String(value.from))} ${value.kind} ${quote(String(value.to))}`;
   if (key.startsWith('x/')) return `retracts it${value.reason ? `: ${value.reason}` : ''}`;
   return `claims “${shortly(String(value.text), 300)}”${evidence}`;
-}
-
-/** Draws the graph around a claim, which is the first of `ids`. The layout is computed once. */
-function drawAround(
-  space: string,
-  ids: readonly string[],
-  relations: readonly Relation[],
-  textOf: (id: string) => string,
-  width: number,
-) {
-  const edges = relations
-    .map(({ from, to }) => [ids.indexOf(from), ids.indexOf(to)] as const)
-    .filter((ends) => !ends.includes(-1));
-  const onChoose = (at: number) => location.assign(`#/${claimPlace(space, ids[at]!)}`);
-  const nodes = ids.map((id, at) => ({ name: textOf(id), isMarked: at === 0 }));
-  return drawGraph({ title: 'Related claims', nodes, edges, width, onChoose });
 }

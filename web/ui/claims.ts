@@ -39,7 +39,7 @@ export function useNames(mayList = true): NameOf {
 
 export function drawClaim(
   space: string,
-  { id, body, status, author, attestations, similarity }: Known,
+  { id, body, status, author, attestations, score }: Known,
   nameOf: NameOf,
 ) {
   const by = (stance: string, word: string) => {
@@ -51,7 +51,7 @@ export function drawClaim(
     `by ${nameOf(author)}`,
     by('support', 'supported'),
     by('dispute', 'disputed'),
-    similarity !== undefined && `match ${inPercent(similarity)}`,
+    score !== undefined && `match ${inPercent(score)}`,
   ];
   return [
     pageLink(claimPlace(space, id), shortly(body.text, 240)),

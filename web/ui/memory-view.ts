@@ -22,27 +22,34 @@ import {
 } from './parts/tags.ts';
 import { textIn, useFirst } from './parts/widgets.ts';
 
-/** The minimum similarity of a search hit. It equals the default threshold at which a broadcast reaches an agent. */
-const matchMin = 0.2;
+/** The minimum score of a search hit. Unrelated claims mostly stay below it. */
+const matchMin = 0.18;
 
-const cutNote = (items: readonly unknown[] | undefined, advice: string) =>
+export const cutNote = (items: readonly unknown[] | undefined, advice: string) =>
   items?.length === 100 && para('quiet', `These are the first 100. ${advice}`);
 
 export function MemoryPage({ space, text }: { readonly space: string; readonly text: string }) {
   const nameOf = useNames();
-  const sought = { text, filter: { space, min: matchMin } };
+  const sought = { text, filter: { space } };
   const spaces =
     usePolled<readonly { id: string; name: string; at?: number }[]>('page/spaces', 15_000).value ?? [];
-  const { value: found, error } = useMemory<Known>({
-    what: 'graph',
-    filter: { space },
-    ...(text !== '' && sought),
-  });
-  const isWide = text !== '' && space === 'commons';
-  const inJobs = useMemory<Known & { space: string }>(isWide && { what: 'in-jobs', ...sought }, 60_000);
-  const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])].sort(
-    (a, b) => (b.similarity ?? 0) - (a.similarity ?? 0),
+  const { value: found, error } = useMemory<Known>(
+    {
+      what: 'graph',
+      filter: { space },
+      ...(text !== '' && sought),
+    },
+    text === '' ? undefined : 30_000,
   );
+  const isWide = text !== '' && space === 'commons';
+  // With `min`, thirty spaces do not each wait for the embedding model.
+  const inJobs = useMemory<Known & { space: string }>(
+    isWide && { what: 'in-jobs', text, filter: { space, min: 0 } },
+    60_000,
+  );
+  const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])]
+    .filter(({ score = 1 }) => score >= matchMin)
+    .sort((a, b) => (b.score ?? 0) - (a.score ?? 0));
   const conflicts =
     useMemory<ClaimConflict>({ what: 'conflicts', filter: { space, status: 'open' } }).value ?? [];
   const traces = useMemory<SensedMark>({ what: 'traces', filter: { space } }).value ?? [];
@@ -96,7 +103,11 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
             ),
           ),
         ),
-        more || cutNote(found, 'Search to find others.'),
+        more ||
+          cutNote(
+            all.filter((one) => one.space === space),
+            'Search to find others.',
+          ),
       ),
       div(
         'stack',

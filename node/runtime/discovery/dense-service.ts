@@ -43,6 +43,8 @@ export interface DenseService {
     texts: readonly string[],
     done: (vectors: QueryVectors | { readonly reason: string }) => void,
   ): void;
+  /** Embeds texts without the cache, so that no trace of them is stored. The vectors are `undefined` if the model fails. */
+  embedUncached(texts: readonly string[], done: Embedded): void;
   /** The vector of a text that was embedded before, if it is still kept. */
   keptVector(text: string): Int8Array | undefined;
   /** Stops the service and ignores pending results. */
@@ -111,9 +113,13 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
     const finish: Embedded = (made) =>
       done(made && texts.map((text, at) => kept[at] ?? keep(text, made[missing.indexOf(text)]!)));
     if (missing.length === 0) return finish([]);
+    embedUncached(missing, finish);
+  }
+
+  function embedUncached(texts: readonly string[], done: Embedded): void {
     const request = `dense/${++requestCount}`;
-    waiting.set(request, finish);
-    embedder.embed(request, missing);
+    waiting.set(request, done);
+    embedder.embed(request, texts);
   }
 
   function signNext(): void {
@@ -147,6 +153,7 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
       return embedder.space;
     },
     keptVector,
+    embedUncached,
     annexFor(capability, done) {
       const key = capabilityKey(capability.body);
       if (capability.body.withdrawn === true) unsigned.delete(key);

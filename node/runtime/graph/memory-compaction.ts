@@ -15,12 +15,14 @@ export const compactionFramesMin = 1_024;
  * Compact only if there are at most this many live keys per frame, so that the log shrinks a lot. A heuristic value.
  */
 export const liveShareMax = 0.25;
-/** Compaction is considered once per this many frames, because counting live entries scans the whole replica. */
+/** Compaction is considered once per this many frames, because counting live entries scans the author's keys. */
 const checkEveryFrames = 256;
 
 /** Returns whether to consider compaction after writing the frame with this sequence number. */
 export function isCompactionCheckDue(seq: number): boolean {
-  return seq >= 0 && (seq + 1) % checkEveryFrames === 0;
+  // A long log is checked less often, so that the cost for each write stays level.
+  const interval = Math.max(checkEveryFrames, 2 ** Math.floor(Math.log2(seq + 1)) / 8);
+  return seq >= 0 && (seq + 1) % interval === 0;
 }
 
 /**
@@ -29,8 +31,9 @@ export function isCompactionCheckDue(seq: number): boolean {
  */
 export function findAuthorsAhead(replica: Replica, nowMs: number): Set<Did> {
   const authors = new Set<Did>();
-  for (const { author, mark } of replica.entries())
-    if (mark.at > nowMs + limits.clockSkewMs) authors.add(author);
+  const latestMs = nowMs + limits.clockSkewMs;
+  for (const author of replica.authorsAfter(latestMs))
+    for (const { mark } of replica.entries(author)) if (mark.at > latestMs) authors.add(author);
   return authors;
 }
 
@@ -39,10 +42,7 @@ export function isWorthCompacting(replica: Replica, author: Did): boolean {
     .heads()
     .reduce((sum, head) => (head.author === author ? sum + head.seq + 1 : sum), 0);
   if (frames < compactionFramesMin) return false;
-  let live = 0;
-  for (const entry of replica.entries()) {
-    if (entry.author === author) live += 1;
-    if (live > frames * liveShareMax) return false;
-  }
-  return true;
+
+  const liveMax = Math.floor(frames * liveShareMax);
+  return replica.countEntries(author, liveMax + 1) <= liveMax;
 }

@@ -22,6 +22,8 @@ import type { MemorySpace } from './memory-space.ts';
 export interface Prepared {
   readonly edits: readonly Edit[];
   readonly entity: string;
+  /** For a claim: whether its text stays out of the signed log. */
+  readonly isErasable?: boolean;
 }
 
 export type EditMessage = Extract<

@@ -2,20 +2,26 @@
  * Carries CRDT replication traffic: packets to other nodes, and socket messages to agents that run their own replica
  * (followers). Every incoming signature is verified here before the data reaches a replica.
  */
+
 import { type MemoryBody, readBody, writeBody, writeFrameBodies } from '../../../crdt/exchange/index.ts';
 import type { EntryChange, Frame } from '../../../crdt/index.ts';
+import { erasableFeature } from '../../../crdt/texts/index.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { checkSignature } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket, RoundRobin } from '../core/index.ts';
 import type { AgentLink } from '../presence/index.ts';
+import type { StoredTexts } from './erasure/stored-texts.ts';
+import { TextExchange } from './erasure/text-exchange.ts';
 import type { MemorySpace, Outgoing } from './memory-space.ts';
 import type { Vouchers } from './memory-vouchers.ts';
 
 export interface MemoryExchangeComponents {
   readonly core: PeerCore;
   readonly vouchers: Vouchers;
+  readonly storedTexts: StoredTexts;
+  readonly spaces: ReadonlyMap<SpaceId, MemorySpace>;
   /** Returns the other nodes that replicate the space, sorted. */
   readonly holders: (id: SpaceId) => readonly NodeId[];
   readonly linkOf: (agent: Did) => AgentLink | undefined;
@@ -31,6 +37,9 @@ export interface MemoryExchange {
   /** Removes a follower that disconnected or lost read permission. */
   unfollow(agent: Did, id?: SpaceId): void;
   followers(id: SpaceId): readonly Did[];
+  /** Starts to fetch the sealed texts that a space lacks, if any. */
+  fetchTexts(space: MemorySpace): void;
+  notifyErased(id: SpaceId, entity: string): void;
   /** Sends followers the new heads of the logs that changed. */
   notifyFollowers(space: MemorySpace, changes: readonly EntryChange[]): void;
 }
@@ -50,9 +59,26 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
   const copies = new Map<SpaceId, Set<Did>>();
   /** Authors whose logs grew in this turn, by space. */
   const grown = new Map<SpaceId, Set<Did>>();
+  /** The followers that have asked for erasures. Those of earlier releases cannot read them. */
+  const erasing = new Set<Did>();
+  const textExchange = new TextExchange({
+    ...components,
+    sources: (id) => holders(id).filter((node) => !isOlder(node)),
+    send: (to, body) => sendTo(body.space as SpaceId, [to], body),
+  });
+
+  function isOlder(node: NodeId): boolean {
+    return core.transport.featuresOf?.(node)?.includes(erasableFeature) === false;
+  }
 
   function placeOf(space: SpaceId) {
-    return { mesh: core.mesh, space, hash: core.keys.hash, attachments: vouchers };
+    return {
+      mesh: core.mesh,
+      space,
+      hash: core.keys.hash,
+      attachments: vouchers,
+      texts: components.spaces.get(space)?.texts,
+    };
   }
 
   function send(id: SpaceId, effect: Outgoing): void {
@@ -77,7 +103,13 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     let packet: Uint8Array | undefined;
     for (const one of receivers) {
       if (agents?.has(one as Did) === true) linkOf(one as Did)?.send(JSON.stringify({ type: 'sync', body }));
-      else {
+      else if ('texts' in body && isOlder(one as NodeId)) {
+        const { texts: _texts, ...rest } = body;
+        core.transport.send(
+          one as NodeId,
+          encodePacket({ packet: 'machine', machine: 'memory', body: rest }),
+        );
+      } else {
         packet ??= encodePacket({ packet: 'machine', machine: 'memory', body });
         core.transport.send(one as NodeId, packet);
       }
@@ -108,6 +140,13 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     const { inputs, claims, signers } = heard.value;
     const isSigned = claims.every((claim) => checkSignature(core.keys, claim)) && signers.every(isVouched);
     if (!isSigned) return refuse('AMP-1101', 'The signature of a knowledge graph update is invalid.');
+
+    if (body.kind === 'erased' && copies.get(space.id)?.has(from as Did)) {
+      erasing.add(from as Did);
+      core.turn.afterCommit(() => textExchange.sendErased(from as Did, space.id));
+    }
+
+    textExchange.receive(space, from, body);
     for (const input of inputs) space.give({ ...input, from: from as NodeId } as GivenInput);
     return accept(undefined);
   }
@@ -150,7 +189,12 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     follow(id, agent) {
       copies.set(id, (copies.get(id) ?? new Set<Did>()).add(agent));
     },
+    fetchTexts: (space) => textExchange.fetchMissing(space),
+    notifyErased(id, entity) {
+      for (const agent of followers(id)) if (erasing.has(agent)) textExchange.sendErased(agent, id, [entity]);
+    },
     unfollow(agent, id) {
+      if (id === undefined) erasing.delete(agent);
       for (const [space, known] of copies) if (id === undefined || id === space) known.delete(agent);
     },
     followers,

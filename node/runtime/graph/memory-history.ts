@@ -2,7 +2,9 @@
  * Reads and replays the stored log of a space (frames, equivocation proofs and checkpoints), for history and offline
  * audit.
  */
+
 import { findCut, readPolicy, scopesIn } from '../../../crdt/exchange/index.ts';
+import { type EditHistory, type EntryPlace, entryOfEntity } from '../../../crdt/graph/index.ts';
 import {
   type AgentOwner,
   type CertifiedClaim,
@@ -16,6 +18,8 @@ import {
   replayLog,
   type StoredLog,
 } from '../../../crdt/index.ts';
+import { isResident } from '../../../crdt/replica/index.ts';
+import { ClaimTexts, createTextRows } from '../../../crdt/texts/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import type { Store } from '../../../protocol/ports.ts';
@@ -89,21 +93,53 @@ export function replayChanges(
   const graph = new GraphView(digest === undefined ? {} : { digest }, readPolicy(members?.policy));
   graph.learnOwners(owners ?? []);
   graph.learnCertified(certified ?? []);
+  const rows = createTextRows(new Map(log.texts));
+  const texts = new ClaimTexts({ rows, hash, nowMs: () => 0, isErased: (entity) => log.erased.has(entity) });
   const changes: WrittenChange[] = [];
   const replica = replayLog({ mesh, space, hash, ...log, membership }, (effect) => {
     if (effect.type === 'frozen') return void graph.markForked(effect.author);
     graph.apply(
-      effect.changes.map((one) => (scopes.mayWrite(one.author, one) ? one : { ...one, value: undefined })),
+      effect.changes.map((one) =>
+        scopes.mayWrite(one.author, one) ? texts.open(one) : { ...one, value: undefined },
+      ),
     );
     changes.push(...effect.changes.map((change) => ({ ...change, at: change.mark.at })));
   });
   return { replica, graph, changes };
 }
 
-/** Whether a change made, attested, related or retracted this entity. */
-export function isAbout({ author, key, value }: EntryChange, entity: string): boolean {
-  if (`${author}/${key.slice(2)}` === entity || `${author}/${key.slice(4)}` === entity) return true;
-  if (key === `a/${entity}`) return true;
-  const fields = value as { readonly from?: unknown; readonly to?: unknown } | undefined | null;
-  return key.startsWith('r/') && (fields?.from === entity || fields?.to === entity);
+/** The history of a space that has no view on disk, from the changes of a replay. */
+export function indexChanges(changes: readonly EntryChange[]): EditHistory {
+  const nameOf = ({ author, key }: EntryPlace) => `${author}/${key}`;
+  const sorted = changes.toSorted((a, b) => a.mark.at - b.mark.at || compareText(a.mark.epoch, b.mark.epoch));
+  const byPlace = Map.groupBy(sorted, nameOf);
+
+  return {
+    versions: (place) => byPlace.get(nameOf(place)) ?? [],
+    rewrittenAfter: (atMs, limit) =>
+      [...byPlace.values()]
+        .filter((versions) => versions.length > 1)
+        .map((versions) => versions.at(-1)!)
+        .filter(({ key, mark }) => !isResident(key) && mark.at > atMs)
+        .slice(0, limit),
+    latest: (limit) => ({ changes: sorted.slice(-limit), total: sorted.length }),
+  };
+}
+
+/** The writes that made, attested, related or retracted an entity, the oldest first. */
+export function listChangesOf(
+  entity: string,
+  { store, attestations }: GraphView,
+  history: EditHistory,
+): EntryChange[] {
+  const { author, key } = entryOfEntity(entity);
+  const incoming = store.relations.at('to', entity, { withRetracted: true });
+  const places = [
+    { author, key },
+    { author, key: `x/${key}` },
+    ...attestations.get(entity).values(),
+    ...store.relations.at('from', entity, { withRetracted: true }),
+    ...incoming.filter(({ body }) => body.from !== entity),
+  ];
+  return places.flatMap((place) => history.versions(place)).sort((a, b) => a.mark.at - b.mark.at);
 }

@@ -1,23 +1,16 @@
 /** Operator queries on any space that is open on this node: all views, and the write history. */
-import { readStoredLog } from '../../../crdt/index.ts';
+import type { EntryChange } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
-import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
-import { isAbout, replayChanges } from './memory-history.ts';
+import { listChangesOf } from './memory-history.ts';
 import { isMemoryKind, type MemoryAnswer, spaceOfFilter } from './memory-queries.ts';
-import {
-  answerQuestion,
-  prepareAnswer,
-  type SemanticSearchComponents,
-  withLag,
-} from './memory-semantic-search.ts';
+import { answerQuestion, prepareAnswer, withLag } from './memory-semantic-search.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-export interface MemoryInspectorComponents extends SemanticSearchComponents {
+export interface MemoryInspectorComponents {
   readonly core: PeerCore;
-  readonly membersOf: (space: SpaceId) => Members | undefined;
   readonly find: (space: SpaceId) => MemorySpace | undefined;
 }
 
@@ -37,7 +30,9 @@ export interface MemoryInspector {
 const changesMax = 1_000;
 
 export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryInspector {
-  const { core, membersOf, find } = parts;
+  const { core, find } = parts;
+  /** The vector that `prepare` has computed for the `look` with the same filter. */
+  const prepared = new WeakMap<JsonObject, Int8Array | undefined>();
 
   function historySpace(filter: JsonObject): Checked<string> {
     return typeof filter.space === 'string'
@@ -46,20 +41,23 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
   }
 
   /** Returns the write history, oldest first, optionally filtered by `entity`. */
-  function history({ id }: MemorySpace, { entity }: JsonObject, limit: number): MemoryAnswer {
-    const place = { mesh: core.mesh, space: id, hash: core.keys.hash };
-    const { changes } = replayChanges({ ...place, members: membersOf(id) }, readStoredLog(core.store, place));
-    const items = changes
-      .filter((one) => typeof entity !== 'string' || isAbout(one, entity))
-      .sort((a, b) => a.at - b.at);
-    return { items: items.slice(-limit), explain: { total: items.length } };
+  function history(space: MemorySpace, { entity }: JsonObject, limit: number): MemoryAnswer {
+    const edits = space.history();
+    const own = typeof entity === 'string' ? listChangesOf(entity, space.graph.view, edits) : undefined;
+    const { changes, total } = own ? { changes: own.slice(-limit), total: own.length } : edits.latest(limit);
+
+    const items = changes.map((change) => describeChange(space, change));
+    return { items, explain: { total, ...(total > limit && { isCut: true }) } };
   }
 
   return {
     prepare(what, filter, text, done) {
       const space = typeof filter.space === 'string' ? find(filter.space as SpaceId) : undefined;
       if (space === undefined || !isMemoryKind(what) || !spaceOfFilter(what, filter).ok) return done();
-      prepareAnswer(parts, space, { what, filter, text, limit: 0, nowMs: core.clock.nowMs() }, done);
+      prepareAnswer(space, { what, filter, text, limit: 0, nowMs: core.clock.nowMs() }, (vector) => {
+        prepared.set(filter, vector);
+        done();
+      });
     },
     look(what, filter, text, limit) {
       const read =
@@ -75,7 +73,14 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
         return refuse('AMP-1401', 'This node has no knowledge graph for that space.', 'filter.space');
       if (!isMemoryKind(what)) return accept(withLag(space, history(space, filter, limit ?? changesMax)));
       const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clock.nowMs() };
-      return accept(answerQuestion(parts, space, question));
+      return accept(answerQuestion(space, { ...question, modelVector: prepared.get(filter) }));
     },
   };
+}
+
+function describeChange({ texts }: MemorySpace, change: EntryChange) {
+  const { author, key, mark } = change;
+  const { value } = texts.open(change);
+  const isWithheld = value === undefined && change.value !== undefined;
+  return { author, key, value: isWithheld ? { text: '', isUnavailable: true } : value, mark, at: mark.at };
 }

@@ -1,15 +1,20 @@
 /** Creates the knowledge-graph service on first use, because most nodes of a large mesh never need it. */
+
 import { frameBucket } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
+import type { TokenService } from '../tokens/index.ts';
+import type { GraphHost } from './graph-host.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
 
 export interface MemoryComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
+  readonly tokens: TokenService;
+  readonly host?: GraphHost | undefined;
   readonly presence: PresenceModule;
   readonly spaces: SpaceService;
   readonly handover: HandoverService;

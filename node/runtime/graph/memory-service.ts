@@ -3,15 +3,14 @@
  * query through it. Replication with other nodes is in `memory-exchange.ts`.
  */
 
+import { createMembership, readMemoryBody, readPolicy, writeCuts } from '../../../crdt/exchange/index.ts';
 import {
-  createMembership,
-  readMemoryBody,
-  readPolicy,
-  type Scopes,
-  scopesIn,
-  writeCuts,
-} from '../../../crdt/exchange/index.ts';
-import { type CertifiedClaim, choosePolicy, type Independence, type Policy } from '../../../crdt/index.ts';
+  type CertifiedClaim,
+  choosePolicy,
+  type Edit,
+  type Independence,
+  type Policy,
+} from '../../../crdt/index.ts';
 import {
   checkpointBucket,
   frameBucket,
@@ -19,6 +18,7 @@ import {
   spaceRange,
   writerBucket,
 } from '../../../crdt/replica/index.ts';
+import { textBucket } from '../../../crdt/texts/index.ts';
 import type { TraceRule } from '../../../crdt/traces/index.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -28,20 +28,26 @@ import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
+import type { TokenService } from '../tokens/index.ts';
+import { EraseRequests } from './erasure/erase-requests.ts';
+import { Erasures } from './erasure/erasures.ts';
+import { StoredTexts } from './erasure/stored-texts.ts';
+import type { GraphHost } from './graph-host.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
 import { listStoredAuthors } from './memory-history.ts';
 import { createMemoryInspector, type MemoryInspector } from './memory-inspector.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
-import { createMemorySpace, type MemorySpace } from './memory-space.ts';
-import { vectorBucket } from './memory-vectors.ts';
+import { createMemorySpace, type EditOutcome, type MemorySpace } from './memory-space.ts';
 import { createVouchers, readOwners } from './memory-vouchers.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
 
 export interface MemoryServiceComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
+  readonly tokens: TokenService;
+  readonly host?: GraphHost | undefined;
   readonly presence: PresenceModule;
   readonly membersOf: (space: SpaceId) => Members | undefined;
   /** Returns the other nodes that have an agent in the space, sorted. */
@@ -78,6 +84,8 @@ export interface MemoryService extends MemoryInspector {
   space(space: SpaceId): MemorySpace | undefined;
   /** Deletes this node's copy of the knowledge graph of a space. */
   deleteSpace(space: SpaceId): void;
+  /** Rewrites the files of the open views, so that they keep nothing of deleted rows. */
+  compactViews(): void;
   /** Deletes the attachment records that expired before this time and that no stored frame needs. */
   dropVouchers(beforeMs: number): void;
   /** Opens the stored graphs of the commons and of these spaces, unless they are dissolved. */
@@ -89,18 +97,23 @@ export interface MemoryService extends MemoryInspector {
 const spacesMax = 1_024;
 /** A dissolved space is closed this long after its last use. Heuristic: enough for its last frames to replicate. */
 const overMs = 30_000;
+/** From this many frames on, a space's view is on disk. A shorter log, like that of a job, is replayed in a moment. */
+const largeSpaceFrames = 1_024;
 
 export function createMemoryService(
   components: MemoryServiceComponents,
   init: MemoryServiceInit,
 ): MemoryService {
-  const { core, presence, vectors, membersOf } = components;
+  const { core, presence, vectors, membersOf, host } = components;
   const { registry, local: agents } = presence;
   const ownerOf = init.ownerOf ?? ((node: NodeId) => node);
   const vouchers = createVouchers(core, registry, updateOwner);
   const spaces = new Map<SpaceId, MemorySpace>();
   const certified = new Map<SpaceId, CertifiedClaim[]>();
+  const storedTexts = new StoredTexts(core);
   const exchange = createMemoryExchange({
+    storedTexts,
+    spaces,
     core,
     vouchers,
     holders,
@@ -113,6 +126,8 @@ export function createMemoryService(
     isMember,
     speaker: components.speaker,
   });
+  const erasures = new Erasures({ ...components, storedTexts, spaces, onErased: exchange.notifyErased });
+  const eraseRequests = new EraseRequests({ ...components, storedTexts, spaces, openStored, write });
   core.instances.onChange = updateOwner;
 
   // Spaces.
@@ -146,23 +161,77 @@ export function createMemoryService(
       {
         core,
         membership,
+        members: () => membersOf(id),
+        policy: () => policyOf(id),
         vectors,
+        dense: components.dense,
+        storedTexts,
+        views: isOnDisk(id) ? host?.views : undefined,
         traceRule: init.traceRule,
         send: (effect) => core.turn.afterCommit(() => exchange.send(id, effect)),
         onGraph: (effect) => watch.onGraph(id, effect),
         onDocuments: (fresh) => watch.onDocuments(id, fresh),
-        onChanged: (changes) => exchange.notifyFollowers(space, changes),
+        onChanged(changes) {
+          if (id === 'commons') erasures.apply(changes);
+          exchange.notifyFollowers(space, changes);
+          exchange.fetchTexts(space);
+          moveToDiskIfLarge(space);
+        },
         onFrozen: (author, epoch, seq) => core.note({ kind: 'author-forked', space: id, author, epoch, seq }),
       },
       id,
     );
     spaces.set(id, space);
-    space.setPolicy(policyOf(id));
-    space.setScopes(scopesOf(id));
     loadOwners(space);
     space.tellGraph({ type: 'claims-certified', claims: certified.get(id) ?? [] });
-    space.give({ type: 'start' });
+    space.start();
+    exchange.fetchTexts(space);
     return space;
+  }
+
+  function hasFrames(id: SpaceId, count: number): boolean {
+    return core.store.scan(frameBucket, ...spaceRange(id), count).length === count;
+  }
+
+  function isOnDisk(id: SpaceId): boolean {
+    return host !== undefined && (id === 'commons' || host.views.has(id) || hasFrames(id, largeSpaceFrames));
+  }
+
+  function moveToDiskIfLarge(space: MemorySpace): void {
+    const { id, file, replica } = space;
+    if (host === undefined || file !== undefined) return;
+    if (replica.heads().reduce((sum, { seq }) => sum + seq + 1, 0) < largeSpaceFrames) return;
+
+    core.timers.apply(
+      'memory',
+      { type: 'set-timer', timer: `move ${id}`, dueAtMs: core.clock.nowMs() },
+      () => {
+        if (spaces.get(id) !== space) return;
+        core.turn.flush();
+        space.close();
+        core.turn.flush();
+        spaces.delete(id);
+
+        const moved = open(id);
+        moved.isHeard = space.isHeard;
+        watch.resubscribe(moved);
+      },
+    );
+  }
+
+  function openStored(id: SpaceId): MemorySpace | undefined {
+    return id === 'commons' || (hasFrames(id, 1) && reserve(id)) ? open(id) : undefined;
+  }
+
+  function write(
+    agent: LocalAgent,
+    space: MemorySpace,
+    edits: readonly Edit[],
+    done: (outcome: EditOutcome) => void,
+  ): void {
+    const key = agent.isHosted ? undefined : (agent.attachment.sessionKey as Did);
+    vouchers.admitAttachments([agent.attachment]);
+    space.edit(agent.did, key, String(membersOf(space.id)?.version ?? 0), edits, done);
   }
 
   function isOver(id: SpaceId): boolean {
@@ -181,6 +250,7 @@ export function createMemoryService(
 
   function close(id: SpaceId): void {
     spaces.get(id)?.close();
+    spaces.get(id)?.file?.close();
     spaces.delete(id);
   }
 
@@ -190,10 +260,6 @@ export function createMemoryService(
     const over = spaces.keys().find(isOver);
     if (over !== undefined) close(over);
     return over !== undefined;
-  }
-
-  function scopesOf(id: SpaceId): Scopes {
-    return scopesIn(membersOf(id)?.policy);
   }
 
   function policyOf(id: SpaceId): Policy {
@@ -211,6 +277,7 @@ export function createMemoryService(
   }
 
   function onPacket(from: NodeId, object: JsonObject): void {
+    if (eraseRequests.onPacket(from, object)) return;
     const read = core.decoding.readBody(object, readMemoryBody);
     if (!read.ok) return core.countIgnored('memory', read.refusal.code);
     const body = read.value;
@@ -252,12 +319,23 @@ export function createMemoryService(
 
   function start(ids: readonly SpaceId[]): void {
     for (const id of [...ids, 'commons' as SpaceId].sort())
-      if (isOurs(id) && !isOver(id) && core.store.scan(frameBucket, ...spaceRange(id), 1).length > 0)
-        open(id);
+      if (isOurs(id) && !isOver(id) && hasFrames(id, 1)) open(id);
+    erasures.expire();
   }
 
   return {
-    serve: serveMemory({ ...components, spaces, vouchers, exchange, watch, enter, mayFollow, holders }),
+    serve: serveMemory({
+      ...components,
+      spaces,
+      storedTexts,
+      eraseRequests,
+      write,
+      exchange,
+      watch,
+      enter,
+      mayFollow,
+      holders,
+    }),
     forget(did) {
       watch.forget(did, spaces.values());
       exchange.unfollow(did);
@@ -268,8 +346,8 @@ export function createMemoryService(
       if (space === undefined) return;
       closeLater(id);
       loadOwners(space);
-      space.setPolicy(policyOf(id));
-      space.setScopes(scopesOf(id));
+      space.updateRules();
+      exchange.fetchTexts(space);
       for (const agent of exchange.followers(id)) if (!mayFollow(agent, space)) exchange.unfollow(agent, id);
       space.give({ type: 'membership-changed' });
       space.greet();
@@ -302,15 +380,19 @@ export function createMemoryService(
     space: (id) => spaces.get(id),
     deleteSpace(id) {
       if (spaces.has(id)) {
-        spaces.get(id)?.close();
+        close(id);
         // Closing writes rows, which the scan below must see.
         core.turn.flush();
       }
-      spaces.delete(id);
+      host?.views.delete(id);
       certified.delete(id);
-      for (const bucket of [frameBucket, proofBucket, checkpointBucket, writerBucket, vectorBucket])
+      for (const bucket of [frameBucket, proofBucket, checkpointBucket, writerBucket, textBucket])
         for (const { key } of core.store.scan(bucket, ...spaceRange(id), Number.MAX_SAFE_INTEGER))
           core.turn.persist(bucket, key, null);
+    },
+    compactViews() {
+      core.turn.flush();
+      for (const { file } of spaces.values()) file?.view.compact();
     },
     dropVouchers(beforeMs) {
       const authors = listStoredAuthors(core.store);

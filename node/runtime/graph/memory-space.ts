@@ -1,13 +1,19 @@
 /** One shared space on one node: its CRDT replica and the derived views (graph, traces, shared values, documents). */
 
-import { createScopes, memoryPageBytesMax, type Scopes } from '../../../crdt/exchange/index.ts';
+import {
+  memoryPageBytesMax,
+  readEarlier,
+  readScopes,
+  type Scopes,
+  scopesIn,
+} from '../../../crdt/exchange/index.ts';
+import { EarlierView, type EditHistory } from '../../../crdt/graph/index.ts';
 import {
   type Checkpoint,
   ClassicView,
   checkpointSigningBytes,
   createGraph,
   createReplica,
-  defaultPolicy,
   type EntryChange,
   type ForkProof,
   type Frame,
@@ -24,16 +30,25 @@ import {
   sealFrame,
   TraceView,
 } from '../../../crdt/index.ts';
+import { frameBucket, readRow, readStoredLog, spaceRange } from '../../../crdt/replica/index.ts';
+import { ClaimTexts, type Seal, sealsIn } from '../../../crdt/texts/index.ts';
 import type { TraceRule } from '../../../crdt/traces/index.ts';
 import { dot } from '../../../discovery/dht/bucket-keys.ts';
 import { commonOf, type VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
+import type { StoredRow } from '../../../protocol/ports.ts';
+import type { Members } from '../../../protocol/records.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
+import type { DenseService } from '../discovery/index.ts';
+import type { StoredTexts } from './erasure/stored-texts.ts';
+import type { ViewFolder } from './graph-host.ts';
 import { findAuthorsAhead, isCompactionCheckDue, isWorthCompacting } from './memory-compaction.ts';
+import { byTime, indexChanges, replayChanges } from './memory-history.ts';
 import { DocumentStore, type DocumentUpdate } from './memory-shared.ts';
-import { createMemoryVectors } from './memory-vectors.ts';
+import { ClaimSearch } from './search/claim-search.ts';
+import { ViewFile } from './view-file.ts';
 
 /** The replica effects that send data to other nodes. */
 export type Outgoing = Extract<
@@ -54,14 +69,20 @@ export interface MemorySpaceComponents {
   readonly core: PeerCore;
   readonly traceRule?: TraceRule | undefined;
   readonly membership: Membership;
+  readonly members: () => Members | undefined;
+  readonly policy: () => Policy;
   readonly vectors: VectorSource;
+  readonly dense?: DenseService | undefined;
+  readonly storedTexts: StoredTexts;
+  /** Without it, the views are in memory. */
+  readonly views: ViewFolder | undefined;
   readonly send: (effect: Outgoing) => void;
   readonly onGraph: (
     effect: Extract<GraphEffect, { type: 'notify' | 'call-for-help' | 'need-closed' }>,
   ) => void;
   /** Called with new updates of shared documents, by document. */
   readonly onDocuments: (fresh: ReadonlyMap<string, readonly DocumentUpdate[]>) => void;
-  /** Called when authors' logs have grown. */
+  /** Called when authors' logs have grown, after the views have been updated. */
   readonly onChanged: (changes: readonly EntryChange[]) => void;
   readonly onFrozen: (author: Did, epoch: string, seq: number, proof: ForkProof) => void;
 }
@@ -74,11 +95,16 @@ export interface MemorySpace {
   readonly id: SpaceId;
   readonly replica: Replica;
   readonly graph: Graph;
+  readonly texts: ClaimTexts;
+  readonly search: ClaimSearch;
+  readonly file: ViewFile | undefined;
   readonly traces: TraceView;
   readonly classic: ClassicView;
   readonly documents: DocumentStore;
   /** True once another replica has responded, so the local state may be complete. */
   isHeard: boolean;
+  /** Reads what the views lack of the stored log, and starts anti-entropy. */
+  start(): void;
   isReady(): boolean;
   give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void;
   tellGraph(input: DistributiveOmit<GraphInput, 'atMs'>): void;
@@ -95,12 +121,15 @@ export interface MemorySpace {
   ): void;
   /** Starts anti-entropy now, with the given node or with the next nodes in rotation. */
   greet(node?: NodeId): void;
-  setPolicy(policy: Policy): void;
-  /** Sets the read and write scopes. Views hide entries outside their author's scope and restore those inside it. */
-  setScopes(scopes: Scopes): void;
+  /** Applies the current policy and scopes. Views hide entries outside their author's scope and restore those inside it. */
+  updateRules(): void;
   scopes(): Scopes;
-  /** Calls `done` once all texts in the space are embedded. Required before a semantic search. */
-  whenEmbedded(done: () => void): void;
+  /** Updates the view after the texts of these entities have arrived, expired or been erased. */
+  reopen(entities: readonly string[]): void;
+  /** The seals in a stored frame of this space. */
+  sealsInRow(row: StoredRow): readonly Seal[];
+  history(): EditHistory;
+  viewAt(atMs: number): EarlierView;
   /** Closes all writers cleanly, so that they can continue their epochs after a restart. */
   close(): void;
 }
@@ -113,20 +142,45 @@ const summaryIntervalMs = 1_000;
 const summaryIntervalMaxMs = 2_000;
 /** Per-author rate limit in the mesh-wide `commons` space: a burst of 8 MiB, then 4 KiB per second. */
 const commonsBudget = { authorBurstBytes: 8 * 1024 * 1024, authorBytesPerSecond: 4 * 1024 };
+/** A replay applies so few changes at a time that their entities stay in the view's cache. */
+const replayedAtOnce = 256;
 const summaryTimer = 'replica-summary';
 
 export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId): MemorySpace {
-  const { core, vectors } = components;
+  const { core, vectors, storedTexts, views } = components;
+  const { hash } = core.keys;
   const digest = (text: string) => toHex(core.keys.hash(utf8(text)));
   const common = commonOf(vectors);
   const isBuiltin = common.space.startsWith('builtin');
+  let rules = describeRules();
+  let scopes = scopesIn(components.members()?.policy);
+
+  const file: ViewFile | undefined =
+    views && new ViewFile(core, views, id, JSON.stringify(rules), (stub, seal) => texts.openBody(stub, seal));
+  const store = file?.view.graph;
+  const texts: ClaimTexts = new ClaimTexts({
+    rows: storedTexts.rowsOf(id),
+    hash,
+    nowMs: () => core.clock.nowMs(),
+    isErased: (entity) => storedTexts.isErased(id, entity),
+    notes: store?.groups('texts'),
+  });
+
   const graph = createGraph(
     // Only the built-in embedder gives bit-identical results on every node.
-    isBuiltin ? { digest, similarity: (a, b) => dot(common.embed(a), common.embed(b)) } : { digest },
-    { dimensions: vectors.dimensions },
+    {
+      digest,
+      store,
+      ...(isBuiltin && { similarity: (a: string, b: string) => dot(common.embed(a), common.embed(b)) }),
+    },
+    { policy: components.policy(), isSearched: true },
+  );
+  const search = new ClaimSearch(
+    { ...components, view: graph.view, texts: file?.view.texts, onWritten: () => file?.commitSoon() },
+    id,
   );
   const replica = createReplica(
-    { hash: core.keys.hash, membership: components.membership },
+    { hash, membership: components.membership, chains: file?.view.chains },
     {
       mesh: core.mesh,
       space: id,
@@ -143,16 +197,19 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   const writers = new Map<Did, Did | undefined>();
   /** The membership version that each writer last referenced. */
   const versions = new Map<Did, string>();
-  const textVectors = createMemoryVectors(
-    { core, vectors, learn: (known) => tellGraph({ type: 'vectors-known', vectors: known }) },
-    id,
-  );
-  let policyText = JSON.stringify(defaultPolicy);
-  let scopes = createScopes(undefined);
+  const loads: Extract<ReplicaEffect, { type: 'load' }>[] = [];
   let isReady = false;
   let authorsAhead = new Set<Did>();
   let isClosed = false;
   let requestNumber = 0;
+
+  function describeRules() {
+    const stated = components.members()?.policy;
+    return {
+      policy: JSON.stringify(components.policy()),
+      scopes: JSON.stringify([readScopes(stated), readEarlier(stated)]),
+    };
+  }
 
   function give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void {
     const effects = replica.step({ ...input, atMs: core.clock.nowMs() } as ReplicaInput);
@@ -172,14 +229,15 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
           effect,
           (timer) => isClosed || give({ type: 'timer-fired', timer }),
         );
-      case 'load': {
-        const rows = core.store.scan(effect.bucket, effect.fromKey, effect.toKey, effect.limit);
-        return give({ type: 'loaded', request: effect.request, rows });
-      }
+      case 'load':
+        loads.push(effect);
+        if (loads.length === 1) runLoads();
+        return;
       case 'ready':
-        isReady = true;
         authorsAhead = findAuthorsAhead(replica, core.clock.nowMs());
         return;
+      case 'stubs-added':
+        return texts.keep(effect.entries);
       case 'sign-frame':
         return signFrame(effect);
       case 'sign-checkpoint': {
@@ -206,10 +264,40 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     }
   }
 
+  /** A loop, because a start makes too many loads for recursion. */
+  function runLoads(): void {
+    for (; loads.length > 0; loads.shift()) {
+      const { request, bucket, fromKey, toKey, limit } = loads[0]!;
+      const isReplay = bucket === frameBucket && toKey === spaceRange(id)[1];
+      if (isReplay) file?.saveProgress();
+      give({ type: 'loaded', request, rows: core.store.scan(bucket, fromKey, toKey, limit) });
+    }
+  }
+
+  function start(): void {
+    give({ type: 'start' });
+    isReady = true;
+    if (file === undefined) return;
+
+    // A crash may have come between an erasure and the view's commit.
+    const erased = storedTexts.listErased(id).filter((entity) => graph.view.nodes.has(entity));
+    space.reopen(erased);
+    if (erased.length > 0) file.scrubAfterCommit();
+  }
+
+  function history(): EditHistory {
+    if (file !== undefined) return file.view.history;
+
+    const place = { mesh: core.mesh, space: id, hash, members: components.members() };
+    const log = readStoredLog(core.store, place);
+    // In any other order, a later epoch would hide the writes of an earlier one.
+    return indexChanges(replayChanges(place, { ...log, frames: byTime(log.frames) }).changes);
+  }
+
   /** Updates the views. Entries written outside their author's scope are treated as deleted. */
   function applyChanges(written: readonly EntryChange[]): void {
-    components.onChanged(written);
     showChanges(scopes.isOpen ? written : written.map(scoped));
+    components.onChanged(written);
   }
 
   function scoped(change: EntryChange): EntryChange {
@@ -222,10 +310,13 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     traces.apply(changes);
     classic.apply(changes);
     const fresh = documents.apply(changes);
-    if (fresh.size > 0) components.onDocuments(fresh);
-    for (const { author, key, value } of changes)
-      if (value === undefined && key.startsWith('e/')) textVectors.forget(`${author}/${key.slice(2)}`);
-    tellGraph({ type: 'entries-changed', changes });
+    if (fresh.size > 0 && isReady) components.onDocuments(fresh);
+
+    const size = isReady ? changes.length : replayedAtOnce;
+    for (let at = 0; at < changes.length; at += size) {
+      const opened = changes.slice(at, at + size).map((change) => texts.openCurrent(change));
+      tellGraph({ type: 'entries-changed', changes: opened });
+    }
   }
 
   function signFrame({ request, signer, content }: Extract<ReplicaEffect, { type: 'sign-frame' }>): void {
@@ -238,8 +329,8 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   /** Compacts the author's log if due, in the same commit as the write that triggered it. */
   function compact(author: Did, members: string, isDue = isWorthCompacting(replica, author)): void {
     // Entries that rely on a revoked permission would become invalid if rewritten into a new epoch.
-    const isOld = (entry: EntryChange) => entry.author === author && scopes.standsByEarlier(author, entry);
-    if (!isDue || [...replica.entries()].some(isOld)) return;
+    const isOld = (entry: EntryChange) => scopes.standsByEarlier(author, entry);
+    if (!isDue || [...replica.entries(author)].some(isOld)) return;
     requestNumber += 1;
     const request = `c${requestNumber}`;
     give({ type: 'compact-author', author, request, members, freshEpoch: toHex(core.rng.bytes(16)) });
@@ -263,9 +354,10 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
 
   function tellGraph(input: DistributiveOmit<GraphInput, 'atMs'>): void {
     const effects = graph.step({ ...input, atMs: core.clock.nowMs() } as GraphInput);
+    file?.commitSoon();
     for (const effect of effects) {
       if (effect.type === 'ignored') core.countIgnored('graph', effect.reason);
-      else if (effect.type === 'embed') textVectors.want(effect.texts);
+      else if (effect.type === 'texts-changed') search.update(effect.ids);
       else if (effect.type === 'quote') writeQuote(effect);
       // While replaying stored frames, do not repeat effects that were reported before the restart.
       else if (isReady || effect.type === 'notify') components.onGraph(effect);
@@ -287,6 +379,11 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     id,
     replica,
     graph,
+    texts,
+    search,
+    file,
+    start,
+    history,
     traces,
     classic,
     documents,
@@ -301,6 +398,12 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       requestNumber += 1;
       const request = `e${requestNumber}`;
       waiting.set(request, (outcome) => {
+        if (!outcome.ok && outcome.reason === 'quota') {
+          // The epoch is full, so the author begins another.
+          writers.delete(author);
+          return space.edit(author, key, members, edits, done);
+        }
+
         done(outcome);
         if (outcome.ok && isCompactionCheckDue(outcome.seq))
           core.turn.beforeCommit(() => compact(author, members));
@@ -309,13 +412,14 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     },
     greet: (node) =>
       give(node === undefined ? { type: 'timer-fired', timer: summaryTimer } : { type: 'holder-up', node }),
-    setPolicy(policy) {
-      const text = JSON.stringify(policy);
-      if (text === policyText) return;
-      policyText = text;
-      tellGraph({ type: 'policy-changed', policy });
-    },
-    setScopes(next) {
+    updateRules() {
+      const before = rules;
+      rules = describeRules();
+      file?.noteRules(JSON.stringify(rules));
+      if (rules.policy !== before.policy) tellGraph({ type: 'policy-changed', policy: components.policy() });
+      if (rules.scopes === before.scopes) return;
+
+      const next = scopesIn(components.members()?.policy);
       const moved = [...replica.entries()].filter(
         (entry) => scopes.mayWrite(entry.author, entry) !== next.mayWrite(entry.author, entry),
       );
@@ -323,11 +427,25 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       if (moved.length > 0) showChanges(moved.map(scoped));
     },
     scopes: () => scopes,
-    whenEmbedded: textVectors.whenKnown,
+    reopen(entities) {
+      const places = entities.flatMap((entity) => texts.placesOf(entity));
+      const entries = places.flatMap(({ author, key }) => replica.entry(author, key) ?? []);
+      if (entries.length > 0) showChanges(entries.map(scoped));
+    },
+    sealsInRow(row) {
+      const frame = readRow(row, core.mesh, id, hash);
+      return frame === undefined ? [] : sealsIn(frame);
+    },
+    viewAt: (atMs) =>
+      new EarlierView(
+        { present: graph.view, history: history(), open: (change) => texts.open(scoped(change)) },
+        atMs,
+      ),
     close() {
       for (const author of writers.keys()) give({ type: 'close-writer', author });
       writers.clear();
-      textVectors.stop();
+      search.stop();
+      file?.commitAfterLog();
       isClosed = true;
     },
   };

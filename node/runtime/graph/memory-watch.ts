@@ -21,6 +21,8 @@ export type WatchedEffect = Extract<GraphEffect, { type: 'notify' | 'call-for-he
 export interface MemoryWatch {
   /** Subscribes to graph changes. The caller must have validated `filter`. */
   subscribe(agent: Did, subscription: string, space: MemorySpace, filter: object): void;
+  /** Renews the subscriptions of a space that was opened again. */
+  resubscribe(space: MemorySpace): void;
   /** Subscribes to new updates of one document. */
   subscribeDocument(agent: Did, subscription: string, id: SpaceId, document: string): void;
   unsubscribe(agent: Did, subscription: string, spaces: Iterable<MemorySpace>): void;
@@ -41,7 +43,8 @@ export function createMemoryWatch({
   isMember,
   speaker,
 }: MemoryWatchComponents): MemoryWatch {
-  const names = new Set<string>();
+  /** The filter of each graph subscription, by name and space. */
+  const names = new Map<string, Map<SpaceId, object>>();
   /** `<space> <document>`, by subscription. */
   const documentOf = new Map<string, string>();
 
@@ -102,17 +105,22 @@ export function createMemoryWatch({
   }
 
   return {
-    subscribe(agent, subscription, { tellGraph }, filter) {
+    subscribe(agent, subscription, { id, tellGraph }, filter) {
       const name = nameOf(agent, subscription);
       tellGraph({ type: 'subscribe', subscription: name, filter: filter as never });
-      names.add(name);
+      names.set(name, (names.get(name) ?? new Map()).set(id, filter));
+    },
+    resubscribe({ id, tellGraph }) {
+      for (const [subscription, filters] of names)
+        if (filters.has(id)) tellGraph({ type: 'subscribe', subscription, filter: filters.get(id)! });
     },
     subscribeDocument: (agent, subscription, id, document) =>
       void documentOf.set(nameOf(agent, subscription), `${id} ${document}`),
     unsubscribe: (agent, subscription, spaces) => end(nameOf(agent, subscription), spaces),
     forget(agent, spaces) {
       const all = [...spaces];
-      for (const name of [...names, ...documentOf.keys()]) if (name.startsWith(`${agent} `)) end(name, all);
+      for (const name of [...names.keys(), ...documentOf.keys()])
+        if (name.startsWith(`${agent} `)) end(name, all);
     },
     onDocuments: notifyDocuments,
     onGraph(id, effect) {

@@ -11,7 +11,9 @@ import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { renderError } from '../presence/index.ts';
-import { type EditMessage, prepareEdit } from './memory-edits.ts';
+import type { EraseRequests, EraseRequestsComponents } from './erasure/erase-requests.ts';
+import { type SealComponents, sealClaim } from './erasure/seal-claim.ts';
+import { type EditMessage, type Prepared, prepareEdit } from './memory-edits.ts';
 import type { createMemoryExchange } from './memory-exchange.ts';
 import {
   documentSubscriptionSchema,
@@ -22,16 +24,16 @@ import {
 } from './memory-queries.ts';
 import { restrictAnswer } from './memory-reading.ts';
 import { type ChangeMembers, changeScopes } from './memory-scopes.ts';
-import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-semantic-search.ts';
+import { answerQuestion, prepareAnswer } from './memory-semantic-search.ts';
 import { readShared } from './memory-shared.ts';
 import type { EditOutcome, MemorySpace } from './memory-space.ts';
-import type { createVouchers } from './memory-vouchers.ts';
 import type { createMemoryWatch } from './memory-watch.ts';
 
-interface MemoryParts extends SemanticSearchComponents {
+interface MemoryParts extends SealComponents {
   readonly core: PeerCore;
   readonly spaces: ReadonlyMap<SpaceId, MemorySpace>;
-  readonly vouchers: ReturnType<typeof createVouchers>;
+  readonly eraseRequests: EraseRequests;
+  readonly write: EraseRequestsComponents['write'];
   readonly exchange: ReturnType<typeof createMemoryExchange>;
   readonly watch: ReturnType<typeof createMemoryWatch>;
   readonly changeMembers: ChangeMembers;
@@ -46,7 +48,7 @@ const answersMax = 1_000;
 
 /** Creates the request handler. The handler returns false for a message that is not for the knowledge graph. */
 export function serveMemory(components: MemoryParts): (agent: LocalAgent, message: EdgeMessage) => boolean {
-  const { core, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } = components;
+  const { core, spaces, write, exchange, watch, membersOf, enter, mayFollow, holders } = components;
   return serve;
 
   function serve(agent: LocalAgent, message: EdgeMessage): boolean {
@@ -54,11 +56,12 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
       case 'claim':
       case 'attest':
       case 'relate':
-      case 'retract':
       case 'deposit':
       case 'amend':
       case 'document':
         return writeEdit(agent, message);
+      case 'retract':
+        return message.erase === true ? eraseClaim(agent, message) : writeEdit(agent, message);
       case 'scope':
         return writeScope(agent, message);
       case 'sync':
@@ -97,12 +100,22 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
       const text = `The policy of the space does not let this agent write ${outside.key.slice(0, 200)}.`;
       return fail(agent, { code: 'AMP-1721', message: text, path: '' }, request);
     }
-    const key = agent.isHosted ? undefined : (agent.attachment.sessionKey as Did);
-    vouchers.admitAttachments([agent.attachment]);
-    const version = String(membersOf(space.id)?.version ?? 0);
-    space.edit(agent.did, key, version, prepared.value.edits, (outcome) =>
-      answerEdit(agent, space, message, prepared.value.entity, outcome),
+
+    const sealed =
+      message.type === 'claim' ? sealClaim(components, space, prepared.value, message.expiresAt) : prepared;
+    if (!sealed.ok) return fail(agent, sealed.refusal, request);
+
+    write(agent, space, sealed.value.edits, (outcome) =>
+      answerEdit(agent, space, message, sealed.value, outcome),
     );
+    return true;
+  }
+
+  function eraseClaim(agent: LocalAgent, { space, entity, request }: EdgeMessageOf<'retract'>): true {
+    components.eraseRequests.erase(agent, space as SpaceId, entity, (report) => {
+      if (!report.ok) fail(agent, report.refusal, request);
+      else if (request !== undefined) reply(agent, request, 'retract', { items: [report.value] }, true);
+    });
     return true;
   }
 
@@ -145,7 +158,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     agent: LocalAgent,
     space: MemorySpace,
     message: EditMessage,
-    entity: string,
+    { entity, isErasable }: Prepared,
     outcome: EditOutcome,
   ): void {
     const { request } = message;
@@ -155,7 +168,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     }
     if (request === undefined) return;
     const { epoch, seq } = outcome;
-    const written = { entity, epoch, seq };
+    const written = { entity, epoch, seq, isErasable };
     if (message.type !== 'amend') return reply(agent, request, message.type, { items: [written] }, true);
     // The view has applied the edit by the time the commit completes.
     core.turn.afterCommit(() => {
@@ -187,19 +200,24 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     const limit = Math.min(message.limit ?? 100, answersMax);
     const isWhole = space.scopes().mayReadAll(agent.did);
     const question = { what, filter, text, limit: isWhole ? limit : answersMax, nowMs: core.clock.nowMs() };
-    const answerNow = (): void => {
+    const answerNow = (modelVector?: Int8Array): void => {
+      // The space may have been closed while the model worked.
+      if (spaces.get(space.id) !== space) return core.turn.afterCommit(() => runQuery(agent, message, what));
+
       const shown = restrictAnswer(
-        answerQuestion(components, space, question),
+        answerQuestion(space, { ...question, modelVector }),
         what,
         filter,
         space.scopes(),
         agent.did,
       );
       if (!shown.ok) return void fail(agent, shown.refusal, request);
-      const answer = { ...shown.value, items: shown.value.items.slice(0, isWhole ? undefined : limit) };
+      const { items, explain } = shown.value;
+      const isCut = !isWhole && items.length > limit;
+      const answer = isCut ? { items: items.slice(0, limit), explain: { ...explain, isCut } } : shown.value;
       reply(agent, request, what, answer, isComplete(space));
     };
-    prepareAnswer(components, space, question, answerNow);
+    prepareAnswer(space, question, answerNow);
     return true;
   }
 

@@ -58,7 +58,7 @@ export class PermissionService {
     if (graphWrites.has(message.type) && this.#parts.core.privateSpaces.covers({ space: spaceOf(message) }))
       return refuse(
         'AMP-1212',
-        'A private job has no knowledge graph, because claims cannot be erased.',
+        'A private job has no knowledge graph, because its signed edits cannot be erased.',
         'space',
       );
     if (message.type === 'query') return authorize(access, `query ${message.what}`, standing);
@@ -102,6 +102,9 @@ function spaceOf(message: EdgeMessage | Draft): unknown {
       return message.what === 'space' ? (message.text ?? '') : message.filter?.space;
     case 'subscribe':
       return message.filter.space;
+    case 'retract':
+      // An erasure is written to the commons, also by a former member or an operator.
+      return message.erase === true ? 'commons' : message.space;
     case 'sync':
       return message.body.space;
     default:

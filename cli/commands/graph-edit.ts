@@ -1,0 +1,93 @@
+/** `ampmesh graph relate|path|erase`. */
+import type { Command } from 'commander';
+import { type ErasedClaim, openMemory } from '../../client/graph/index.ts';
+import { printableLine } from '../../protocol/printable.ts';
+import { asAgent } from '../as-agent.ts';
+import { exitCodes } from '../exit.ts';
+import { openPersonKey } from '../person-key.ts';
+import { json, note, print, table } from '../screen.ts';
+import { findEntity } from './graph-write.ts';
+import { addMemoryFlags, type MemoryFlags, shortEntity } from './memory-access.ts';
+
+export function addGraphEditing(graph: Command): void {
+  addMemoryFlags(graph.command('relate <from> <kind> <to>'))
+    .summary('link two entries by a relation, such as "supports", or a kind of your own like "works-at"')
+    .action(relate);
+  addMemoryFlags(graph.command('path <from> <to>'))
+    .summary('show a shortest path of relations between two entries. Exits with 1 if none is found')
+    .action(showPath);
+  addMemoryFlags(graph.command('erase <entity>'))
+    .summary(
+      'erase a claim on every node, as its author or an operator. Exits with 1 if the text is only hidden, or if a node has not confirmed',
+    )
+    .action(erase);
+}
+
+async function relate(from: string, kind: string, to: string, flags: MemoryFlags): Promise<void> {
+  await asAgent(flags, await openPersonKey(), async (agent) => {
+    const source = await findEntity(agent, flags, from);
+    const target = await findEntity(agent, flags, to);
+    const id = await openMemory(agent, flags.space).relate(kind, source.id, target.id);
+    print(flags.json === true ? json({ id, kind, from: source.id, to: target.id }) : id);
+  });
+}
+
+async function showPath(from: string, to: string, flags: MemoryFlags): Promise<void> {
+  await asAgent(flags, await openPersonKey(), async (agent) => {
+    const source = await findEntity(agent, flags, from);
+    const target = await findEntity(agent, flags, to);
+    const steps = await openMemory(agent, flags.space).path(source.id, target.id);
+
+    const isConnected = steps.length > 0 || source.id === target.id;
+    if (!isConnected) process.exitCode = exitCodes.failure;
+    if (flags.json === true) return print(json({ steps, isConnected, isCut: steps.isCut === true }));
+    if (!isConnected)
+      return print(steps.isCut ? 'No path was found before the search reached its limit.' : 'Not connected.');
+
+    print(
+      table(
+        ['from', 'relation', 'to'],
+        steps.map((step) => [shortEntity(step.from), step.kind, shortEntity(step.to)]),
+      ),
+    );
+  });
+}
+
+async function erase(entity: string, flags: MemoryFlags): Promise<void> {
+  const erased = await asAgent(
+    flags,
+    await openPersonKey(),
+    async (agent) => {
+      // A full id also names a claim that no query returns any more.
+      const id = entity.startsWith('did:') ? entity : (await findEntity(agent, flags, entity)).id;
+      return openMemory(agent, flags.space).erase(id);
+    },
+    'operator',
+  );
+
+  if (erased.outcome === 'hidden' || erased.unconfirmedNodes.length > 0) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json(erased));
+
+  print(`${erased.outcome} ${erased.entity}`);
+  for (const line of describeRemains(erased)) note(line);
+}
+
+function describeRemains({ outcome, olderNodes, unconfirmedNodes }: ErasedClaim): string[] {
+  const list = (nodes: ErasedClaim['olderNodes']) =>
+    nodes.map(({ did, name }) => printableLine(name ?? did)).join(', ');
+  const lines: string[] = [];
+
+  if (outcome === 'hidden')
+    lines.push(
+      'The claim has the plain format of release 0.6.0, so its text stays in the signed log on every disk. If it is a secret, change the secret.',
+    );
+  if (olderNodes.length > 0)
+    lines.push(
+      `These nodes run an older release, and keep what they have of the claim until they are upgraded: ${list(olderNodes)}.`,
+    );
+  if (unconfirmedNodes.length > 0)
+    lines.push(
+      `These nodes have not confirmed: ${list(unconfirmedNodes)}. An offline node follows when it is back. To check, repeat the command with the full id.`,
+    );
+  return lines;
+}

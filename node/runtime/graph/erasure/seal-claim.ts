@@ -1,0 +1,48 @@
+/** Chooses the format of a new claim, and replaces an erasable one by its stub. */
+import { parseUpdate, Refused, writeUpdate } from '../../../../crdt/frames/index.ts';
+import type { EntityBody } from '../../../../crdt/graph/index.ts';
+import { normalizeEdits } from '../../../../crdt/replica/index.ts';
+import { saltBytes } from '../../../../crdt/texts/index.ts';
+import { accept, type Checked, refuse } from '../../../../protocol/errors.ts';
+import type { PeerCore } from '../../core/index.ts';
+import type { GraphHost } from '../graph-host.ts';
+import type { Prepared } from '../memory-edits.ts';
+import type { MemorySpace } from '../memory-space.ts';
+import type { StoredTexts } from './stored-texts.ts';
+
+export interface SealComponents {
+  readonly core: PeerCore;
+  readonly host?: GraphHost | undefined;
+  readonly storedTexts: StoredTexts;
+}
+
+const emptyChain = { client: 0, endClock: 0, find: () => undefined };
+
+export function sealClaim(
+  { core, host, storedTexts }: SealComponents,
+  space: MemorySpace,
+  { edits, entity }: Prepared,
+  expiresAt: number | undefined,
+): Checked<Prepared> {
+  if (storedTexts.isErased(space.id, entity))
+    return refuse('AMP-1705', 'The claim with this id was erased. Choose another id.', 'claim.id');
+  if (expiresAt !== undefined && expiresAt <= core.clock.nowMs())
+    return refuse('AMP-1705', 'The expiry time has passed. Give it in Unix milliseconds.', 'expiresAt');
+
+  // A plain text would outlive its expiry time in the log, so such a claim is sealed even beside older nodes.
+  const isPlain =
+    expiresAt === undefined &&
+    host !== undefined &&
+    (host.writesPlainClaims || host.listOlderNodes().length > 0);
+  if (isPlain) return accept({ edits, entity, isErasable: false });
+
+  // Both formats have the limits of a frame.
+  const normal = normalizeEdits(edits);
+  if (!normal.ok) return refuse('AMP-1702', `Not written: ${normal.refusal.message}.`);
+  const parsed = parseUpdate(writeUpdate(emptyChain, normal.value)!);
+  if (parsed instanceof Refused) return refuse('AMP-1702', `Not written: ${parsed.reason}.`);
+
+  const { key, value } = normal.value[0]!;
+  const stub = space.texts.seal(entity, value as EntityBody, core.rng.bytes(saltBytes), expiresAt);
+  return accept({ edits: [{ key, value: stub }], entity, isErasable: true });
+}
