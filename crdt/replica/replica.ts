@@ -3,12 +3,14 @@
  * anti-entropy protocol. A frame affects only its own author's chain, so no peer can forge, erase, overwrite or block
  * another's writes.
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { Machine } from '../../protocol/machine.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
 import { loadAll } from './boot.ts';
+import { continueDownload } from './catch-up.ts';
 import { admitCheckpoint } from './checkpoints.ts';
 import { admitForkProof, shortenChain } from './forks.ts';
 import { admitFrame, retryParked } from './intake.ts';
@@ -43,7 +45,13 @@ import {
 
 export interface Replica extends Machine<ReplicaInput, ReplicaEffect> {
   /** Returns the current entries, by author and key. */
-  entries(): Iterable<EntryChange>;
+  entries(author?: Did): Iterable<EntryChange>;
+  /** The last write of a key, which may be its deletion. */
+  entry(author: Did, key: string): EntryChange | undefined;
+  /** Counts an author's current entries, up to `max`. */
+  countEntries(author: Did, max: number): number;
+  /** The authors that have a frame with a later timestamp. */
+  authorsAfter(atMs: number): readonly Did[];
   find(author: Did, key: string): EntryValue | undefined;
   /** Returns the head of every live chain, in the same order on every replica. */
   heads(): readonly Head[];
@@ -61,12 +69,15 @@ export function createReplica(components: ReplicaComponents, init: ReplicaInit):
   const state = new ReplicaState(components, init);
   return {
     step: (input) => step(state, input),
-    entries: () => entriesOf(state),
-    find: (author, key) => {
-      const known = state.authors.get(author);
-      const value = known === undefined ? undefined : findWinner(known, key)?.value;
-      return value === null ? undefined : value;
-    },
+    entries: (author) => entriesOf(state, author),
+    entry: (author, key) => entryOf(state, author, key),
+    countEntries: (author, max) =>
+      components.chains?.countKeys(author, max) ?? [...entriesOf(state, author).take(max)].length,
+    authorsAfter: (atMs) =>
+      [...state.authors.values()]
+        .filter(({ epochs }) => epochs.values().some((log) => !log.isSuperseded && log.lastAt > atMs))
+        .map(({ author }) => author),
+    find: (author, key) => entryOf(state, author, key)?.value,
     heads: () => headsOf(state),
     viewText: () => viewText(state),
     proofs: () => [...state.authors.values()].flatMap((author) => [...(author.proofs?.values() ?? [])]),
@@ -98,16 +109,19 @@ function isShellRequest({ type }: ReplicaEffect): boolean {
 function dispatch(state: ReplicaState, input: ReplicaInput): undefined {
   switch (input.type) {
     case 'start':
+      state.joinedAtMs = state.atMs;
       return loadAll(state, () => becomeReady(state));
     case 'loaded':
       return routeReadRows(state, input.request, input.rows);
     case 'frame-received':
       return admitFrame(state, input.frame, input.from);
     case 'page-received':
-      for (const frame of input.frames) admitFrame(state, frame, input.from);
-      if (input.frames.length > 0) continueRange(state, input.frames.at(-1)!, input.hasMore, input.from);
-      return;
+      if (input.frames.length === 0) return;
+      for (const frame of input.frames) admitFrame(state, frame, input.from, true);
+      continueRange(state, input.frames, input.hasMore, input.from);
+      return continueDownload(state, input.frames, input.from);
     case 'holder-up':
+      state.joinedAtMs = state.atMs;
       state.effects.push({ type: 'send-summary', to: input.node, summary: summarize(state) });
       return;
     case 'summary-received':
@@ -167,8 +181,15 @@ function applyMembership(state: ReplicaState): undefined {
   retryParked(state);
 }
 
-function* entriesOf(state: ReplicaState): Iterable<EntryChange> {
+function entryOf(state: ReplicaState, author: Did, key: string): EntryChange | undefined {
+  const known = state.authors.get(author);
+  const slot = known && findWinner(known, key);
+  return slot && { author, key, value: slot.value ?? undefined, mark: slot.mark };
+}
+
+function* entriesOf(state: ReplicaState, only?: Did): Generator<EntryChange> {
   for (const author of state.authors.values()) {
+    if (only !== undefined && author.author !== only) continue;
     for (const log of author.epochs.values()) {
       if (log.isSuperseded) continue;
       for (const slot of log.index.entries()) {
