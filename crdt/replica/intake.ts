@@ -7,22 +7,25 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import type { Frame } from '../frames/frame.ts';
+import type { Slot } from '../frames/grammar-index.ts';
+import { sealOf } from '../texts/seal.ts';
+import { fetchChain } from './catch-up.ts';
 import { applyCheckpoints } from './checkpoints.ts';
 import { type ChainProblem, EpochLog } from './epoch-log.ts';
 import { suspectFork } from './forks.ts';
 import { persistFrame } from './frame-rows.ts';
 import { park, unpark } from './parked-frames.ts';
 import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-state.ts';
-import { requestRange, touch } from './sync.ts';
+import { touch } from './sync.ts';
 
 /** Applies one verified frame, and then any buffered frames that were waiting for it. */
-export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId): undefined {
-  const author = judge(state, frame, from);
+export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId, isFetched = false): undefined {
+  const author = judge(state, frame, from, isFetched);
   if (author !== undefined) drain(state, author, frame.epoch);
 }
 
 /** Validates and applies a frame. Returns the author's state if the frame was applied. */
-function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | undefined {
+function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = false): AuthorState | undefined {
   const { settings } = state;
   if (frame.mesh !== settings.mesh || frame.space !== settings.space) return state.ignore('wrong-space');
   if (frame.at > state.atMs + limits.clockSkewMs) return state.ignore('from-the-future');
@@ -38,8 +41,9 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | u
   if (problem !== undefined) return answerProblem(state, log, frame, from, problem);
   const author = state.author(frame.author);
   const cost = frame.update.length + (log === undefined ? epochCostBytes : 0);
-  if (!state.spend(author, cost)) return state.ignore('over-quota');
-  return append(state, author, log, frame);
+  const isHistory = isFetched && frame.at <= state.joinedAtMs + limits.clockSkewMs;
+  if (!state.spend(author, cost, isHistory)) return state.ignore('over-quota');
+  return append(state, author, log, frame, isHistory ? 'historyAllowance' : 'allowance');
 }
 
 function findWritePermission(state: ReplicaState, frame: Frame): 'yes' | 'no' | 'unknown' {
@@ -58,7 +62,7 @@ function answerProblem(
 ): undefined {
   if (problem === 'gap') {
     park(state, frame, from, 'gap');
-    requestRange(state, from, frame.author, frame.epoch, (log?.seq ?? -1) + 1, frame.seq - 1);
+    fetchChain(state, from, frame.author, frame.epoch, frame.seq - 1);
     return;
   }
   if (problem === 'conflict' || problem === 'broken-chain')
@@ -71,8 +75,9 @@ function append(
   author: AuthorState,
   known: EpochLog | undefined,
   frame: Frame,
+  bucket?: 'allowance' | 'historyAllowance',
 ): AuthorState | undefined {
-  const log = known ?? new EpochLog(frame.author, frame.epoch, frame.key);
+  const log = known ?? state.createLog(frame.author, frame.epoch, frame.key);
   if (known === undefined) {
     log.cutAt = state.components.membership.cutAt(frame.author, frame.epoch);
     if (frame.seq > log.limit) return state.ignore('removed');
@@ -81,11 +86,25 @@ function append(
   if (slots instanceof Refused) return state.ignore(`grammar-${slots.reason}`);
   if (known === undefined) author.epochs.set(log.epoch, log);
   state.effects.push(persistFrame(frame, state.components.hash));
+
+  // The sizes of sealed texts are known only now. A debt delays the author's next frames.
+  const textBytes = reportStubs(state, author, slots);
+  if (bucket !== undefined) author[author[bucket] >= textBytes ? bucket : 'allowance'] -= textBytes;
+
   state.lastAt = Math.max(state.lastAt, frame.at);
   touch(state, log);
   state.reportChanges(author, slots);
   applyCheckpoints(state, author);
   return author;
+}
+
+/** Returns the size of the stubs' texts. */
+function reportStubs(state: ReplicaState, { author }: AuthorState, slots: readonly Slot[]): number {
+  const stubs = slots.filter(({ value }) => sealOf(value) !== undefined);
+  if (stubs.length === 0) return 0;
+
+  state.effects.push({ type: 'stubs-added', entries: stubs.map((slot) => ({ ...slot, author })) });
+  return stubs.reduce((sum, { value }) => sum + sealOf(value)!.bytes, 0);
 }
 
 /** Applies the buffered frames that now continue the chain. */

@@ -1,5 +1,5 @@
 /** A team of three, set up with ordinary commands. Each kind of protected data has a marker, which must never reach Bob. */
-import { readDisk } from './read-disk.ts';
+
 import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,6 +18,7 @@ import {
 import { until } from '../harness/nodes.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { type HeldServer, useScene } from '../sharing/scene.ts';
+import { readDisk } from './read-disk.ts';
 import { walkingCommands } from './sending-commands.ts';
 
 const scene = useScene();

@@ -1,8 +1,9 @@
 /** Why `ask` does not use the record of pairs. Full peers in virtual time; docs/benchmarks.md has the result. */
-import { createTeamHistory, type TeamHistory } from '../../discovery/learning/index.ts';
+
 import { expect, test } from 'vitest';
 import { meanOf } from '../../analysis/statistics.ts';
-import { rateAnswer } from '../../client/index.ts';
+import { type Did, rateAnswer } from '../../client/index.ts';
+import { createTeamHistory, type TeamHistory } from '../../discovery/learning/index.ts';
 import { type SelectionPolicy, selectAgents } from '../../protocol/selection/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { type Call, copiesOf, inTeamWorld, quoted, task } from '../team-answers/team-world.ts';
@@ -22,7 +23,7 @@ function selectByPairs(history: TeamHistory, weight: number): SelectionPolicy {
     const alone = selectAgents(candidates);
     const lead = alone.indexOf(Math.max(...alone));
     const paired = candidates.map(
-      ({ name }, at) => alone[at]! * (1 + weight * history.synergy(kind, candidates[lead]!.name, name, 0)),
+      ({ name }, at) => alone[at]! * (1 + weight * history.synergy(kind, candidates[lead]!.name as Did, name as Did, 0)),
     );
     return paired.with(lead, Math.max(...paired) * 1.001);
   };
@@ -32,7 +33,8 @@ function recordTeam(history: TeamHistory, id: string, names: readonly string[], 
   const members = names.map((agent) => ({ agent, skills: [], score }));
   const style = { source: 'rating', talk: 'direct', proposals: 'shared' } as const;
   const body = { asker: 'user', coalition: id, kind, at: 0, score, members, ...style };
-  history.step({ type: 'play-received', atMs: 0, play: { id, bytes: new Uint8Array(1), body } });
+  // The record never leaves this test, so it is unsigned, and names stand for DIDs.
+  history.step({ type: 'play-received', atMs: 0, play: { id, bytes: new Uint8Array(1), body } as never });
 }
 
 /** The lead gives a part to the first other agent on its roster. */

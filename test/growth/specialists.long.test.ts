@@ -1,9 +1,10 @@
 /** `agent serve --propose` in a stream of requests. The requests are model-written, and no threshold was chosen on them. */
-import * as z from 'zod';
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import * as z from 'zod';
 import {
   type AskInit,
   ask,

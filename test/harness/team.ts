@@ -39,7 +39,9 @@ export const teamFacts = {
 } as const;
 
 /** Resolves when the folders, the model and the agent serve. `scripts` adds shared models, or replaces `citing`. */
-export async function startTeam(init: Pick<ModelServerInit, 'scripts'> & { readonly command?: string } = {}): Promise<Team> {
+export async function startTeam(
+  init: Pick<ModelServerInit, 'scripts'> & { readonly command?: string } = {},
+): Promise<Team> {
   const scripts = { citing: citeAll, ...init.scripts };
   const llm = await startModelServer({ scripts });
 

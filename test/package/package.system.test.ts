@@ -2,7 +2,7 @@
  * The package as people install it: packed from a clean copy, unpacked into an empty folder, and used there.
  * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
-import { testWeek } from './week.ts';
+
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -24,6 +24,7 @@ import { isLong } from '../tiers.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
 import { expectReadmeWorks } from './readme.ts';
 import { expectUpgradeInPlace } from './upgrade-in-place.ts';
+import { testWeek } from './week.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-package-'));

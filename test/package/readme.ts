@@ -33,7 +33,12 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   const demo = { cwd: installed, staysUp: true };
   // `.ci/run` runs it.
   take('npm test');
-  await type(first, take('npm start'), /ops\/network.*└ notes.*└ logs.*└ inventory.*└ network.*Ctrl-C ends it/s, demo);
+  await type(
+    first,
+    take('npm start'),
+    /ops\/network.*└ notes.*└ logs.*└ inventory.*└ network.*Ctrl-C ends it/s,
+    demo,
+  );
   await type(first, take('npm start -- swarm'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
   await type(first, take('npm start -- company'), /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);
 

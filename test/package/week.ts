@@ -3,7 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client/index.ts';
+import {
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  type RunningAgent,
+  startAgents,
+} from '../../client/index.ts';
 import { readDisk } from '../access/read-disk.ts';
 import { type MockWindow, openMockWindow, untilText } from '../assistants/mock-window.ts';
 import { pitfall, projectOf } from '../assistants/two-machines.ts';
@@ -36,7 +42,9 @@ export function testWeek(command: string): void {
     return said;
   }
 
-  async function endDay(machines: readonly ServiceMachine[] = [team.office, team.gpu, team.laptop]): Promise<void> {
+  async function endDay(
+    machines: readonly ServiceMachine[] = [team.office, team.gpu, team.laptop],
+  ): Promise<void> {
     for (const machine of machines)
       await expect.poll(() => machine.try('status'), { interval: 2_000 }).toMatchObject({ code: 0 });
 
@@ -89,7 +97,10 @@ export function testWeek(command: string): void {
       await machine.run('mcp', 'install', 'claude', '--share', 'lessons,graph', '--yes');
       windows.push(await openMockWindow(machine));
     }
-    appendFileSync(join(gpu.home, 'logs/shop.log'), log('ERROR job inv-58213 read the clock of 10.4.0.17 password=zqlog7x'));
+    appendFileSync(
+      join(gpu.home, 'logs/shop.log'),
+      log('ERROR job inv-58213 read the clock of 10.4.0.17 password=zqlog7x'),
+    );
     office.write('handbook/hosts.md', '10.4.0.17 stands in Lisbon.\n');
 
     const fix = 'It began with job inv-58213. Sign in with password=zqlesson7x to see it.';
@@ -132,7 +143,8 @@ export function testWeek(command: string): void {
     office.write('handbook/doors.md', 'The front door opens with the word marzipan.\n');
     await owner.untilOutput(/marzipan/, 'search', 'front door');
 
-    for (const shell of [colleague, laptop]) expect((await shell.try('search', 'front door')).said).not.toContain('marzipan');
+    for (const shell of [colleague, laptop])
+      expect((await shell.try('search', 'front door')).said).not.toContain('marzipan');
     expect(await fileNote()).toBe('v2 note 5');
     await endDay([office, gpu]);
   });

@@ -12,7 +12,7 @@ export const proposerName = `${autoscalerPrefix}proposals`;
 /** It has no text, because any agent can take that name. The real one has heard the broadcast. */
 export const requestReportSchema = z.object({
   /** Absent for a bad rating, which counts only if its space was reported before. */
- digest: z.string().optional(),
+  digest: z.string().optional(),
   isMet: z.boolean(),
   space: z.string().optional(),
 });
@@ -20,7 +20,10 @@ export const requestReportSchema = z.object({
 /** The job has just read the list of agents. */
 const listAgeMsMax = 500;
 
-export async function tellProposer(agent: Agent, content: z.infer<typeof requestReportSchema>): Promise<void> {
+export async function tellProposer(
+  agent: Agent,
+  content: z.infer<typeof requestReportSchema>,
+): Promise<void> {
   const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   for (const { did, name, isOnline } of items as readonly AttachedAgent[])
     if (isOnline && name === proposerName) await agent.send({ type: 'answer', to: did, content });
@@ -37,7 +40,9 @@ export async function reportRequest(
 
   async function send(isMet: boolean, space?: string): Promise<void> {
     if (!agent.isUp || init.signal?.aborted === true) return;
-    await tellProposer(agent, { digest: digestText(init.query), isMet, ...(space && { space }) }).catch((problem: unknown) => init.onProblem?.(problem));
+    await tellProposer(agent, { digest: digestText(init.query), isMet, ...(space && { space }) }).catch(
+      (problem: unknown) => init.onProblem?.(problem),
+    );
   }
 
   try {

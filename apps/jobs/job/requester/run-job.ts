@@ -22,7 +22,13 @@ import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, countNeededBids, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, findOtherSources, isPassageOffer, isOutsideFolders, type Team } from './choose-team.ts';
+import {
+  checkTeamOptions,
+  findOtherSources,
+  isOutsideFolders,
+  isPassageOffer,
+  type Team,
+} from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
