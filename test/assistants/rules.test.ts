@@ -11,6 +11,7 @@ import { createMemoryStore } from '../../client/index.ts';
 import { hookInputSchema, listEditedPaths } from '../../server/assistants/adapters/adapter.ts';
 import { codex } from '../../server/assistants/adapters/codex.ts';
 import { readConsent } from '../../server/assistants/consent.ts';
+import { chooseNotes } from '../../server/assistants/notes/choose-notes.ts';
 import { listQueries } from '../../server/assistants/notes/hint-rule.ts';
 import { checkCitations, cite } from '../../server/assistants/notes/lesson.ts';
 import { findWorkspace } from '../../server/assistants/workspace.ts';
@@ -165,4 +166,13 @@ test.each([
   expect(
     createClassifier()([{ file: 's1.jsonl', path, bytes: statSync(path).size, modifiedAtMs: Date.now() }]),
   ).toEqual([]);
+});
+
+test('a note about the query comes before a long one that only mentions its words', () => {
+  const long = {
+    score: 0.62,
+    text: 'Release notes: invoice, vouchers, parcels, rounding, labels, printers, tariffs and warehouses',
+  };
+  const short = { score: 0.6, text: 'Rounding of invoices' };
+  expect(chooseNotes('invoice rounding', [long, short, { score: 0.1, text: 'Tea' }])).toEqual([short, long]);
 });

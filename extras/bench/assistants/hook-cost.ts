@@ -1,7 +1,7 @@
 /** The CPU time of a hook and of the MCP server that answers it, against an empty Node.js process. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, mkdirSync, readFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -32,6 +32,8 @@ export async function measureHookCost(
 
   const cwd = join(folder, 'project');
   mkdirSync(cwd);
+  const emptyScript = join(folder, 'empty.cjs');
+  writeFileSync(emptyScript, '');
   for (const words of [
     'init',
     '-c user.name=bench -c user.email=bench@example.com commit --allow-empty -m start',
@@ -68,7 +70,7 @@ export async function measureHookCost(
 
     const serverBeforeMs = readCpuMs([server.pid!]);
     for (let at = 0; at < runCount; at++) {
-      run(['-e', ''], {}, empty);
+      run([emptyScript], {}, empty);
       run(args, { session_id: 'bench', ...input }, own);
     }
     const serverMs = (readCpuMs([server.pid!]) - serverBeforeMs) / runCount;

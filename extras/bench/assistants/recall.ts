@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { wilsonInterval } from '../../../analysis/intervals.ts';
 import { type Agent, openMemory } from '../../../client/index.ts';
+import { chooseNotes } from '../../../server/assistants/notes/choose-notes.ts';
 import { leadMin, listQueries, measureLead } from '../../../server/assistants/notes/hint-rule.ts';
 import { digestOf } from '../../../server/assistants/notes/lesson.ts';
 import { toClaim } from '../../../server/assistants/notes/lesson-claims.ts';
-import { shownScoreMin } from '../../../server/assistants/notes/note-tools.ts';
 import { recall } from '../../../server/assistants/notes/recall.ts';
 import type { startOwnerMesh } from '../documents/owner-mesh.ts';
 import { atLeast, atMost, type BenchPart, round } from '../report.ts';
@@ -56,7 +56,7 @@ export async function measureRecall(
       if (query === undefined) return [];
       const found = await recall(agent, query, { workspace: { root: mesh.folder }, folders });
       if (found.gaps.length > 0) throw new Error(found.gaps.join(' '));
-      return found.notes.filter(({ score }) => score >= shownScoreMin);
+      return found.notes;
     }
 
     const outcomes: Outcome[] = [];
@@ -64,11 +64,13 @@ export async function measureRecall(
       const wanted = digests.get(match ?? '');
       const [query] = listQueries(text);
       const found = await search(query ?? text);
-      const scores = found.map(({ id, score }) => `${score.toFixed(3)}${id === wanted ? '*' : ''}`);
+      const scores = found.map(({ id, score }) => `${id}=${score.toFixed(3)}${id === wanted ? '*' : ''}`);
       progress?.(`${match === null ? 'new' : 'repeat'}: ${scores.join(' ')}`);
       outcomes.push({
         isRepeat: match !== null,
-        isInTopThree: found.slice(0, 3).some(({ id }) => id === wanted),
+        isInTopThree: chooseNotes(query ?? text, found)
+          .slice(0, 3)
+          .some(({ id }) => id === wanted),
         isFirst: wanted !== undefined && found[0]?.id === wanted,
         lead: query === undefined ? 0 : measureLead(found),
       });

@@ -1,5 +1,5 @@
 /** When a note matches clearly enough for a hint. `ampmesh bench assistants` measures the rule. */
-import { listTerms } from '../../../apps/documents/host/search/words.ts';
+import { countTerms } from '../../../apps/documents/host/search/count-terms.ts';
 
 /** Among many notes, some note always scores well. So the best must lead the second by this much. */
 export const leadMin = 0.16;
@@ -9,7 +9,7 @@ const secondScoreMin = 0.25;
 const termsMin = 5;
 const queryChars = 500;
 
-export const isSubstantial = (text: string) => listTerms(text).size >= termsMin;
+export const isSubstantial = (text: string) => countTerms(text).size >= termsMin;
 
 /** How far the best of these notes is ahead. They must be sorted, and hold no copies. */
 export function measureLead([best, second]: readonly { readonly score: number }[]): number {

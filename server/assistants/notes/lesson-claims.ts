@@ -30,9 +30,7 @@ export async function listPublished(agent: Agent, limit: number, query?: string)
   const text = query?.slice(0, queryCharsMax).toWellFormed();
   const filter = { space: 'commons', types: ['solution'], predicate };
   const { items } = await agent.askNode({ type: 'query', what: 'graph', filter, text, limit });
-  return (items as readonly (Known & { readonly score?: number })[]).filter(
-    ({ status }) => status !== 'retracted',
-  );
+  return (items as readonly Known[]).filter(({ status }) => status !== 'retracted');
 }
 
 export function isDisputed(claim: Known | undefined, reader?: string): boolean {

@@ -1,4 +1,5 @@
 /** The MCP tools for team memory. They need the assistant's disk, so only `ampmesh mcp` on stdio offers them. */
+
 import * as z from 'zod';
 import { goodScore } from '../../../apps/documents/client/passage.ts';
 import { maskCredentials } from '../../../apps/host/release/credentials.ts';
@@ -8,6 +9,7 @@ import { fenceText } from '../../../protocol/fence.ts';
 import { assistantTag } from '../../../protocol/own-marks.ts';
 import type { McpCall, McpTool } from '../../mcp/mcp-call.ts';
 import { awaitReceipt } from '../../mcp/tools.ts';
+import { chooseNotes } from './choose-notes.ts';
 import { citationsMax, withoutDigests } from './lesson.ts';
 import { listNoteFolders, type Note } from './recall.ts';
 import { listOwnFolder, type TeamMemory } from './team-memory.ts';
@@ -15,10 +17,6 @@ import { listOwnFolder, type TeamMemory } from './team-memory.ts';
 const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
 const words = (max: number) => z.string().trim().min(1).max(max).optional();
 const noteId = z.string().regex(/^\w+$/).max(64).optional();
-
-const shownMax = 5;
-/** Lower than for documents, because an error message has many words that no note repeats. */
-export const shownScoreMin = 0.25;
 
 export function createNoteTools(memory: TeamMemory): Readonly<Record<string, McpTool>> {
   return {
@@ -36,7 +34,7 @@ export function createNoteTools(memory: TeamMemory): Readonly<Record<string, Mcp
         if (query === undefined) throw new AmpError('AMP-1502', 'Give `query`, `question` or `id`.');
 
         const { notes, gaps } = await memory.search(query, 'requested');
-        const shown = notes.filter(({ score }) => score >= shownScoreMin).slice(0, shownMax);
+        const shown = chooseNotes(query, notes);
         const isAnswered = shown.some(({ state, score }) => state === 'valid' && score >= goodScore);
         return [
           ...(shown.length === 0 ? ['No note matches.'] : shown.map(describeNote)),
