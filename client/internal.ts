@@ -2,7 +2,7 @@
  * The private names of `client/` that the applications in `apps/` may use. They carry no compatibility promise.
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
-export { type IncomingCall, Limiter } from './calls/index.ts';
+export { encodeValue, type IncomingCall, Limiter } from './calls/index.ts';
 export {
   actOnlyForOthers,
   describeMissing,
@@ -38,7 +38,7 @@ export {
   openApprovals,
   type QueuedQuestion,
 } from './decisions/index.ts';
-export { aFunction, checkOptions } from './define/index.ts';
+export { aFunction, checkOptions, openUntypedCaller } from './define/index.ts';
 export { createChecker, untilAnswered } from './graph/index.ts';
 export { maskSecrets } from './mask-secrets.ts';
 export { fetchModels, type OpenAiAccess, startOwnLead } from './models/index.ts';

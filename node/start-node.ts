@@ -46,6 +46,7 @@ import {
 } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
+import { answerAnyApproval, listCallApprovals } from './runtime/all-approvals.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
 import { isBeaconPublication } from './runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
@@ -388,8 +389,10 @@ async function startOn(
       }),
       metrics: metrics.render,
       resend: (id) => peer.delivery.resend(id),
+      noteHeartbeat: (id) => peer.keeping.made?.noteHeartbeat(id) === true,
+      listCallApprovals: () => listCallApprovals(peer),
       answerApproval: (id, { verdict, option, reason }, by) =>
-        peer.approvals.answer(id, {
+        answerAnyApproval(peer, id, {
           verdict,
           by,
           ...(option === undefined ? {} : { option }),

@@ -14,6 +14,7 @@ export async function openIntegrations(host: IntegrationHost): Promise<Integrati
         atFirstCall(async () => (await import('./openai/http.ts')).openOpenAiIntegration(callers)),
       ),
     ),
+    skills: atFirstCall(async () => (await import('./skills/http.ts')).openSkillsIntegration(callers, host)),
     lead: atFirstCall(async () => (await import('./callers/own-lead.ts')).openLeadIntegration(callers, host)),
     pageFiles: atFirstCall(async () => (await import('./web-api/files.ts')).openPageFiles()),
     page: atFirstCall(async () =>

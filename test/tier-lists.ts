@@ -96,6 +96,7 @@ export const slowFiles = [
   'test/sim-peers/network-cost.test.ts',
   'test/sim-peers/own-swarm.test.ts',
   'test/sim-peers/peer-log.test.ts',
+  'test/state/kills.test.ts',
   'test/state/seeds.test.ts',
   'test/swarm/swarm.test.ts',
   'test/team-answers/cases.test.ts',

@@ -1,4 +1,5 @@
 /** The test mesh: starts agents on simulated nodes, and injects faults. */
+
 import * as z from 'zod';
 import { type AgentKey, createAgentKey, type NodeAddress, sleep } from '../client/connection/index.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type StartAgentsInit,
   startAgents,
 } from '../client/define/index.ts';
+import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approvals.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
@@ -179,12 +181,18 @@ async function openMesh(
     );
   }
 
-  function answerFirst(verdict: 'approve' | 'deny'): string | undefined {
+  async function answerFirst(verdict: 'approve' | 'deny'): Promise<string | undefined> {
     for (const { peer } of world.places) {
       const asked = peer?.approvals.list().findLast(({ answer }) => answer === undefined);
       if (asked !== undefined && peer?.approvals.answer(asked.id, { verdict }).ok) return asked.question;
     }
-    return undefined;
+
+    const { peer } = world.places.find((place) => place.peer !== undefined) ?? {};
+    const stored = peer && (await listCallApprovals(peer));
+    const oldest = stored?.ok ? stored.value.at(-1) : undefined;
+    return oldest && (await answerAnyApproval(peer!, oldest.id, { verdict })).ok
+      ? oldest.question
+      : undefined;
   }
 
   for (const { index } of world.places) world.boot(index);

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
-import { readView, request } from '../../node/local/node-client.ts';
+import { request } from '../../node/local/node-client.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -155,6 +155,11 @@ async function findOne(node: NodeAccess, id: string): Promise<PendingApproval> {
   );
 }
 
-function readApprovals(node: NodeAccess): Promise<readonly PendingApproval[]> {
-  return readView(node, '/approvals');
+async function readApprovals(node: NodeAccess): Promise<readonly PendingApproval[]> {
+  const response = await request(node, '/approvals', {});
+  if (response.headers.has('x-amp-incomplete'))
+    note(
+      'Warning: The approvals of calls with a key are missing, because the keepers do not answer. See "ampmesh queue keepers".',
+    );
+  return (await response.json()) as PendingApproval[];
 }

@@ -23,6 +23,7 @@ import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { addKeyCommands } from '../jobs/state-keys.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
@@ -243,6 +244,7 @@ export function addQueueCommand(program: Command): void {
     .addOption(new Option('--open', 'remove the audience and the daily budget').conflicts(['with', 'daily']))
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
+  addKeyCommands(parent);
   addKeepersCommand(parent);
 }
 

@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { describeLeft, describeLimit, describeReset } from '../../protocol/model-budgets.ts';
 import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/shared-models.ts';
+import type { SkillFlags } from '../call-skill.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
@@ -71,12 +72,18 @@ export function addSharingCommands(program: Command): void {
     )
     .action(listTools);
   addNodeFlags(tools.command('call'))
-    .argument('<id>', 'SERVER/NAME')
-    .argument('[arguments]', 'a JSON object', '{}')
-    .summary('call a shared tool')
+    .argument('<id>', 'SERVER/NAME, or the name of a skill')
+    .argument('[arguments]', 'a JSON object, or the text for a skill without an input schema')
+    .option('--key <key>', 'for a skill with state: the key whose state it gets')
+    .option('--delay <time>', 'with --key: begin after this time, such as 30s or 2d')
+    .option('--idempotency-key <text>', 'with --key: a repetition gets the outcome of the first call')
+    .option('--detach', "with --key: print the call's id as soon as it is stored")
+    .option('--timeout <time>', 'deadline for a skill (default: 60s, not counting long waits)')
+    .option('--environment <name>', 'environment of the skill, such as staging')
+    .summary('call a shared tool or a skill')
     .addHelpText(
       'before',
-      `Examples:\n  ampmesh tools call tickets/create '{"title": "The printer is down"}'\n`,
+      `Examples:\n  ampmesh tools call tickets/create '{"title": "The printer is down"}'\n  ampmesh tools call chat Hello --key ada\n`,
     )
     .action(call);
   addToolFlags(addForegroundFlags(tools.command('share')))
@@ -219,13 +226,18 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
   });
 }
 
-async function call(id: string, text: string, flags: NodeChoice): Promise<void> {
-  const input = await (async () => JSON.parse(text))().catch(() => undefined);
+async function call(id: string, text: string | undefined, flags: SkillFlags): Promise<void> {
+  const cancelled = new AbortController();
+  const reason = flags.key === undefined ? 'The call was cancelled.' : 'The command was interrupted.';
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
+
+  const { key, delay, idempotencyKey, detach, timeout, environment } = flags;
+  if (!id.includes('/') || (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment) !== undefined)
+    return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
+
+  const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
   if (typeof input !== 'object' || input === null || Array.isArray(input))
     throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"NAME": "value"}'.`);
-  const cancelled = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM'])
-    process.once(signal, () => cancelled.abort(new Error('The call was cancelled.')));
   await withAgent(flags, async (agent) => {
     const { callTool, toText } = await import('../../client/tools/index.ts');
     const result = await callTool(agent, id, input, {

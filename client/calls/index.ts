@@ -11,5 +11,5 @@ export { CallRefusal, describeError, failureOf, type Outcome, ReportedError } fr
 export type { CallRoute, Replica } from './failover.ts';
 export type { IncomingCall } from './incoming-calls.ts';
 export { Limiter, type Place } from './limiter.ts';
-export type { CallRequest } from './outgoing-calls.ts';
+export { type CallRequest, startSpan } from './outgoing-calls.ts';
 export { encodeValue, fromBase64, packValue, parseFrame, unpackValue } from './values.ts';

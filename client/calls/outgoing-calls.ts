@@ -16,7 +16,8 @@ import { delayMsMax } from './incoming-calls.ts';
 import type { CallLink } from './link.ts';
 import { unpackValue } from './values.ts';
 
-export interface CallRequest extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential'> {
+export interface CallRequest
+  extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'step'> {
   readonly value: unknown;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -184,8 +185,7 @@ export function openOutgoingCalls(link: CallLink) {
     one.instance = one.isIdempotent ? undefined : worker.instance;
     one.sentAt = one.quietSince = Date.now();
     const [oldest] = worker.sent.set(one.id, one).values();
-    const [, traceId = randomHex() + randomHex() + randomHex() + randomHex(), parentSpan, flags = '01'] =
-      traceparent?.split('-') ?? [];
+    const { trace, parentSpan } = startSpan(traceparent);
     link.send({
       type: 'call',
       id: one.id,
@@ -199,7 +199,8 @@ export function openOutgoingCalls(link: CallLink) {
       checked,
       chooser,
       credential,
-      trace: `00-${traceId}-${randomHex()}${randomHex()}-${flags}`,
+      step: request.step,
+      trace,
       parentSpan,
     });
   }
@@ -377,3 +378,10 @@ export function openOutgoingCalls(link: CallLink) {
 }
 
 export type OutgoingCalls = ReturnType<typeof openOutgoingCalls>;
+
+/** Returns the W3C `traceparent` of a new span, and the id of its parent. */
+export function startSpan(traceparent: string | undefined) {
+  const [, traceId = randomHex() + randomHex() + randomHex() + randomHex(), parentSpan, flags = '01'] =
+    traceparent?.split('-') ?? [];
+  return { trace: `00-${traceId}-${randomHex()}${randomHex()}-${flags}`, parentSpan };
+}

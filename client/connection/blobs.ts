@@ -14,6 +14,8 @@ export interface BlobClient {
   get(file: Pick<FileReference, 'sha256'>, from?: string): Promise<Uint8Array>;
   /** Uploads this agent's recent files again, after it has moved to another node. */
   restore(): Promise<void>;
+  /** @internal Leaves a file out of `restore`, because the keepers have it. */
+  forget?(sha256: string): void;
   /** The URL and authorization header for streaming a blob. */
   address(sha256: string): { readonly url: string; readonly authorization: string };
 }
@@ -89,6 +91,10 @@ export function createBlobClient(
       keepOwn(sha256, bytes);
       await request(sha256, '', { method: 'PUT', body: bytes as BodyInit });
       return { sha256, bytes: bytes.length, mediaType, name };
+    },
+    forget(sha256) {
+      ownBytes -= own.get(sha256)?.length ?? 0;
+      own.delete(sha256);
     },
     async restore() {
       for (const [sha256, bytes] of own)

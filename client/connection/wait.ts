@@ -1,5 +1,8 @@
 /** Abortable waits. They use the platform's timers, so they work in browsers and in virtual time. */
 
+/** A timer with a longer delay would fire at once. */
+const timerMsMax = 2 ** 31 - 1;
+
 export interface WaitInit<T> {
   /** Ends the wait with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -27,7 +30,12 @@ export async function waitFor<T = void>(
       reject(error);
     }
   };
-  const timer = Number.isFinite(timeoutMs) ? setTimeout(expire, Math.max(0, timeoutMs)) : undefined;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const expireAfter = (ms: number): void => {
+    timer =
+      ms > timerMsMax ? setTimeout(() => expireAfter(ms - timerMsMax), timerMsMax) : setTimeout(expire, ms);
+  };
+  if (Number.isFinite(timeoutMs)) expireAfter(Math.max(0, timeoutMs));
   signal?.addEventListener('abort', abort);
   let subscriptions: readonly (() => void)[] = [];
   try {

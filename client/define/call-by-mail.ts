@@ -2,7 +2,7 @@
  * A call as an `award` and its `result`: for `durable: true`, for nodes with gates, and between releases. A value that a
  * message cannot hold exactly travels as JSON text, which only 0.6.0 and later read.
  */
-import type { Did } from '../../protocol/brand.ts';
+import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type CallError, type CallPayload, callMark } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { checkJson, type JsonObject } from '../../protocol/json.ts';
@@ -78,6 +78,7 @@ export async function callByMail(
   const content = await toContent(agent, `The input of ${skill}`, request.value, worker.readsText);
   const result = await requestTask(agent, worker.did, content, {
     ...{ skill: label, deadlineMs, ...(signal && { signal }) },
+    ...(request.step && { task: request.step.id as MessageId, isRepeatable: true }),
     callFacts: { checked, chooser, credential, trace },
   }).catch((error: unknown) => {
     if (!(error instanceof AmpError)) throw error;

@@ -1,5 +1,7 @@
 /** What a call passes on to the calls that its handler makes: the deadline, the cancellation and the OpenTelemetry trace. */
+
 import type { Place } from '../calls/index.ts';
+import type { Journal, Step } from './keyed/journal.ts';
 
 export interface CallContext {
   readonly signal: AbortSignal;
@@ -8,6 +10,10 @@ export interface CallContext {
   readonly place: Pick<Place, 'freeDuring'>;
   /** The keys, as `state/key`, that this handler and those that wait for it hold. */
   readonly held?: readonly string[] | undefined;
+  /** Set in a call with a key. */
+  readonly journal?: Journal | undefined;
+  /** The step whose function is running. */
+  readonly step?: Step | undefined;
   /** Background work that outlives the handler is no longer bound by its call. */
   isOver: boolean;
 }

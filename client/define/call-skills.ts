@@ -1,14 +1,17 @@
 /** The caller's side of skills: finds the replicas, passes the context on, and checks what comes back. */
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
+import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { CallRequest } from '../calls/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
-import { callByKey, checkKey } from './call-by-key.ts';
 import { callByMail } from './call-by-mail.ts';
 import { type CallContext, readContext } from './call-context.ts';
 import { isIdempotent, tagOf } from './define-skill.ts';
 import type { Directory, SkillReplica } from './directory.ts';
-import { checkOptions, fail, milliseconds } from './options.ts';
+import { callAsStep } from './keyed/call-as-step.ts';
+import { type CallOptions, type CallOutput, callByKey, checkKey } from './keyed/call-by-key.ts';
+import { aFunction, checkOptions, fail, milliseconds } from './options.ts';
+import { pullItems } from './pull-items.ts';
 import { adapt, findMismatch, parse, toJsonSchema } from './schema.ts';
 import type { CallInit, SkillInit } from './types.ts';
 
@@ -23,12 +26,18 @@ export interface Caller {
 }
 
 export const timeoutMsDefault = 60_000;
+/** The longest deadline of a task. Nobody waits for a submitted call, and earlier calls of its key may take days. */
+const submittedMsDefault = 30 * 86_400_000;
 
 const callShape = {
   to: z.unknown().optional(),
   key: z.string().optional(),
   timeoutMs: milliseconds.optional(),
   signal: z.custom((value) => 'aborted' in Object(value), 'expected an AbortSignal').optional(),
+  delayMs: z.int().min(0).max(queueLimits.delayMsMax).optional(),
+  idempotencyKey: z.string().min(1).max(256).optional(),
+  onRestart: aFunction.optional(),
+  onWaiting: aFunction.optional(),
   durable: z.boolean().optional(),
   traceparent: z
     .string()
@@ -36,7 +45,16 @@ const callShape = {
     .optional(),
 };
 
-type Extras = Pick<CallRequest, 'chooser' | 'onItem'>;
+export interface Extras
+  extends Pick<CallRequest, 'chooser' | 'onItem'>,
+    Pick<
+      CallOptions,
+      'isSubmitted' | 'isAnonymous' | 'isDetached' | 'attachTo' | 'sharedKey' | 'onAccepted'
+    > {
+  readonly timeoutMsDefault?: number;
+  /** The skill has no schemas here, so only the worker checks the values. */
+  readonly isUntyped?: boolean;
+}
 
 export async function callSkill(
   caller: Caller,
@@ -45,25 +63,21 @@ export async function callSkill(
   init?: CallInit,
   extras: Extras = {},
 ): Promise<unknown> {
-  if (init !== undefined) checkOptions('call', init, callShape);
-  if (typeof skill !== 'string' && !('handle' in Object(skill)))
-    fail('`call` takes a skill from defineSkill, or a description.');
-  if (typeof skill !== 'string' && (skill.stream ?? false) !== (extras.onItem !== undefined))
-    fail(
-      `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
-    );
-  if (typeof skill === 'string' && init?.key !== undefined)
-    fail('A call with `key` takes a skill from defineSkill.');
+  const { isSubmitted, isUntyped } = extras;
+  checkCall(skill, init, extras);
   caller.signal.throwIfAborted();
+
   const context = readContext(caller.context);
-  const { timeoutMs = timeoutMsDefault, signal, traceparent = context?.traceparent } = init ?? {};
-  const request = {
-    ...extras,
+  const usualMs = isSubmitted ? submittedMsDefault : (extras.timeoutMsDefault ?? timeoutMsDefault);
+  const { timeoutMs = usualMs, signal, traceparent = context?.traceparent } = init ?? {};
+  const awaiting = isSubmitted ? undefined : context;
+  const request: CallRequest = {
     skill: typeof skill === 'string' ? skill : skill.name,
     value: input,
+    onItem: extras.onItem,
     chooser: extras.chooser ?? caller.agent.calls.chooser,
     traceparent,
-    timeoutMs: Math.min(timeoutMs, (context?.deadlineAt ?? Infinity) - Date.now()),
+    timeoutMs: Math.min(timeoutMs, (awaiting?.deadlineAt ?? Infinity) - Date.now()),
     signal: signal && context ? AbortSignal.any([signal, context.signal]) : (signal ?? context?.signal),
   };
   request.signal?.throwIfAborted();
@@ -73,43 +87,85 @@ export async function callSkill(
       `${request.skill} was not called, because the deadline of the running call has passed.`,
       { outcome: 'not-started' },
     );
-  const send = () =>
-    typeof skill === 'string'
-      ? callByMeaning(caller, request, init ?? {})
-      : callTyped(caller, skill, request, init ?? {}, context?.held);
-  return context === undefined ? send() : context.place.freeDuring(send);
+
+  const mayWait =
+    init?.timeoutMs === undefined && (awaiting === undefined || awaiting.journal?.init.mayWait === true);
+  const options: CallOptions = { ...init, ...extras, held: context?.held, mayWait };
+  if (typeof skill !== 'string') checkKey(skill, options);
+
+  const route = (own: CallRequest, ownOptions: CallOptions) => routeCall(caller, skill, own, ownOptions);
+  const send = (own: CallRequest) =>
+    context?.journal ? callAsStep(context, own, options, route) : route(own, options);
+  const call = async () =>
+    typeof skill === 'string' || isUntyped
+      ? (await send(request)).value
+      : callTyped(skill, request, options, send);
+  return context === undefined ? call() : context.place.freeDuring(call);
+}
+
+function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras: Extras): void {
+  if (init !== undefined) checkOptions('call', init, callShape);
+
+  if (typeof skill === 'string') {
+    if ((init?.key ?? init?.delayMs ?? init?.idempotencyKey ?? extras.isSubmitted) !== undefined)
+      fail('A call with `key` takes a skill from defineSkill.');
+    return;
+  }
+
+  if (!extras.isUntyped && !('handle' in Object(skill)))
+    fail('`call` takes a skill from defineSkill, or a description.');
+  if (!extras.isSubmitted && (skill.stream ?? false) !== (extras.onItem !== undefined))
+    fail(
+      `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
+    );
+}
+
+async function routeCall(
+  caller: Caller,
+  skill: SkillInit | string,
+  given: CallRequest,
+  options: CallOptions,
+): Promise<CallOutput> {
+  if (typeof skill === 'string') return { name: '', value: await callByMeaning(caller, given, options) };
+
+  const request = { ...given, isIdempotent: isIdempotent(skill) };
+  let name = '';
+  const onAnswered = (worker: { readonly name: string }) => {
+    name = worker.name;
+  };
+  const value = await (skill.state === undefined ? callReplicas : callKeyed)(
+    caller,
+    skill,
+    request,
+    options,
+    onAnswered,
+  );
+  if (request.onItem === undefined) return { name, value };
+
+  // By mail, and with a key, the items arrive as one list.
+  const items = (request.checked ? value : (Object(value).items ?? value)) ?? [];
+  if (!Array.isArray(items))
+    throw new AmpError('AMP-1407', `The skill ${skill.name} of ${name} is no stream.`);
+  for (const item of items) await request.onItem(item);
+  return { name, value: undefined };
 }
 
 async function callTyped(
-  caller: Caller,
   skill: SkillInit,
   request: CallRequest,
-  init: CallInit,
-  held: readonly string[] = [],
+  { isSubmitted }: CallOptions,
+  send: (request: CallRequest) => Promise<CallOutput>,
 ): Promise<unknown> {
-  const key = (skill.state ?? init.key) === undefined ? undefined : checkKey(skill, init, held);
   await parse(`The input of ${skill.name}`, skill.input, request.value);
-  let worker = '';
   const { onItem } = request;
-  const typed = {
-    ...request,
-    checked: true,
-    isIdempotent: isIdempotent(skill),
-    onItem: onItem && (async (item: unknown) => onItem(await readOutput(skill, 'a stream', item))),
-  };
+
   try {
-    const onAnswered = ({ name }: { readonly name: string }) => {
-      worker = name;
-    };
-    const output = await (key === undefined
-      ? callReplicas(caller, skill, typed, init, onAnswered)
-      : callKeyed(caller, skill, typed, { key, held }, onAnswered));
-    if (typed.onItem === undefined) return await readOutput(skill, worker, output);
-    // By mail, the items arrive as one list.
-    if (!Array.isArray(output ?? []))
-      throw new AmpError('AMP-1407', `The skill ${skill.name} of ${worker} is no stream.`);
-    for (const item of (output ?? []) as unknown[]) await typed.onItem(item);
-    return undefined;
+    const { name, value } = await send({
+      ...request,
+      checked: true,
+      onItem: onItem && (async (item: unknown) => onItem(await readOutput(skill, 'a stream', item))),
+    });
+    return onItem || isSubmitted ? value : await readOutput(skill, name, value);
   } catch (error) {
     const declared = error instanceof AmpError && skill.errors?.find(({ name }) => name === error.facts.name);
     if (!declared) throw error;
@@ -133,14 +189,21 @@ async function callKeyed(
   caller: Caller,
   skill: SkillInit,
   request: CallRequest,
-  target: { readonly key: string; readonly held: readonly string[] },
+  options: CallOptions,
   onAnswered: (worker: { readonly name: string }) => void,
 ): Promise<unknown> {
   const known = await caller.directory.known(skill);
   const isOpen = known.length > 0 && known.every(({ isRestricted }) => isRestricted === false);
-  const credential = isOpen ? undefined : (await readRequesterIdentity(caller.agent))?.credential;
-  caller.note(`→ call ${skill.name} for ${target.key}`);
-  const reply = await callByKey(caller, { ...target, state: skill.state!.name }, { ...request, credential });
+  const credential =
+    isOpen || options.isAnonymous ? undefined : (await readRequesterIdentity(caller.agent))?.credential;
+  const isTooLate = Date.now() + (options.delayMs ?? 0) > (credential?.expiresAt ?? Infinity);
+  if (options.delayMs && isTooLate && known.some(({ isRestricted }) => isRestricted))
+    fail(
+      `${skill.name} has an audience, and the caller's credential expires before the delay ends. Sleep in the handler instead.`,
+    );
+
+  caller.note(`→ call ${skill.name} for ${options.key}`);
+  const reply = await callByKey(caller, skill, { ...request, credential }, options);
   onAnswered(reply);
   return reply.value;
 }
@@ -169,7 +232,7 @@ async function callReplicas(
   caller: Caller,
   skill: SkillInit,
   given: CallRequest,
-  init: CallInit,
+  init: CallOptions,
   onAnswered: (replica: SkillReplica) => void,
 ) {
   const { agent, directory, hint, note } = caller;
@@ -177,9 +240,10 @@ async function callReplicas(
     'to' in init ? directory.namedReplica(skill, init.to!, isRetry) : directory.replicas(skill, isRetry);
   let first: readonly SkillReplica[] | undefined = await findReplicas(false);
   const isRestricted = first.some(({ isRestricted }) => isRestricted !== false);
-  const request = isRestricted
-    ? { ...given, credential: (await readRequesterIdentity(agent))?.credential }
-    : given;
+  const request =
+    isRestricted && !init.isAnonymous
+      ? { ...given, credential: (await readRequesterIdentity(agent))?.credential }
+      : given;
   const skip = (name: string, why: string) => hint(`${name} is skipped for ${skill.name}: ${why}.`);
   note(`→ call ${skill.name}`);
   return agent.calls.call(request, {
@@ -217,36 +281,9 @@ export function readOutput(skill: SkillInit, worker: string, output: unknown): P
   );
 }
 
-export async function* streamSkill(
-  caller: Caller,
-  skill: SkillInit,
-  input: unknown,
-  init: CallInit = {},
-  extras: Extras = {},
-) {
-  const left = new AbortController();
-  const signal = init.signal ? AbortSignal.any([init.signal, left.signal]) : left.signal;
-  let next = Promise.withResolvers<{ item: unknown; taken: () => void } | undefined>();
-  const onItem = (item: unknown) =>
-    new Promise<void>((taken) => {
-      const offered = next;
-      next = Promise.withResolvers();
-      // The consumer may be busy when the call fails.
-      next.promise.catch(() => undefined);
-      offered.resolve({ item, taken });
-    });
-  let wanted = next.promise;
-  callSkill(caller, skill, input, { ...init, signal }, { ...extras, onItem }).then(
-    () => next.resolve(undefined),
-    (error: unknown) => next.reject(error),
-  );
-  try {
-    for (let offer = await wanted; offer !== undefined; offer = await wanted) {
-      wanted = next.promise;
-      yield offer.item;
-      offer.taken();
-    }
-  } finally {
-    left.abort(new Error('The stream was left.'));
-  }
+export function streamSkill(caller: Caller, skill: SkillInit, input: unknown, init: CallInit = {}) {
+  return pullItems((onItem, left) => {
+    const signal = init.signal ? AbortSignal.any([init.signal, left]) : left;
+    return callSkill(caller, skill, input, { ...init, signal }, { onItem });
+  });
 }

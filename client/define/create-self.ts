@@ -11,6 +11,8 @@ import { callSkill, streamSkill } from './call-skills.ts';
 import { openDirectory } from './directory.ts';
 import { toFrameworkTool } from './framework-tool.ts';
 import { holdVote, printedForm } from './hold-vote.ts';
+import { fetchAsStep, requireJournal, runStep, streamStep } from './keyed/steps.ts';
+import { askAtNode, askDurably, sleepDurably } from './keyed/waits.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
 import { whenUp } from './reconnect.ts';
 import { runParts } from './run-parts.ts';
@@ -37,6 +39,12 @@ export interface SelfInit {
   readonly track?: (<Value>(call: Promise<Value>, self: Self) => Promise<Value>) | undefined;
 }
 
+const approvalShape = {
+  question: z.string().min(1).max(8_000),
+  options: z.array(z.string().min(1).max(200)).max(32).optional(),
+  timeoutMs: milliseconds.optional(),
+};
+
 /** @param context binds the methods to one call, where a handler's context is not ambient */
 export function createSelf(
   definition: AgentDefinition,
@@ -62,6 +70,12 @@ export function createSelf(
   }
   const checkText = (where: string, text: unknown) =>
     typeof text === 'string' || fail(`\`${where}\` takes a text first.`);
+  function checkStep(method: string, name: unknown, act: unknown, options: unknown) {
+    if (typeof name !== 'string' || typeof act !== 'function')
+      fail(`\`${method}\` takes a name, and then a function.`);
+    checkOptions(method, options, { input: z.unknown().optional() });
+    return requireJournal(method, readContext(context));
+  }
   function tracked<Methods extends object>(methods: Methods): Methods {
     if (track === undefined) return methods;
     const wrap =
@@ -118,9 +132,37 @@ export function createSelf(
     async llm(prompt, options = {}) {
       checkText('llm', prompt);
       checkOptions('llm', options, { system: z.string().optional(), model: z.string().optional() });
-      return llm({ prompt, ...options, signal: ownSignal() });
+      const ask = async () => llm({ prompt, ...options, signal: ownSignal() });
+      const { journal, step } = readContext(context) ?? {};
+      return (
+        journal?.run(step, 'an LLM', { prompt, system: options.system, model: options.model }, ask) ?? ask()
+      );
     },
-    sleep: async (ms) => sleep(ms >= 0 ? ms : fail('`sleep` takes milliseconds.'), ownSignal()),
+    async sleep(ms) {
+      if (!(ms >= 0)) fail('`sleep` takes milliseconds.');
+      const { journal, step } = readContext(context) ?? {};
+      return journal ? sleepDurably(journal, step, ms, ownSignal()) : sleep(ms, ownSignal());
+    },
+    submit: (skill, input, options) =>
+      callSkill(caller, skill as SkillInit, input, options, { isSubmitted: true }) as never,
+    step: async (name, act, options = {}) =>
+      runStep(checkStep('step', name, act, options), name, act, options) as never,
+    streamStep: (name, act, options = {}) =>
+      streamStep(checkStep('streamStep', name, act, options), name, act, options),
+    fetch: async (...given) => fetchAsStep(requireJournal('fetch', readContext(context)), ...given),
+    async approval(question, options = {}) {
+      checkOptions('approval', { question, ...options }, approvalShape);
+      const asked = {
+        question,
+        options: options.options && [...options.options],
+        timeoutMs: options.timeoutMs,
+      };
+      const { journal, step } = readContext(context) ?? {};
+      const { verdict, option, reason } = await waitForOthers((own) =>
+        journal ? askDurably(journal, step, asked) : askAtNode(agent, asked, own.signal),
+      );
+      return { isApproved: verdict === 'approve', option, reason };
+    },
     log: (...values) => log(values.map(toText).join(' ')),
     measure: init.measure ?? ((metric, value) => log(`${metric}: ${value}`)),
   });

@@ -38,9 +38,19 @@ export function defineSkill<
     readOnly: z.boolean().optional(),
     idempotent: z.boolean().optional(),
     errors: z.array(aFunction, 'expected a list of error classes').optional(),
-    state: z.strictObject({ name, initial: z.looseObject({}).optional() }).optional(),
+    state: z
+      .strictObject({
+        name,
+        initial: z.looseObject({}).optional(),
+        version: z.int().min(1).optional(),
+        migrate: aFunction.optional(),
+      })
+      .optional(),
+    live: z.boolean().optional(),
     ...handlerShape,
   });
+  if (init.state?.migrate !== undefined && (init.state.version ?? 1) === 1)
+    fail(`The state ${init.state.name} has \`migrate\`, so it needs a \`version\` of 2 or more.`);
   checkSchema(`The input of the skill ${init.name}`, init.input, true);
   checkSchema(`The output of the skill ${init.name}`, init.output, true);
   return {

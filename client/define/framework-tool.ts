@@ -43,8 +43,8 @@ export function toFrameworkTool(
         caller,
         skill,
         input,
-        { timeoutMs, ...init },
-        { chooser: 'llm', onItem },
+        { onRestart: () => items.splice(0), ...init },
+        { chooser: 'llm', onItem, timeoutMsDefault: timeoutMs },
       );
       return showOutput(skill.stream ? items : output);
     } catch (error) {

@@ -8,11 +8,14 @@ export { callByMail } from './call-by-mail.ts';
 export { defineAgent } from './define-agent.ts';
 export { defineSkill, defineTopic } from './define-skill.ts';
 export { defineSource, type SourceInit } from './define-source.ts';
+export { parseState } from './keyed/stored-state.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
+export type { SkillContract } from './skill-contracts.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
 export type {
   AgentDefinition,
   Ballot,
+  CallInit,
   Graph,
   GraphClaim,
   KeyedWork,
@@ -23,4 +26,6 @@ export type {
   Topic,
   Traces,
   VoteResult,
+  Waiting,
 } from './types.ts';
+export { openUntypedCaller, type UntypedCaller } from './untyped-caller.ts';

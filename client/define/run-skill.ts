@@ -7,12 +7,13 @@ import { oneLine } from '../../protocol/fence.ts';
 import { credentialSchema, decide, type Identity } from '../../protocol/privacy/index.ts';
 import { CallRefusal, type IncomingCall, Limiter, type Place, ReportedError } from '../calls/index.ts';
 import { identify } from '../connection/index.ts';
-import { askPerson } from '../decisions/index.ts';
 import { maskSecrets } from '../mask-secrets.ts';
 import type { Work } from '../work/index.ts';
 import { type CallContext, runInContext } from './call-context.ts';
 import { isIdempotent, llmRuleOf } from './define-skill.ts';
 import { showOutput } from './framework-tool.ts';
+import { type Journal, Suspension } from './keyed/journal.ts';
+import { askAtNode, askDurably, describeDenial, needsApproval } from './keyed/waits.ts';
 import { adapt, parse, toJsonSchema } from './schema.ts';
 import type { Self, SkillHandler, SkillInit, SkillWork } from './types.ts';
 
@@ -20,7 +21,12 @@ export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
   /** The fields of the handler's `work` that depend on how the request arrived. */
   readonly work: Work;
   /** For a call with a key: the keys that are held, and its place at the queue's worker. */
-  readonly keyed?: Pick<CallContext, 'held'> & Pick<Place, 'freeDuring'>;
+  readonly keyed?: Pick<CallContext, 'held'> &
+    Pick<Place, 'freeDuring'> & {
+      readonly journal: Journal;
+      /** Gets each item of a live stream. */
+      readonly onItem: ((item: unknown) => Promise<void>) | undefined;
+    };
   /** It arrived as a call, which its caller can repeat on another replica. */
   readonly isCall?: boolean;
   /** Tells the caller that the request waits for a person. */
@@ -37,6 +43,7 @@ export interface SkillRunnerInit {
 const defaults = { concurrency: 16, queue: 4_096 };
 /** For a caller that takes a stream as one list. */
 const collectedMax = 100_000;
+const storedQuestionLengthMax = 48 * 1024;
 
 export type SkillRunner = ReturnType<typeof createSkillRunner>;
 
@@ -49,36 +56,64 @@ export function createSkillRunner(
   const { concurrency = defaults.concurrency } = skill;
   const limiter = new Limiter(concurrency, skill.queue ?? defaults.queue);
 
-  async function authorize({ from, credential }: SkillRequest): Promise<Identity> {
-    const [caller] = await identify(agent, [
-      { agent: from, credential: credentialSchema.safeParse(credential).data },
-    ]);
+  async function authorize({ from, credential, keyed }: SkillRequest): Promise<Identity> {
+    const lookUp = () =>
+      identify(agent, [{ agent: from, credential: credentialSchema.safeParse(credential).data }]);
+    // A call may wait for longer than its caller's credential lasts.
+    const recorded = keyed?.journal.run(undefined, 'the caller', undefined, (step) => {
+      step.isDeferred = true;
+      return lookUp();
+    });
+
+    const [caller] = await (recorded ?? lookUp());
     if (!mayUse(skill, caller!)) throw new CallRefusal('denied', 'the caller is not in its audience');
     return caller!;
   }
 
+  /** The owner of a personal machine approves only its skills, and nobody else does. */
+  async function mayCallerAsk(from: Did): Promise<boolean> {
+    const both = await identify(agent, [{ agent: from }, { agent: agent.did }]);
+    return both.every(
+      ({ node, machineOwner }) =>
+        node !== undefined && (machineOwner === undefined || both[0]!.node === both[1]!.node),
+    );
+  }
+
   async function awaitApproval(
-    { name, from, value, signal, onWaiting }: SkillRequest,
+    { name, from, value, signal, onWaiting, keyed, step }: SkillRequest,
     person = `…${from.slice(-8)}`,
   ) {
     const shown = showOutput(value);
+    const asked = {
+      question:
+        `May an LLM (${oneLine(name, 64)}, ${person}) call ${self.name}/${skill.name} with ${oneLine(shown, 200)}?`.toWellFormed(),
+      opinions: { action: skill.name, arguments: shown, askedBy: from },
+    };
+    // The person must see all of the input, and a suspended call stores only so much.
+    const maySuspend = JSON.stringify(asked).length <= storedQuestionLengthMax;
+
+    if (maySuspend && step?.approval !== undefined && (await mayCallerAsk(from))) {
+      if (step.approval === 'given') return;
+      throw new ReportedError(needsApproval, 'a person must approve it', asked);
+    }
+
     const { origin } = new URL(agent.blobs.address('').url);
     hint(
       `An LLM's call of ${self.name}/${skill.name} waits for a person: ampmesh approvals --node ${origin}. To run it without one, mark the skill \`readOnly: true\` or \`llm: 'allow'\`.`,
     );
     onWaiting?.(`${skill.name} waits for a person: "ampmesh approvals" on the machine that runs it`);
-    const { verdict, reason } = await askPerson(agent, {
-      question: `May an LLM (${oneLine(name, 64)}, ${person}) call ${self.name}/${skill.name} with ${oneLine(shown, 200)}?`,
-      opinions: { action: skill.name, arguments: shown, askedBy: from },
-      signal,
-    }).catch((error: unknown) => {
+
+    const asking =
+      keyed && maySuspend
+        ? askDurably(keyed.journal, undefined, asked, skill.name)
+        : askAtNode(agent, asked, signal);
+    const answer = await asking.catch((error: unknown) => {
       throw error instanceof AmpError
         ? new CallRefusal('denied', `no person could be asked: ${error.what}`)
         : error;
     });
     // A refusal would send the call on to the next replica.
-    if (verdict !== 'approve')
-      throw new ReportedError('Denied', `a person denied it${reason ? `: ${reason}` : ''}`, undefined);
+    if (answer.verdict !== 'approve') throw new ReportedError('Denied', describeDenial(answer), undefined);
   }
 
   async function readInput({ value, checked = false, emit }: SkillRequest): Promise<unknown> {
@@ -99,7 +134,7 @@ export function createSkillRunner(
     input: unknown,
     own: Self,
     work: SkillWork,
-    { emit, signal }: SkillRequest,
+    { emit, signal, keyed }: SkillRequest,
   ): Promise<unknown> {
     const made = await handler(input as never, own, work);
     const isStream =
@@ -119,6 +154,7 @@ export function createSkillRunner(
     for await (const item of made as AsyncIterable<unknown>) {
       signal.throwIfAborted();
       await check(item);
+      if (keyed?.onItem !== undefined) await keyed.onItem(item);
       if (emit !== undefined) await emit(item);
       else if (items.push(item) > collectedMax)
         throw new Error(`it yields more than ${collectedMax} items, which needs a streaming call`);
@@ -131,11 +167,13 @@ export function createSkillRunner(
     if (skill.state !== undefined && keyed === undefined)
       throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
     const whileWaiting: Place['freeDuring'] = keyed?.freeDuring ?? ((wait) => wait());
+    const unlessSuspended = <Value>(work: Promise<Value>) => keyed?.journal.unlessSuspended(work) ?? work;
     const isLlm = request.chooser === 'llm';
     if (isLlm && llmRuleOf(skill) === 'hide') throw new CallRefusal('denied', 'the skill is not for LLMs');
     const { person, groups = [] } = skill.audience === undefined ? {} : await authorize(request);
     const input = await readInput(request);
-    if (isLlm && llmRuleOf(skill) === 'approve') await whileWaiting(() => awaitApproval(request, person));
+    if (isLlm && llmRuleOf(skill) === 'approve')
+      await unlessSuspended(whileWaiting(() => awaitApproval(request, person)));
     const place = await limiter.enter(deadlineAt, signal);
     const freeDuring: Place['freeDuring'] = (wait) => whileWaiting(() => place.freeDuring(wait));
     const context = {
@@ -144,19 +182,26 @@ export function createSkillRunner(
       traceparent,
       place: { freeDuring },
       held: keyed?.held,
+      journal: keyed?.journal,
       isOver: false,
     };
     const work = Object.assign(request.work, {
+      id: request.step?.id ?? request.work.id,
       caller: { did: did as Did, name, person, groups, isLlm },
       traceparent,
     });
+    let isSuspended = false;
     try {
       signal.throwIfAborted();
-      return await runInContext(context, () => produce(input, selfIn(context), work, request));
+      return await unlessSuspended(
+        runInContext(context, () => produce(input, selfIn(context), work, request)),
+      );
     } catch (error) {
-      throw signal.aborted ? error : toReported(skill, error);
+      isSuspended = error instanceof Suspension;
+      throw signal.aborted || isSuspended ? error : toReported(skill, error);
     } finally {
-      context.isOver = true;
+      // What a suspended handler still does stays bound to its journal, which lets no step begin.
+      context.isOver = !isSuspended;
       place.leave();
     }
   }
@@ -184,9 +229,13 @@ export function createSkillRunner(
 }
 
 /** Whether an error is the agent's fault. A refusal, a person's denial and a declared error are not. */
-function isFailure(error: unknown, { errors = [] }: SkillInit): boolean {
+export function isFailure(error: unknown, { errors = [] }: SkillInit): boolean {
   if (error instanceof ReportedError)
-    return error.name !== 'Denied' && !errors.some(({ name }) => name === error.name);
+    return (
+      error.name !== 'Denied' &&
+      error.name !== needsApproval &&
+      !errors.some(({ name }) => name === error.name)
+    );
   return !(error instanceof CallRefusal);
 }
 

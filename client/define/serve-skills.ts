@@ -30,6 +30,7 @@ import {
   readLabel,
   tagOf,
 } from './define-skill.ts';
+import { type ServeStatesInit, serveStates } from './keyed/serve-states.ts';
 import { fail } from './options.ts';
 import {
   createSkillRunner,
@@ -39,7 +40,7 @@ import {
   workDefaults,
 } from './run-skill.ts';
 import { parse, toJsonSchema } from './schema.ts';
-import { type ServeStatesInit, serveStates } from './serve-states.ts';
+import { listFormTags } from './skill-contracts.ts';
 import { serveSkillTools } from './skill-tools.ts';
 import type { AgentDefinition, Self } from './types.ts';
 
@@ -63,6 +64,7 @@ export function listCapabilities(
       ...(isIdempotent(skill) ? [idempotentTag] : []),
       ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
       ...(mustBeNamed(skill) ? [namedTag] : []),
+      ...listFormTags(skill, fits && (skill.input === undefined || schemas.input !== undefined)),
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },

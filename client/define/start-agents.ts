@@ -20,6 +20,7 @@ import {
 } from '../connection/index.ts';
 import { hasAmbientContext } from './call-context.ts';
 import { createSelf, type SelfInit } from './create-self.ts';
+import { checkStateOwner } from './keyed/serve-states.ts';
 import { aFunction, checkOptions, fail } from './options.ts';
 import { serveHandlers } from './serve-handlers.ts';
 import { listCapabilities } from './serve-skills.ts';
@@ -104,6 +105,7 @@ export async function startAgents(
   try {
     for (const one of settled) if (one.status === 'rejected') throw one.reason;
     await Promise.all(agents.map(({ agent }) => untilIndexed(agent)));
+    await Promise.all(joined.map(({ check }) => check()));
     await init.beforeStart?.(agents);
   } catch (error) {
     await Promise.all(agents.map((one) => one.stop(0)));
@@ -135,10 +137,8 @@ async function join(
   const stateKey = init.stateKey ?? (hasState(definition) ? await readStateKey(environment) : undefined);
   const nodes = own?.nodes ?? init.nodes;
   // The proof comes first, so that no node takes an instance for an agent of its own.
-  const capabilities = [
-    ...((await init.certify?.(name, key.did)) ?? []),
-    ...listCapabilities(definition, key.did, environment),
-  ];
+  const proof = (await init.certify?.(name, key.did)) ?? [];
+  const capabilities = [...proof, ...listCapabilities(definition, key.did, environment)];
   const agent = await connectAgent({
     name: meshName,
     key,
@@ -201,7 +201,9 @@ async function join(
     agent.close();
   }
   const running: RunningAgent = { ...self, stop: (drainMs = 30_000) => (stopping ??= stop(drainMs)) };
-  return { running, start };
+  // A replica that can take no call must not count as started.
+  const check = () => proof.length > 0 && checkStateOwner(agent, definition.skills ?? [], stateKey);
+  return { running, start, check };
 }
 
 export const hasState = ({ skills = [] }: AgentDefinition) => skills.some(({ skill }) => skill.state);

@@ -37,6 +37,10 @@ export interface StateInit<State = object> {
   readonly name: string;
   /** The state of a new key. It also supplies the fields that a stored state lacks. Callers need none. @default {} */
   readonly initial?: State;
+  /** Raise it when the state's form changes. Code with a lower version refuses what this one has stored. @default 1 */
+  readonly version?: number;
+  /** Converts a state that was stored with the lower version `from`. The result is stored with the next change. */
+  migrate?(stored: Record<string, unknown>, from: number): Maybe<object>;
 }
 
 export interface SkillInit<
@@ -62,6 +66,8 @@ export interface SkillInit<
   readonly errors?: readonly ErrorClass[];
   /** Each call then needs a `key`, and its handler gets that key's `work.state`. */
   readonly state?: StateInit<State>;
+  /** With `state`: a stream's items arrive as they are made, and a read-only skill does not wait for its key. */
+  readonly live?: boolean;
 }
 
 /** The work that a skill's handler does. */
@@ -247,12 +253,46 @@ export interface Traces {
   sense(prefix: string): Promise<readonly SensedMark[]>;
 }
 
+export interface StepInit {
+  /** Identifies the step together with its name, so that it runs again if its input has changed. */
+  readonly input?: unknown;
+}
+
+export interface StepWork {
+  /** The same in each attempt. Pass it to other systems as an idempotency key. */
+  readonly id: string;
+  readonly signal: AbortSignal;
+}
+
+export interface ApprovalResult {
+  readonly isApproved: boolean;
+  readonly option: string | undefined;
+  readonly reason: string | undefined;
+}
+
+/** Why a call is suspended. Without approvals, it sleeps or waits for another call. */
+export interface Waiting {
+  readonly approvals: readonly {
+    readonly id: string;
+    readonly question: string;
+    readonly options?: readonly string[] | undefined;
+  }[];
+}
+
 export interface CallInit {
   /** @default the least busy of the nearest agents that have the skill */
   readonly to?: AgentRef;
   /** For a skill with `state`: calls with the same key run one at a time, and share that key's state. */
   readonly key?: string;
-  /** Inside a handler, the deadline of its own call applies too. @default 60,000 */
+  /** With `key`: the call takes its place among the key's calls after this time. */
+  readonly delayMs?: number;
+  /** With `key`: a repetition gets the first call's outcome, until a day after that has ended. */
+  readonly idempotencyKey?: string;
+  /** For a live stream: the items so far are void, and it starts again. Without this function, the stream throws. */
+  readonly onRestart?: () => unknown;
+  /** With `key`: called each time that the call is suspended. */
+  readonly onWaiting?: (waiting: Waiting) => unknown;
+  /** Inside a handler, the deadline of its own call applies too. @default 60,000, which begin again after a suspension */
   readonly timeoutMs?: number;
   /** Aborting it cancels the call, and the calls that its handler has made. */
   readonly signal?: AbortSignal;
@@ -309,6 +349,27 @@ export interface Self {
     input: NoInfer<Given<In>>,
     init?: CallInit,
   ): AsyncGenerator<Parsed<Out>, void>;
+  /** Stores a call with a key, and resolves with its id without waiting for it. A handler may submit to its own key. */
+  submit<In, Out, Streams extends boolean>(
+    skill: Skill<In, Out, Streams>,
+    input: NoInfer<Given<In>>,
+    init: CallInit,
+  ): Promise<string>;
+  /** In a call with a key: runs a function and records its result or error, which later attempts get instead. */
+  step<Value>(name: string, act: (step: StepWork) => Maybe<Value>, init?: StepInit): Promise<Value>;
+  /** Like `step`, for a stream. It passes the items on at once, and records them at the end. */
+  streamStep<Item>(
+    name: string,
+    act: (step: StepWork) => Maybe<AsyncIterable<Item>>,
+    init?: StepInit,
+  ): AsyncGenerator<Item, void>;
+  /** `fetch` as a step. Give it to an LLM client to record its requests. */
+  fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
+  /** Asks a person. A call with a key waits without a worker. No answer within `timeoutMs` is a denial. */
+  approval(
+    question: string,
+    init?: { readonly options?: readonly string[]; readonly timeoutMs?: number },
+  ): Promise<ApprovalResult>;
   /** Makes a skill a tool of an LLM framework. Its calls count as chosen by an LLM, so they may wait for a person. */
   tool<In, Out, Streams extends boolean>(skill: Skill<In, Out, Streams>, init?: CallInit): FrameworkTool<In>;
   /** Asks the mesh who can help, and collects offers for `waitMs` (default 2,000) plus the travel time. The most confident is first. */
@@ -327,7 +388,7 @@ export interface Self {
   readonly traces: Traces;
   /** Calls an LLM that the mesh shares, and resolves with its text. */
   llm(prompt: string, init?: { readonly system?: string; readonly model?: string }): Promise<string>;
-  /** Rejects when the agent stops, which ends a loop in `onStart`. */
+  /** Rejects when the agent stops, which ends a loop in `onStart`. In a call with a key, a long sleep holds no worker. */
   sleep(ms: number): Promise<void>;
   /** Writes a line that `ampmesh agent dev` prints and that tests can read. */
   log(...values: readonly unknown[]): void;

@@ -6,6 +6,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import {
   type QueueWith,
   queueLimits,
+  type ReportVerb,
   readQueueRequest,
   type TaskPayload,
 } from '../../protocol/queue/requests.ts';
@@ -13,9 +14,8 @@ import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record
 import { maskSecrets } from '../mask-secrets.ts';
 import { type CheckpointInit, whileKeepingState } from './durable-state.ts';
 import type { QueueLink } from './queue-link.ts';
-import type { QueuedTask, ServeQueueInit } from './queue-types.ts';
+import type { QueuedTask, ServeQueueInit, SuspendTerms } from './queue-types.ts';
 
-export type ReportVerb = 'renew' | 'checkpoint' | 'finish' | 'fail' | 'release';
 export type TaskReport<Verb extends ReportVerb = ReportVerb> = QueueWith<Verb>['tasks'][number];
 
 export interface AttemptParts<Value, State> extends Omit<ServeQueueInit, 'onProblem'> {
@@ -29,6 +29,7 @@ export interface AttemptParts<Value, State> extends Omit<ServeQueueInit, 'onProb
 
 class GivenBack extends Error {
   delayMs = 0;
+  suspension: TaskReport<'suspend'> | undefined;
 }
 class GivenUp extends Error {}
 
@@ -180,7 +181,17 @@ export class Attempt<Value, State> {
       },
     };
     if (keyState !== undefined) {
-      const own = { ...task, state: first, checkpoint: () => task.giveUp('a call has no checkpoints') };
+      const own = {
+        ...task,
+        state: first,
+        checkpoint: () => task.giveUp('a call has no checkpoints'),
+        heartbeat: this.#claimed.heartbeat,
+        record: (step: string, text: string) => this.#record(step, text),
+        suspend: (terms: SuspendTerms) => {
+          const suspension = checkedPart('suspend', { ...this.#fenced, ...terms });
+          throw Object.assign(new GivenBack('suspended'), { suspension });
+        },
+      };
       const result = await work(own);
       if (own.state !== first) this.#nextState = await link.pack(own.state);
       return result;
@@ -200,6 +211,24 @@ export class Attempt<Value, State> {
     };
     this.#heed(await this.#parts.report('checkpoint', checkedPart('checkpoint', said)));
     this.#abort.signal.throwIfAborted();
+  }
+
+  async #record(step: string, text: string): Promise<void> {
+    const { link, report } = this.#parts;
+    this.#heed(await report('record', { ...this.#fenced, step, ...(await link.pack(text)) }));
+    this.#abort.signal.throwIfAborted();
+  }
+
+  async #release({ suspension, delayMs }: GivenBack): Promise<unknown> {
+    const { report, onProblem } = this.#parts;
+    const release = () => report('release', { ...this.#fenced, delayMs });
+    if (suspension === undefined) return release();
+
+    // The leader may have changed to one of release 0.6.0.
+    return report('suspend', suspension).catch((error: unknown) => {
+      onProblem(error);
+      return release();
+    });
   }
 
   #freeSlot(): void {
@@ -229,8 +258,7 @@ export class Attempt<Value, State> {
       answer = await reporting;
     } catch (error) {
       this.#freeSlot();
-      if (error instanceof GivenBack)
-        return void (await report('release', { ...this.#fenced, delayMs: error.delayMs }));
+      if (error instanceof GivenBack) return void (await this.#release(error));
       const text = maskSecrets(error instanceof Error ? error.message : String(error)).slice(
         0,
         queueLimits.errorLengthMax + 1,

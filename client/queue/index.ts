@@ -3,5 +3,13 @@ export { describeTaskState, showMoment } from './describe-task.ts';
 export { type CheckpointInit, type KeptState, whileKeepingState } from './durable-state.ts';
 export { openQueue } from './open-queue.ts';
 export { isPassing, newTicket, type QueueInit, QueueLink } from './queue-link.ts';
-export type { AddTaskInit, Queue, QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';
+export type {
+  AddTaskInit,
+  KeyedTask,
+  Queue,
+  QueuedTask,
+  QueueWorker,
+  ServeQueueInit,
+  SuspendTerms,
+} from './queue-types.ts';
 export { serveQueue } from './serve-queue.ts';

@@ -1,11 +1,15 @@
 /** Sends an agent's requests to one queue. Each is retried with the same idempotency ticket until a node answers. */
 
 import { readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
+import { cutKeyedHead, singleUseMark } from '../../protocol/calls/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import { checkJson } from '../../protocol/json.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import {
+  filesOfRequest,
+  isStateQueue,
   permitBytes,
+  type QueueRequest,
   type QueueVerb,
   type QueueWith,
   type TaskPayload,
@@ -22,6 +26,8 @@ export interface QueueAgent {
   readonly blobs: {
     put(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
     get(file: FileReference): Promise<Uint8Array>;
+    /** @internal */
+    forget?(sha256: string): void;
   };
   askNode(message: { readonly type: string } & Record<string, unknown>): Promise<Record<string, unknown>>;
   on(name: 'down', listener: () => void): () => void;
@@ -76,6 +82,7 @@ export class QueueLink {
   readonly agent: QueueAgent;
   readonly name: string | undefined;
   readonly #init: QueueInit;
+  #hasStateFiles = false;
   #permit: Promise<{ readonly did: string; readonly sig: string }> | undefined;
 
   /** Pass no name for requests about all queues. */
@@ -106,6 +113,8 @@ export class QueueLink {
       try {
         const found = (await this.#askOnce(message)) as QueueFound<Item>;
         if (found.explain?.warning !== undefined) this.#init.onWarning?.(found.explain.warning);
+        if (this.#hasStateFiles)
+          for (const file of filesOfRequest(message as QueueRequest)) this.agent.blobs.forget?.(file);
         return found;
       } catch (error) {
         // The keepers are still replicating large files, so extend the timeout.
@@ -118,7 +127,7 @@ export class QueueLink {
   }
 
   async *page<Item>(
-    verb: 'list' | 'clear' | 'stats',
+    verb: 'list' | 'clear' | 'stats' | 'steps' | 'keys' | 'erase',
     said: Omit<QueueWith<'list'>, 'after'> | object,
   ): AsyncIterable<Item> {
     let after: string | undefined;
@@ -132,13 +141,25 @@ export class QueueLink {
   /** Packs a value inline, or into a file if it is too large. @throws TypeError if it is not JSON. */
   async pack(given: unknown, files: readonly FileReference[] = []): Promise<TaskPayload> {
     const listed = files.length === 0 ? {} : { files: [...files] };
+    const isKeyed = typeof given === 'string' && given.startsWith('{"') && isStateQueue(this.name ?? '');
+    if (isKeyed && given.length > inlineLengthMax.alone) return this.#packKeyed(given);
+
     const text = JSON.stringify(given);
     if (text === undefined) return listed;
     if (text.length <= inlineLengthMax[files.length === 0 ? 'alone' : 'besideFiles']) {
       const value = JSON.parse(text);
       if (checkJson({ with: { tasks: [{ value }] } }).ok) return { value, ...listed };
     }
+    if (isKeyed) return this.#packKeyed(given);
     return { long: await this.agent.blobs.put('value.json', 'application/json', utf8(text)), ...listed };
+  }
+
+  /** The mark lets nodes delete the file with its row. The head stays inline, for the leader's metrics. */
+  async #packKeyed(text: string): Promise<TaskPayload> {
+    const marked = JSON.stringify(`{"${singleUseMark}":"${newTicket()}",${text.slice(1)}`);
+    const long = await this.agent.blobs.put('value.json', 'application/json', utf8(marked));
+    this.#hasStateFiles = true;
+    return { long, value: text.startsWith('{"value":') ? undefined : cutKeyedHead(text) };
   }
 
   async unpack<Value>({ value, long }: TaskPayload): Promise<Value> {

@@ -1,5 +1,7 @@
 /** The public types of the queue API. */
+
 import type { FileReference } from '../../protocol/messages.ts';
+import type { QueueWith } from '../../protocol/queue/requests.ts';
 import type {
   QueuedState,
   QueueSettings,
@@ -65,6 +67,16 @@ export interface QueuedTask<Value = unknown, State = unknown>
   giveBack(delayMs?: number): never;
   /** Fail without further tries. */
   giveUp(reason: string): never;
+}
+
+export type SuspendTerms = Omit<QueueWith<'suspend'>['tasks'][number], 'id' | 'fencing'>;
+
+/** One attempt at a task of a state queue. */
+export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat'> {
+  /** Resolves when the keepers have stored the step. */
+  record(step: string, text: string): Promise<void>;
+  /** Ends the attempt. The call keeps its key, and is claimed again when its wait is over. */
+  suspend(terms: SuspendTerms): never;
 }
 
 export interface ServeQueueInit {

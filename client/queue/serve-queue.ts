@@ -3,9 +3,9 @@
  * While the queue has tasks, one request reports results and claims the next tasks.
  */
 import { AmpError } from '../../protocol/errors.ts';
-import { queueLimits } from '../../protocol/queue/requests.ts';
+import { queueLimits, type ReportVerb } from '../../protocol/queue/requests.ts';
 import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
-import { Attempt, type ReportVerb, type TaskReport } from './attempt.ts';
+import { Attempt, type TaskReport } from './attempt.ts';
 import { createBatches } from './batches.ts';
 import { isPassing, newTicket, type QueueLink } from './queue-link.ts';
 import type { QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';

@@ -4,16 +4,19 @@
  */
 import { createHash, type Hash } from 'node:crypto';
 import {
+  closeSync,
   createReadStream,
   existsSync,
   mkdirSync,
+  openSync,
   readdirSync,
+  readSync,
   renameSync,
   rmSync,
   statfsSync,
   statSync,
 } from 'node:fs';
-import { copyFile, type FileHandle, open, rm, stat } from 'node:fs/promises';
+import { copyFile, type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { AmpError } from '../../protocol/errors.ts';
@@ -48,6 +51,11 @@ export interface BlobStore {
    * @throws AmpError AMP-1330 on a hash mismatch, AMP-1331 if over quota, AMP-1332 for a wrong offset.
    */
   write(sha256: string, offset: number, bytes: AsyncIterable<Uint8Array>, bytesMax?: number): Promise<number>;
+  /** Returns up to `length` bytes from the blob's start as text, which is empty if the blob is not here. */
+  readStart(sha256: string, length: number): string;
+  remove(sha256: string): void;
+  /** The number of blobs removed since the start. */
+  readonly removedCount: number;
   readonly usedBytes: number;
   /** Returns the remaining capacity, limited by both the setting and the free disk space. */
   capacityBytes(): number;
@@ -84,6 +92,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
   /** The files that uploads are currently writing. */
   const writing = new Set<string>();
   let fileCount = 0;
+  let removedCount = 0;
   /** Cached hash states of partial files. After a restart the file is reread instead. */
   const hashes = new Map<string, { readonly hash: Hash; readonly at: number }>();
 
@@ -170,7 +179,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
         `The content has the SHA-256 ${found}, which is not the expected hash.`,
         { found },
       );
-    return (await stat(pathOf(sha256))).size;
+    return at;
   }
 
   function findShortage(bytes: number, isLookDue: boolean): string | undefined {
@@ -236,7 +245,31 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     if (hashes.size > hashesKeptMax) hashes.delete(hashes.keys().next().value!);
   }
 
+  function readStart(sha256: string, length: number): string {
+    if (size(sha256) === undefined) return '';
+
+    const bytes = Buffer.allocUnsafe(length);
+    const file = openSync(pathOf(sha256), 'r');
+    try {
+      return bytes.toString('utf8', 0, readSync(file, bytes));
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  function remove(sha256: string): void {
+    const bytes = statSizeOf(pathOf(sha256));
+    rmSync(pathOf(sha256), { force: true });
+    usedBytes -= bytes;
+    removedCount += 1;
+  }
+
   return {
+    readStart,
+    remove,
+    get removedCount() {
+      return removedCount;
+    },
     size,
     partialSize,
     read: (sha256, start, end) =>
@@ -252,11 +285,8 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
         beforeMs <= 0
           ? []
           : readdirSync(init.folder).filter((name) => sha256Pattern.test(name) && !isNeeded(name));
-      const old = whole.map(pathOf).filter((path) => statSync(path).mtimeMs < beforeMs);
-      for (const path of old) {
-        usedBytes -= statSizeOf(path);
-        rmSync(path);
-      }
+      const old = whole.filter((name) => statSync(pathOf(name)).mtimeMs < beforeMs);
+      old.forEach(remove);
       return old.length;
     },
     get usedBytes() {

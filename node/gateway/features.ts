@@ -1,4 +1,4 @@
-import { callsFeature } from '../../protocol/calls/index.ts';
+import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
@@ -24,6 +24,7 @@ const features = [
   'moderation',
   ballotTopicFeature,
   callsFeature,
+  stepsFeature,
   directJobsFeature,
   learningFeature,
   longFeature,

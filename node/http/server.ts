@@ -2,6 +2,7 @@
 
 import { createServer, type Server } from 'node:http';
 import { finished, pipeline } from 'node:stream/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { TlsOptions } from 'node:tls';
 import express, {
   type Express,
@@ -37,6 +38,9 @@ import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
 import { addTls } from './tls.ts';
+
+/** The node's own approvals must stay usable while the keepers have no majority. */
+const callApprovalsMs = 4_000;
 
 const approvalRequest = z.strictObject({
   verdict: z.enum(['approve', 'deny']),
@@ -88,7 +92,10 @@ export interface HttpComponents {
   /** Resends a dead letter. Returns `undefined` if the id is unknown. */
   readonly resend: (id: string) => Checked<unknown> | undefined;
   /** Records a person's answer to a pending approval. */
-  readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Checked<unknown>;
+  readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Promise<Checked<unknown>>;
+  readonly listCallApprovals: () => Promise<Checked<readonly unknown[]>>;
+  /** Returns whether the id belongs to a connected worker. */
+  readonly noteHeartbeat: (id: string) => boolean;
   readonly dial: (address: string) => Promise<string>;
   readonly tokens: {
     list(): unknown;
@@ -132,7 +139,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       .type('text/plain')
       .send(request.query.verbose === undefined ? `${ok ? 'ok' : 'not ready'}\n` : `${lines.join('\n')}\n`);
   });
-  const { agents: listAgents, ...plainViews } = views;
+  const { agents: listAgents, approvals: listApprovals, ...plainViews } = views;
   serve('GET /agents', (_request, response) => {
     const { limits } = response.locals.access as Access;
     response.json((listAgents() as { did: string }[]).filter(({ did }) => maySeeAgent(limits, did)));
@@ -164,14 +171,30 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     if (resent !== undefined) answer(resent, response);
     else response.status(404).json({ error: `There is no dead letter ${id}.` });
   });
-  serve('POST /approvals/:id', express.json({ limit: '16kb' }), ({ params: { id = '' }, body }, response) => {
-    const read = matchSchema(approvalRequest, body as JsonObject);
-    const { person, access } = response.locals as { person?: string; access: Access };
-    const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;
-    const answered = read.ok ? components.answerApproval(id, read.value, by) : read;
-    if (answered.ok) response.json(answered.value);
-    else response.status(answered.refusal.code === 'AMP-1859' ? 404 : 400).json({ error: answered.refusal });
+  serve('POST /heartbeats/:id', ({ params: { id = '' } }, response) => {
+    response.status(components.noteHeartbeat(id) ? 204 : 404).end();
   });
+  serve('GET /approvals', async (_request, response) => {
+    const stored = await Promise.race([
+      components.listCallApprovals(),
+      delay(callApprovalsMs, undefined, { ref: false }),
+    ]);
+    if (!stored?.ok) response.set('x-amp-incomplete', stored?.refusal.code ?? 'AMP-2001');
+    response.json([...(stored?.ok ? stored.value : []), ...(listApprovals() as unknown[])]);
+  });
+  serve(
+    'POST /approvals/:id',
+    express.json({ limit: '16kb' }),
+    async ({ params: { id = '' }, body }, response) => {
+      const read = matchSchema(approvalRequest, body as JsonObject);
+      const { person, access } = response.locals as { person?: string; access: Access };
+      const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;
+      const answered = read.ok ? await components.answerApproval(id, read.value, by) : read;
+      if (answered.ok) response.json(answered.value);
+      else
+        response.status(answered.refusal.code === 'AMP-1859' ? 404 : 400).json({ error: answered.refusal });
+    },
+  );
   serve('POST /memory', express.json({ limit: '64kb' }), async (request, response) => {
     const read = memoryRequest.safeParse(request.body);
     if (!read.success)

@@ -28,6 +28,7 @@ import { countToleratedKeeperLosses, findKeeperProblems, findLoneKeeper } from '
 import { release } from './node-card.ts';
 import { watchProblems } from './problem-watch.ts';
 import { purgeNode } from './purge.ts';
+import { startStateCleanup } from './state-cleanup.ts';
 import { dropReplacedFrames } from './stored-memory.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -131,6 +132,7 @@ export function createMaintenance(
   let onExpiry: ((beforeMs: number) => void) | undefined;
   /** Spaces that have expired since memory was last released. */
   let expiredCount = 0;
+  const states = startStateCleanup({ clock, store, peer, blobs, requireDiskSpace });
   sweepLater(firstSweepMs);
   peer.tokens.onPurge = () => {
     try {
@@ -200,7 +202,9 @@ export function createMaintenance(
     const removed = {
       spaceCount: historyMs > 0 ? peer.agents.expireHistory(historyMs) : 0,
       agentCount: stale.length,
-      fileCount: blobs.removeOlder(before(init.keepFilesDays), (sha256) => peer.keeping.holdsFile(sha256)),
+      fileCount:
+        states.sweep() +
+        blobs.removeOlder(before(init.keepFilesDays), (sha256) => peer.keeping.holdsFile(sha256)),
     };
     if (removed.agentCount + removed.fileCount + removed.spaceCount > 0)
       peer.events.note({ kind: 'upkeep', chore: 'retention', ...removed });
@@ -280,6 +284,7 @@ export function createMaintenance(
           frameCount: asked.history === true ? dropReplacedFrames(store, peer) : 0,
         };
         if (asked.history === true) dropArchivedRows(store);
+        if (asked.history === true) peer.keeping.made?.trimLog();
         requireDiskSpace(2 * store.bytes());
         store.compact();
         return accept({ ...removed, bytesBefore, bytesAfter: store.bytes() + blobs.usedBytes });

@@ -151,6 +151,9 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
       if (job !== undefined && way === 'sent') traces?.seeSent(job, message);
     }),
   ];
+  peer.keeping.keyed.onEnded = (call) =>
+    seeCall({ ...call, caller: call.caller as Did, worker: call.worker as Did, deadlineAt: Infinity });
+  peer.keeping.keyed.onApproval = ({ id, question }) => notify({ id, kind: 'approval', text: question });
   look();
 
   return {

@@ -35,6 +35,7 @@ export const routes = {
   'GET /blobs/:sha256': ask,
   'PUT /blobs/:sha256': ask,
   'GET /resources': join,
+  'POST /heartbeats/:id': join,
   'GET /shared-models': ask,
   'GET /shared-models/usage': operate,
   ...integrationRoutes,

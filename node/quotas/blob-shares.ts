@@ -19,6 +19,19 @@ const blockBytes = 4_096;
 /** Interval for recounting the files of a token that is over quota, since some may have been deleted. */
 const recountMs = 60_000;
 
+/** Deletes the records of the blobs that are gone. */
+export function forgetDeletedBlobs({
+  blobs,
+  store,
+}: {
+  readonly blobs: BlobStore;
+  readonly store: Store;
+}): void {
+  const rows = store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER);
+  const gone = rows.filter(({ key }) => blobs.size(key.slice(-64)) === undefined);
+  store.commit(gone.map(({ key }) => ({ bucket, key, value: null })));
+}
+
 export function createBlobShares({
   blobs,
   store,
@@ -28,7 +41,10 @@ export function createBlobShares({
   readonly store: Store;
   readonly quotas: QuotaWatch;
 }): BlobShares {
-  const shares = new Map<string, { kept: number; coming: number; countedAtMs: number }>();
+  const shares = new Map<
+    string,
+    { kept: number; coming: number; countedAtMs: number; removedCount?: number }
+  >();
 
   function countKept(holder: string): number {
     const files = store
@@ -54,8 +70,12 @@ export function createBlobShares({
       share.coming += length;
       const fits = () => share.kept + share.coming <= heldPerLeft * blobs.capacityBytes();
       if (fits()) return;
-      if (Date.now() - share.countedAtMs > recountMs)
-        Object.assign(share, { kept: countKept(holder), countedAtMs: Date.now() });
+      if (Date.now() - share.countedAtMs > recountMs || (share.removedCount ?? 0) < blobs.removedCount)
+        Object.assign(share, {
+          kept: countKept(holder),
+          countedAtMs: Date.now(),
+          removedCount: blobs.removedCount,
+        });
       blobs.removeIdle();
       if (fits()) return;
       const what = `The token "${access.name}" has used up its quota for files, which depends on the free disk space and on \`blobStoreBytesMax\`.`;

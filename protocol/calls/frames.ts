@@ -4,6 +4,8 @@ import * as f from '../message-fields.ts';
 
 /** A feature of a node's `welcome`, and of the `join` of an agent that takes calls. */
 export const callsFeature = 'calls';
+/** A feature of a node's `welcome`: it takes the field `step` of a call. */
+export const stepsFeature = 'steps';
 /** A `join` feature, followed by an id of the agent's process. Such an agent answers `call_probe` itself. */
 export const instanceFeature = 'instance/';
 /** Tags of a skill's capability: its agent reads `callMark`, and running the skill twice does no harm. */
@@ -84,6 +86,11 @@ export const callFields = {
     checked: z.boolean().optional(),
     chooser: z.literal('llm').optional(),
     credential: f.jsonObject.optional(),
+    /**
+     * The call is a step of a call with a key, and `id` is the same in each attempt. With `approval`, the caller offers
+     * to wait for a person in the worker's place, or has done so.
+     */
+    step: z.object({ id, approval: z.enum(['offered', 'given']).optional() }).optional(),
     /** A W3C `traceparent` with the id of this call's span, and the id of that span's parent. */
     trace: z
       .string()

@@ -19,7 +19,8 @@ export {
   idempotentTag,
   instanceFeature,
   isCallType,
+  stepsFeature,
   type ValueType,
   type WorkerState,
 } from './frames.ts';
-export type { KeyedHead, KeyedReply } from './keyed.ts';
+export { cutKeyedHead, type KeyedHead, type KeyedReply, readKeyedHead, singleUseMark } from './keyed.ts';

@@ -45,6 +45,12 @@ const task = z
     stage,
     blockedBy: after,
     actual: actual.optional(),
+    wait: z
+      .object({
+        approvals: z.array(z.object({ id, at: whole, options: z.array(z.string()).optional() })),
+        calls: z.array(z.object({ queue: text, id })),
+      })
+      .optional(),
     notes: z.array(z.object({ number: whole })).optional(),
     attempts: z.array(z.object({ fencing: whole })),
     checkpoints: z.array(z.object({ number: whole })),

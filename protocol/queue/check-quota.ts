@@ -16,6 +16,8 @@ const needs: Partial<Record<QueueVerb, StorageNeed>> = {
   schedule: 'add',
   claim: 'work',
   checkpoint: 'work',
+  record: 'work',
+  suspend: 'work',
   finish: 'work',
   fail: 'work',
   release: 'work',

@@ -3,6 +3,7 @@
  * a node runs.
  */
 
+export type { EndedKeyedCall } from './keyed/keyed-service.ts';
 export { toQueueResource } from './queue-access.ts';
 export { AnswerPage, judgeCall, type QueueCall, type QueueRole, queueRoles } from './queue-call.ts';
 export { rowPrefixes } from './queue-rows.ts';

@@ -1,6 +1,6 @@
 /** Handles requests about existing tasks: show, list, cancel, retry and roll back. */
 import { accept, type Checked, refuse } from '../errors.ts';
-import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { flowsQueue, isMeshQueue, jobsQueue, type QueueWith } from './requests.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
@@ -21,7 +21,7 @@ export function answerAboutTask(
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }
   const isResent = call.request.do === 'retry' && found.state === 'dead';
-  if (found.owner !== call.owner && !mayForAll(call) && !isResent)
+  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent)
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
   const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
   const obstacle = isSettled ? undefined : change(book, call, book.load(found), atMs);

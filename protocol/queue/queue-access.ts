@@ -9,7 +9,17 @@ import { deploymentsQueue, isMeshQueue, isStateQueue, type QueueVerb } from './r
 import type { QueueStats } from './task-record.ts';
 
 /** These need a lease, which only an allowed claim gives. */
-const reportVerbs: readonly QueueVerb[] = ['renew', 'checkpoint', 'finish', 'fail', 'release'];
+const reportVerbs: readonly QueueVerb[] = [
+  'renew',
+  'checkpoint',
+  'finish',
+  'fail',
+  'release',
+  'record',
+  'steps',
+  'suspend',
+  'emit',
+];
 const foundingVerbs: readonly QueueVerb[] = ['add', 'claim', 'configure', 'schedule'];
 
 export function toQueueResource({
@@ -73,6 +83,10 @@ function decideRequest(
       // The state key proves who owns a state.
       if (isStateQueue(book.name) && book.rows.readStateOwner() === call.owner) return undefined;
       return decide(who, 'administer', { ...resource, isReserved: changesRule(request) });
+    case 'keys':
+    case 'erase':
+      // These need the state key.
+      return undefined;
     case 'schedule':
     case 'unschedule': {
       const { owner = call.owner } = schedules.byName.get(request.with.name) ?? {};

@@ -28,6 +28,8 @@ export interface QueueCall {
   /** The agent itself, or the key whose permit it showed. */
   readonly owner: string;
   readonly role: QueueRole;
+  /** Whether the caller operates its own node, whatever that gives it in the mesh. */
+  readonly isNodeOperator?: boolean;
   /** Whether the caller's node is a personal machine. */
   readonly isPersonal: boolean;
   /** Looks up the caller's person and groups, which most requests do not need. */
@@ -60,6 +62,16 @@ const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
   finish: 'agent',
   fail: 'agent',
   release: 'agent',
+  record: 'agent',
+  steps: 'agent',
+  suspend: 'agent',
+  emit: 'agent',
+  follow: 'agent',
+  keys: 'agent',
+  erase: 'agent',
+  // The operator of a personal machine has this role. `approval-requests.ts` decides for each approval.
+  approvals: 'agent',
+  approve: 'agent',
   results: 'agent',
   show: 'agent',
   list: 'agent',
@@ -108,8 +120,14 @@ function leastRoleOf(queue: string, verb: QueueVerb): QueueRole {
   return isMeshQueue(queue) && leastRoles[verb] === 'agent' ? 'operator' : leastRoles[verb];
 }
 
-export function maySee(call: QueueCall, { owner }: { readonly owner: string }): boolean {
-  return owner === call.owner || mayForAll(call, 'show');
+type Owned = { readonly owner: string; readonly sharedWith?: string | undefined };
+
+export function isOwnTask(call: QueueCall, { owner, sharedWith }: Owned): boolean {
+  return owner === call.owner || sharedWith === call.owner;
+}
+
+export function maySee(call: QueueCall, task: Owned): boolean {
+  return isOwnTask(call, task) || mayForAll(call, 'show');
 }
 
 const ruleFields = ['audience', 'daily'];

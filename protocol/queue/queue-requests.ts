@@ -1,5 +1,7 @@
 /** Handles the requests that fill, configure and delete a queue. */
+
 import { accept, type Checked, refuse } from '../errors.ts';
+import { StepRows } from './keyed/step-rows.ts';
 import { maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
@@ -43,7 +45,14 @@ export function addTasks(
       `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
       'with.after',
     );
-  return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
+
+  const items = named.map((task) => {
+    const isNew = book.add(task, call.owner, atMs);
+    const known = isNew || task.fingerprint === undefined ? undefined : book.find(task.id)!;
+    const isConflict = known !== undefined && known.fingerprint !== task.fingerprint;
+    return { id: task.id, isNew, ...(isConflict && { isConflict }) };
+  });
+  return accept({ items });
 }
 
 /** Predecessors must exist already or come earlier in the request, which rules out cycles. */
@@ -66,7 +75,7 @@ function findUnknownPredecessor(
 }
 
 /** The next tick removes the queue's last row, unless a worker still serves it. */
-export function deleteQueue({ book, schedules, waiting }: OpenQueue): Checked<QueueAnswer> {
+export function deleteQueue({ book, schedules, waiting }: OpenQueue, atMs: number): Checked<QueueAnswer> {
   const { kept } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled;
   for (const name of [...schedules.byName.keys()]) schedules.remove(name);
@@ -77,6 +86,9 @@ export function deleteQueue({ book, schedules, waiting }: OpenQueue): Checked<Qu
     waiting.forget(({ request }) => request.do === 'claim');
     const unfinished = deleteStates(book.rows);
     if (unfinished !== undefined) return unfinished;
+
+    new StepRows(book.rows).removeOfKey();
+    book.rows.markErasure(atMs);
   }
   book.resetSettings();
   return accept({ items: [true] });
@@ -86,7 +98,7 @@ export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const { kept, settings } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
   const isIdle = count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
-  return isIdle && !(isStateQueue(book.name) && book.rows.hasStates());
+  return isIdle && !book.rows.head.retainedCount && !(isStateQueue(book.name) && book.rows.hasStates());
 }
 
 export function configureQueue(

@@ -2,8 +2,8 @@
 
 import { toBase64Url, utf8 } from '../bytes.ts';
 import type { DailyUsage, Resource } from '../privacy/index.ts';
-import { fileRowPrefix, type LeaderRows, type StorageNeed } from '../raft/index.ts';
-import { filesOfPayload, type TaskPayload } from './requests.ts';
+import { erasureKey, fileRowPrefix, type LeaderRows, type StorageNeed } from '../raft/index.ts';
+import { filesOfPayload, queueLimits, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
 
 /**
@@ -29,16 +29,28 @@ export const rowPrefixes = {
 export type EndedState = Exclude<QueuedState, 'waiting' | 'working'>;
 export const endedStates: readonly EndedState[] = ['done', 'dead', 'cancelled'];
 
+/** A `retained` call is past the queue's `keepMs`, and remains only to answer for its idempotency key. */
+type EndedList = EndedState | 'retained';
+
+const forgottenAtOnce = 1_000;
+
 export interface QueueHead {
   settings: Partial<QueueSettings>;
   owner?: Resource['owner'];
   usage?: DailyUsage;
   seq: number;
+  retainedCount?: number;
   readonly kept: Record<EndedState, number>;
   readonly totals: { added: number; done: number; errors: number };
 }
 
-export type PayloadPart = 'input' | 'schedule' | 'state' | `result-${number}` | `checkpoint-${number}`;
+export type PayloadPart =
+  | 'input'
+  | 'schedule'
+  | 'state'
+  | `result-${number}`
+  | `checkpoint-${number}`
+  | `step-${string}`;
 
 /** An open task as it is stored. */
 type OpenRow = TaskRecord & { readonly actual?: Pick<TaskRecord, 'state' | 'lease' | 'dueAt'> };
@@ -63,17 +75,18 @@ export function decodeTask(row: OpenRow): TaskRecord {
   return task.dueAt === neverAt && task.endedAt === undefined ? { ...task, ...actual } : task;
 }
 
-export function listPayloadParts({ checkpoints, attempts }: TaskRecord): readonly PayloadPart[] {
+export function listPayloadParts({ checkpoints, attempts, isRead }: TaskRecord): readonly PayloadPart[] {
   return [
     'input',
+    ...(isRead ? (['state'] as const) : []),
     ...checkpoints.map(({ number }) => `checkpoint-${number}` as const),
     ...attempts.filter(({ end }) => end === 'done').map(({ fencing }) => `result-${fencing}` as const),
   ];
 }
 
 /** A key's state is stored as a payload, under an id that no task can have. The owner is stored under the bare mark. */
-const stateMark = '@';
-const idOfState = (key: string) => `${stateMark}${toBase64Url(utf8(key))}`;
+export const stateMark = '@';
+export const idOfState = (key: string) => `${stateMark}${toBase64Url(utf8(key))}`;
 
 export class QueueRows {
   readonly #rows: LeaderRows;
@@ -103,7 +116,17 @@ export class QueueRows {
   /** Writes the queue head, which is the last write of every change. A log entry may end only here. */
   saveHead(): void {
     this.#rows.set(this.keyOf('queue'), this.head);
+    this.sealIfFull();
+  }
+
+  /** Ends a change that leaves the head as it is. */
+  sealIfFull(): void {
     if (this.#rows.isFull) this.#rows.seal();
+  }
+
+  /** Makes each keeper remove what has been deleted so far from its log and its files. */
+  markErasure(atMs: number): void {
+    this.#rows.set(erasureKey, Math.max(atMs, (this.#rows.get<number>(erasureKey) ?? 0) + 1));
   }
 
   saveOpen(task: TaskRecord): void {
@@ -115,7 +138,7 @@ export class QueueRows {
     this.#rows.set(this.keyOf('open', task.id), undefined);
     this.#rows.set(this.keyOf('ended', task.id), task);
     this.#rows.set(this.#keyByEnd(task), task.owner);
-    this.head.kept[task.state as EndedState] += 1;
+    this.#countEnded(task, 1);
     this.saveHead();
   }
 
@@ -132,11 +155,22 @@ export class QueueRows {
   removeEnded(task: TaskRecord): void {
     this.#rows.set(this.keyOf('ended', task.id), undefined);
     this.#rows.set(this.#keyByEnd(task), undefined);
-    this.head.kept[task.state as EndedState] -= 1;
+    this.#countEnded(task, -1);
+  }
+
+  #countEnded({ state, isRetained }: TaskRecord, change: number): void {
+    if (isRetained) this.head.retainedCount = (this.head.retainedCount ?? 0) + change;
+    else this.head.kept[state as EndedState] += change;
+  }
+
+  /** Reads ended tasks in the order of their ids. */
+  scanEnded(after: string | undefined, limit: number): readonly TaskRecord[] {
+    const rows = this.#rows.scan(this.keyOf('ended'), after && this.keyOf('ended', after), limit);
+    return rows.map(([, value]) => JSON.parse(value));
   }
 
   /** Lists the tasks that ended in this state, the earliest first. */
-  listEnded(state: EndedState, after: string | undefined, limit: number) {
+  listEnded(state: EndedList, after: string | undefined, limit: number) {
     return this.#rows.scan(this.keyOf('byEnd', `${state}/`), after, limit).map(([key, owner]) => {
       const [endedAt, id] = key.split('/').slice(-2);
       return { key, id: id!, endedAt: Number(endedAt), owner: owner.slice(1, -1) };
@@ -155,9 +189,20 @@ export class QueueRows {
   }
 
   removePayload(id: string, part: PayloadPart): void {
-    const key = this.keyOf('payload', `${id}/${part}`);
-    for (const file of filesOfPayload(this.readPayload(id, part)))
-      this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
+    this.removeScanned(`${id}/${part}`, this.readPayload(id, part));
+  }
+
+  /** Reads the payloads whose path `id/part` begins with `prefix`. `rest` and `after` are what follows that prefix. */
+  scanPayloads(prefix: string, after: string | undefined, limit: number) {
+    const start = this.keyOf('payload', prefix);
+    return this.#rows
+      .scan(start, after && `${start}${after}`, limit)
+      .map(([key, value]) => ({ rest: key.slice(start.length), payload: JSON.parse(value) as TaskPayload }));
+  }
+
+  removeScanned(path: string, payload: TaskPayload): void {
+    const key = this.keyOf('payload', path);
+    for (const file of filesOfPayload(payload)) this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
     this.#rows.set(key, undefined);
   }
 
@@ -206,7 +251,53 @@ export class QueueRows {
     }
   }
 
-  #keyByEnd({ state, endedAt, id }: TaskRecord): string {
-    return this.keyOf('byEnd', `${state}/${String(endedAt).padStart(15, '0')}/${id}`);
+  /** Removes some of the tasks that ended more than `keepMs` ago. Returns when to do that again. */
+  forgetOld(keepMs: number, atMs: number): number {
+    let nextAtMs = Math.min(atMs + keepMs, this.forgetRetained(atMs));
+
+    for (const state of endedStates) {
+      if (this.head.kept[state] === 0) continue;
+      for (const { id, endedAt } of this.listEnded(state, undefined, forgottenAtOnce)) {
+        nextAtMs = Math.min(nextAtMs, endedAt + keepMs);
+        if (endedAt + keepMs > atMs || !this.hasStorage('other')) break;
+
+        const task = this.findEnded(id)!;
+        if (task.fingerprint === undefined) this.forget(task);
+        else this.#retain(task);
+      }
+    }
+    return nextAtMs;
+  }
+
+  /** Removes some of the calls whose idempotency key has expired at `atMs`. Returns when to do that again. */
+  forgetRetained(atMs: number): number {
+    const retained = this.head.retainedCount ? this.listEnded('retained', undefined, forgottenAtOnce) : [];
+
+    for (const { key, id, endedAt } of retained) {
+      if (endedAt + queueLimits.idempotencyMs > atMs || !this.hasStorage('other')) break;
+
+      const task = this.findEnded(id);
+      if (task?.isRetained === true && task.endedAt === endedAt) this.forget(task);
+      else {
+        // A leader of release 0.6.0 has removed the task, and does not know this list.
+        this.#rows.set(key, undefined);
+        this.head.retainedCount! -= 1;
+        this.saveHead();
+      }
+    }
+    return (retained[0]?.endedAt ?? Infinity) + queueLimits.idempotencyMs;
+  }
+
+  #retain(task: TaskRecord): void {
+    this.removeEnded(task);
+    this.removePayload(task.id, 'input');
+    this.saveEnded({ ...task, isRetained: true });
+  }
+
+  #keyByEnd({ state, endedAt, id, isRetained }: TaskRecord): string {
+    return this.keyOf(
+      'byEnd',
+      `${isRetained ? 'retained' : state}/${String(endedAt).padStart(15, '0')}/${id}`,
+    );
   }
 }

@@ -19,6 +19,7 @@ import { adoptedForms } from './adopted-rows.ts';
 import { Backlog } from './backlog.ts';
 import { checkQuota, refuseAsFull, taskGrowthBytes } from './check-quota.ts';
 import { FileGate } from './file-gate.ts';
+import { type EndedKeyedCall, KeyedService } from './keyed/keyed-service.ts';
 import { answerAboutTask, clearTasks, listTasks, removeTasks } from './owner-requests.ts';
 import { cursorSeparator, outdatedCursor } from './partitions/layout.ts';
 import { hideSchedules, judgeAccess, judgeMachine } from './queue-access.ts';
@@ -58,6 +59,7 @@ export interface QueueServiceInit {
   readonly countLoaded: () => number;
   /** For the access log. */
   readonly onCall?: (call: QueueCall, isRefused: boolean) => void;
+  readonly onKeyedCallEnded?: (call: EndedKeyedCall) => void;
 }
 
 /** The number of open tasks loaded per event loop turn, so that the leader keeps answering the other keepers. */
@@ -68,6 +70,7 @@ export class QueueService implements ReplicatedService {
   readonly #parts: ReplicatedServiceParts;
   readonly #readCall: ReadQueueCall;
   readonly #gate: FileGate;
+  readonly #keyed: KeyedService;
   readonly #queues = new Map<string, OpenQueue>();
   readonly #touched = new Set<OpenQueue>();
   readonly #answers = new Map<NodeId, string[]>();
@@ -83,6 +86,11 @@ export class QueueService implements ReplicatedService {
     this.#readCall = readCall;
     this.#init = init;
     this.#gate = new FileGate(parts);
+    this.#keyed = new KeyedService({
+      queues: this.#queues,
+      answerNow: (call, item) => this.#answer(call, accept({ items: [item] }), { isCommitted: true }),
+      onEnded: (call) => init.onKeyedCallEnded?.(call),
+    });
   }
 
   get loadedCount(): number {
@@ -165,6 +173,7 @@ export class QueueService implements ReplicatedService {
     const { rows } = this.#parts;
     this.#atMs = atMs;
     this.#expectGrowth(0);
+    this.#keyed.streams.tick(atMs);
     this.#init.directory?.tick(this, atMs);
     const hasCapacity = this.#init.countLoaded() < queueLimits.openMax;
     for (const [name, queue] of this.#queues) {
@@ -286,7 +295,8 @@ export class QueueService implements ReplicatedService {
 
   #run(call: QueueCall, atMs: number): void {
     const { queue: name } = call.request;
-    if (name === '') return this.#answer(call, accept(this.#describeAll(call, atMs)));
+    if (name === '')
+      return this.#answer(call, this.#keyed.runForAll(call, atMs) ?? accept(this.#describeAll(call, atMs)));
     if (!this.#queues.has(name) && !isMeshQueue(name) && this.#queues.size >= queueLimits.queuesMax)
       return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
     const queue = this.#open(name);
@@ -353,7 +363,7 @@ export class QueueService implements ReplicatedService {
         if (isMeshQueue(book.name)) return refuse('AMP-1212', 'Jobs and workflow runs cannot be removed.');
         return accept(removeTasks(book, call, request.with));
       case 'delete':
-        return deleteQueue(queue);
+        return deleteQueue(queue, atMs);
       case 'configure':
         return configureQueue(book, request.with);
       case 'schedule': {
@@ -367,6 +377,8 @@ export class QueueService implements ReplicatedService {
       case 'keepers':
       case 'recover':
         return accept(this.#describeAll(call, atMs));
+      default:
+        return this.#keyed.run(book, call, atMs);
     }
   }
 
@@ -398,11 +410,9 @@ export class QueueService implements ReplicatedService {
     const { rows } = this.#parts;
     const { partition } = this.#init;
     const own = new QueueRows(rows, name);
-    const book = new QueueStateMachine(
-      name,
-      own,
-      partition && { ...partition, backlog: new Backlog(rows, own) },
-    );
+    const book = isStateQueue(name)
+      ? this.#keyed.openQueue(name, own)
+      : new QueueStateMachine(name, own, partition && { ...partition, backlog: new Backlog(rows, own) });
     const waiting = new WaitingCalls(book, (call, items) =>
       this.#answer(call, accept({ items, finishMayClaim: true })),
     );

@@ -4,8 +4,8 @@
  */
 import type { Backlog } from './backlog.ts';
 import { MinHeap } from './min-heap.ts';
-import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
-import { flowsQueue, isStateQueue, type QueueWith, queueLimits } from './requests.ts';
+import type { EndedState, QueueRows } from './queue-rows.ts';
+import { flowsQueue, isStateQueue, type QueueWith, queueLimits, type ReportVerb } from './requests.ts';
 import { isSilenceFree, pauseOf } from './retry-rules.ts';
 import { type ClaimFilter, TaskLine } from './task-order.ts';
 import {
@@ -19,9 +19,8 @@ import {
   type TaskRecord,
 } from './task-record.ts';
 
-type Part<Verb extends 'add' | 'renew' | 'checkpoint' | 'finish' | 'fail' | 'release'> =
-  QueueWith<Verb>['tasks'][number];
-type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
+export type Part<Verb extends 'add' | ReportVerb> = QueueWith<Verb>['tasks'][number];
+export type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
 export type ClaimTerms = ClaimFilter & Pick<TaskLease, 'leaseMs'>;
 
 /** Which part of its queue a state machine holds, if the queue has logs of its own. */
@@ -37,7 +36,6 @@ export interface QueuePartition {
 const loadedOfQueue = 20_000;
 /** Minimum lease after a leader change, because workers could not renew during the election. */
 const graceMs = 5_000;
-const forgottenAtOnce = 1_000;
 const notesMax = 32;
 const none: readonly never[] = [];
 
@@ -125,7 +123,7 @@ export class QueueStateMachine {
     const task: TaskRecord = {
       ...known,
       state: 'waiting',
-      seq: this.#takeSeq(),
+      seq: this.takeSeq(),
       dueAt,
       failureCount: 0,
     };
@@ -138,7 +136,7 @@ export class QueueStateMachine {
   }
 
   /** Partitions count in steps, so that their tasks can be put together again. */
-  #takeSeq(): number {
+  protected takeSeq(): number {
     const { index = 0, count = 1 } = this.partition ?? {};
     const { head } = this.rows;
     head.seq += count - ((head.seq + count - index) % count);
@@ -175,8 +173,17 @@ export class QueueStateMachine {
       leaseMs,
     };
     this.#hold(task, task.lease);
+    this.onClaimed?.(task, atMs);
     this.rows.saveOpen(task);
     return this.#describeClaimed(task, atMs);
+  }
+
+  /** May change a task that has just been leased, before it is stored. */
+  protected onClaimed?(task: TaskRecord, atMs: number): void;
+
+  protected setDeadline(task: TaskRecord, deadlineAt: number): void {
+    task.deadlineAt = deadlineAt;
+    this.#deadlines.push(deadlineAt, task.id);
   }
 
   /** The highest priority that a claim would get now. */
@@ -236,8 +243,8 @@ export class QueueStateMachine {
   }
 
   renew(said: Part<'renew'>, worker: string, atMs: number): ReportAnswer {
-    const task = this.#findHeld(said, worker);
-    if (task === undefined) return this.#answerLate(said, worker);
+    const task = this.findHeld(said, worker);
+    if (task === undefined) return this.answerLate(said, worker);
     task.lease!.untilAt = atMs + this.#leaseMsOf(task);
     if (said.progress !== undefined) task.progress = said.progress;
     this.rows.saveOpen(task);
@@ -245,8 +252,8 @@ export class QueueStateMachine {
   }
 
   checkpoint(said: Part<'checkpoint'>, worker: string, atMs: number): ReportAnswer {
-    const task = this.#findHeld(said, worker);
-    if (task?.lease === undefined) return this.#answerLate(said, worker);
+    const task = this.findHeld(said, worker);
+    if (task?.lease === undefined) return this.answerLate(said, worker);
     const { id, fencing, label, step } = said;
     const latest = task.checkpoints.at(-1)?.number ?? 0;
     if (step === task.lease.step) return { id, number: latest };
@@ -265,21 +272,21 @@ export class QueueStateMachine {
   }
 
   finish(said: Part<'finish'>, worker: string, atMs: number): ReportAnswer {
-    const task = this.#findHeld(said, worker);
-    if (task === undefined) return this.#answerLate(said, worker, 'done');
-    this.#endAttempt(task, { end: 'done' }, atMs);
+    const task = this.findHeld(said, worker);
+    if (task === undefined) return this.answerLate(said, worker, 'done');
+    this.endAttempt(task, { end: 'done' }, atMs);
     task.isDegraded = said.isDegraded;
     this.rows.savePayload(task.id, `result-${task.fencing}`, said);
     if (said.keyState !== undefined) this.rows.saveState(task.key!, said.keyState);
     this.rows.head.totals.done += 1;
-    this.#end(task, 'done', atMs);
+    this.end(task, 'done', atMs);
     for (const successor of this.line.unblockSuccessors(task.id)) this.rows.saveOpen(successor);
     return { id: task.id };
   }
 
   fail(said: Part<'fail'>, worker: string, atMs: number): ReportAnswer {
-    const task = this.#findHeld(said, worker);
-    if (task === undefined) return this.#answerLate(said, worker, 'failed');
+    const task = this.findHeld(said, worker);
+    if (task === undefined) return this.answerLate(said, worker, 'failed');
     const { errorLengthMax } = queueLimits;
     const error = said.error.length > errorLengthMax ? `${said.error.slice(0, errorLengthMax)}…` : said.error;
     if (said.stage !== undefined) Object.assign(task, { stage: said.stage, isReserved: undefined });
@@ -289,8 +296,8 @@ export class QueueStateMachine {
 
   /** Returns a task to the queue without counting an attempt. */
   release(said: Part<'release'>, worker: string, atMs: number): ReportAnswer {
-    const task = this.#findHeld(said, worker);
-    if (task === undefined) return this.#answerLate(said, worker, 'released');
+    const task = this.findHeld(said, worker);
+    if (task === undefined) return this.answerLate(said, worker, 'released');
     // Skip the delay if a note arrived during this attempt, because the worker may have missed it.
     const isTold = task.notes?.some(({ at }) => at >= task.lease!.startedAt) === true;
     // Reset the count, so that a long-running recurring workflow survives any number of runner failures.
@@ -309,18 +316,22 @@ export class QueueStateMachine {
       });
       task.question = question;
     }
-    this.#endAttempt(task, { end: 'released' }, atMs);
-    this.#waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
+    this.endAttempt(task, { end: 'released' }, atMs);
+    this.waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
     return { id: task.id };
   }
 
-  #findHeld({ id, fencing }: Part<'renew'>, worker: string): TaskRecord | undefined {
+  findHeld({ id, fencing }: Part<'renew'>, worker: string): TaskRecord | undefined {
     const task = this.line.open.get(id);
     return task?.fencing === fencing && task.lease?.worker === worker ? task : undefined;
   }
 
   /** A report that was accepted before is accepted again, and changes nothing. */
-  #answerLate({ id, fencing }: Part<'renew'>, worker: string, end?: TaskAttempt['end']): ReportAnswer {
+  protected answerLate(
+    { id, fencing }: Part<'renew'>,
+    worker: string,
+    end?: TaskAttempt['end'],
+  ): ReportAnswer {
     const attempt = this.find(id)?.attempts.find((one) => one.fencing === fencing && one.worker === worker);
     if (attempt !== undefined && attempt.end === end) return { id };
     return { id, refused: attempt?.end === 'stopped' ? 'stopped' : 'lost' };
@@ -333,7 +344,7 @@ export class QueueStateMachine {
     addNote(task, note);
     if (task.question === undefined) return this.rows.saveOpen(task);
     task.question = undefined;
-    this.#waitAgain(task, note.at);
+    this.waitAgain(task, note.at);
   }
 
   /** End an open task, or dismiss a dead one: that keeps its reason and its attempts. */
@@ -342,8 +353,8 @@ export class QueueStateMachine {
       this.rows.removeEnded(task);
       return this.rows.saveEnded({ ...task, state, endedAt: atMs });
     }
-    this.#endAttempt(task, { end: 'stopped' }, atMs);
-    this.#end(task, state, atMs);
+    this.endAttempt(task, { end: 'stopped' }, atMs);
+    this.end(task, state, atMs);
   }
 
   /**
@@ -354,7 +365,7 @@ export class QueueStateMachine {
     { to, ticket }: { readonly to: number; readonly ticket: string },
     atMs: number,
   ): void {
-    this.#endAttempt(task, { end: 'stopped' }, atMs);
+    this.endAttempt(task, { end: 'stopped' }, atMs);
     if (task.endedAt === undefined) this.line.leave(task);
     else this.rows.removeEnded(task);
     task.firstSeq ??= task.seq;
@@ -382,7 +393,7 @@ export class QueueStateMachine {
       if (atMs >= timeoutAt(task))
         this.#countFailure(task, { end: 'failed', error: `took longer than ${task.timeoutMs} ms` }, atMs);
       else if (atMs >= task.lease!.untilAt)
-        this.#countFailure(task, { end: 'silent', error: 'the worker stopped renewing its lease' }, atMs);
+        this.onWorkerLost(task, 'the worker stopped renewing its lease', atMs);
     }
     while (this.#deadlines.leastRank <= atMs && this.rows.hasStorage('other')) {
       const task = this.line.open.get(this.#deadlines.pop()!);
@@ -391,20 +402,11 @@ export class QueueStateMachine {
       this.stop(task, 'dead', atMs);
     }
     if (this.rows.hasStorage('work')) this.partition?.backlog.refill(this);
-    if (atMs >= this.#forgetAtMs) this.#forgetOld(atMs);
+    if (atMs >= this.#forgetAtMs) this.#forgetAtMs = this.rows.forgetOld(this.settings.keepMs, atMs);
   }
 
-  #forgetOld(atMs: number): void {
-    const { keepMs } = this.settings;
-    this.#forgetAtMs = atMs + keepMs;
-    for (const state of endedStates) {
-      if (this.rows.head.kept[state] === 0) continue;
-      for (const { id, endedAt } of this.rows.listEnded(state, undefined, forgottenAtOnce)) {
-        this.#forgetAtMs = Math.min(this.#forgetAtMs, endedAt + keepMs);
-        if (endedAt + keepMs > atMs || !this.rows.hasStorage('other')) break;
-        this.rows.forget(this.rows.findEnded(id)!);
-      }
-    }
+  protected onWorkerLost(task: TaskRecord, error: string, atMs: number): void {
+    this.#countFailure(task, { end: 'silent', error }, atMs);
   }
 
   #countFailure(
@@ -413,16 +415,16 @@ export class QueueStateMachine {
     atMs: number,
   ): void {
     if (how.end !== 'silent' || !isSilenceFree(task)) task.failureCount += 1;
-    this.#endAttempt(task, how, atMs);
+    this.endAttempt(task, how, atMs);
     this.rows.head.totals.errors += 1;
     if (isFinal !== true && task.failureCount < (task.tries ?? this.settings.tries))
-      return this.#waitAgain(task, how.end === 'silent' ? atMs : atMs + pauseOf(task, this.settings.pauseMs));
+      return this.waitAgain(task, how.end === 'silent' ? atMs : atMs + pauseOf(task, this.settings.pauseMs));
     task.reason =
       task.failureCount === 1 ? how.error : `${task.failureCount} tries failed, the last: ${how.error}`;
-    this.#end(task, 'dead', atMs);
+    this.end(task, 'dead', atMs);
   }
 
-  #endAttempt(task: TaskRecord, how: Pick<TaskAttempt, 'end' | 'error'>, endedAt: number): void {
+  protected endAttempt(task: TaskRecord, how: Pick<TaskAttempt, 'end' | 'error'>, endedAt: number): void {
     if (task.lease === undefined) return;
     const { worker, name, startedAt } = task.lease;
     const claimed = this.#byClaim.get(keyOfClaim(task.lease))!;
@@ -435,14 +437,14 @@ export class QueueStateMachine {
     task.attempts = [...task.attempts, attempt].slice(-queueLimits.historyMax);
   }
 
-  #waitAgain(task: TaskRecord, dueAt: number): void {
+  protected waitAgain(task: TaskRecord, dueAt: number): void {
     task.state = 'waiting';
     task.dueAt = dueAt;
     this.line.offer(task);
     this.rows.saveOpen(task);
   }
 
-  #end(task: TaskRecord, state: EndedState, atMs: number): void {
+  protected end(task: TaskRecord, state: EndedState, atMs: number): void {
     task.state = state;
     task.endedAt = atMs;
     this.line.leave(task);

@@ -38,6 +38,15 @@ export const queueLimits = {
   noteLengthMax: 1_000,
   /** The key of a call. It becomes part of a row's key. */
   stateKeyBytesMax: 128,
+  /** The recorded steps of one call. The leader deletes them in one turn, and a worker loads them all. */
+  stepsMax: 10_000,
+  /** The approvals, and the other calls, that one call waits for at once. */
+  waitsMax: 100,
+  delayMsMax: 366 * 86_400_000,
+  /** How long after its end a call answers for its idempotency key. Stripe's keys last as long. */
+  idempotencyMs: 86_400_000,
+  /** One piece of a live stream's text. */
+  chunkLengthMax: 8 * 1024,
 } as const;
 
 /** The queue of detached jobs. Only nodes work on its tasks, and only their owners see them. */
@@ -99,6 +108,25 @@ const constraints = {
   /** Only a claim that names this stage gets the task. */
   stage,
 };
+/** Only in a state queue. */
+const callTerms = {
+  /** The call does not change the state, so it neither waits for its key nor holds it. */
+  isRead: z.literal(true).optional(),
+  /** A hash of the input of a call whose `id` is an idempotency key. */
+  fingerprint: word.optional(),
+  /** A second key that may follow, read and cancel the call. */
+  sharedWith: f.did.optional(),
+};
+const delayMs = f.unixMs.max(queueLimits.delayMsMax).optional();
+const stateKey = z.string().min(1).max(queueLimits.stateKeyBytesMax);
+const approval = z.strictObject({
+  /** The step as which the answer is recorded. */
+  id: word,
+  question: z.string().min(1).max(8_000),
+  options: z.array(f.line).max(32).optional(),
+  opinions: f.jsonObject.optional(),
+  timeoutMs: delayMs,
+});
 const fenced = { id: word, fencing: f.count };
 const waitMs = z.int().min(0).max(queueLimits.waitMsMax).optional();
 
@@ -109,7 +137,8 @@ function batch<Shape extends z.ZodRawShape>(shape: Shape) {
 export const queueRequests = {
   add: batch({
     id: word.optional(),
-    delayMs: f.unixMs.max(366 * 86_400_000).optional(),
+    delayMs,
+    ...callTerms,
     ...terms,
     ...constraints,
     ...payload,
@@ -174,6 +203,50 @@ export const queueRequests = {
   stats: z.strictObject({ after: f.line.optional() }),
   keepers: z.strictObject({}),
   recover: z.strictObject({}),
+
+  // For state queues.
+  record: batch({ ...fenced, step: word.max(36), value: payload.value, long: payload.long }),
+  steps: z.strictObject({ ...fenced, after: word.optional() }),
+  /** The call is due again after `delayMs`, when an approval is answered, or when one of `calls` has ended. */
+  suspend: batch({
+    ...fenced,
+    delayMs,
+    approvals: z.array(approval).max(queueLimits.waitsMax).optional(),
+    calls: z
+      .array(z.strictObject({ queue: f.name, id: word }))
+      .max(queueLimits.waitsMax)
+      .optional(),
+    /** The call's `deadlineMs` begins again with its next attempt. */
+    pausesDeadline: z.boolean().optional(),
+  }),
+  /** `from` is the index of the first chunk within its attempt. */
+  emit: z.strictObject({
+    ...fenced,
+    from: f.count,
+    chunks: z.array(z.string().max(2 * queueLimits.chunkLengthMax)).max(queueLimits.batchMax),
+  }),
+  /** Waits for the chunks after `from` of the attempt `fencing`, a wait after the attempt `waited`, or the end. */
+  follow: z.strictObject({
+    id: word,
+    fencing: f.count.optional(),
+    from: f.count.optional(),
+    waited: f.count.optional(),
+    waitMs,
+  }),
+  keys: z.strictObject({
+    key: stateKey.optional(),
+    after: f.line.optional(),
+    withStates: z.boolean().optional(),
+  }),
+  erase: z.strictObject({ key: stateKey, after: word.optional() }),
+  approvals: z.strictObject({ after: word.optional() }),
+  approve: z.strictObject({
+    id: word,
+    verdict: z.enum(['approve', 'deny']),
+    option: f.line.optional(),
+    reason: f.line.optional(),
+    by: f.line.optional(),
+  }),
 } as const;
 
 export type QueueVerb = keyof typeof queueRequests;
@@ -181,11 +254,14 @@ export type QueueWith<Verb extends QueueVerb> = z.infer<(typeof queueRequests)[V
 export type QueueRequest = {
   [Verb in QueueVerb]: { readonly do: Verb; readonly queue: string; readonly with: QueueWith<Verb> };
 }[QueueVerb];
+export type ReportVerb = 'renew' | 'checkpoint' | 'finish' | 'fail' | 'release' | 'record' | 'suspend';
+export type CallTerms = z.infer<z.ZodObject<typeof callTerms>>;
+export type AskedApproval = z.infer<typeof approval>;
 export type TaskPayload = z.infer<z.ZodObject<typeof payload>>;
 export type TaskConstraints = z.infer<z.ZodObject<typeof constraints>>;
 export type TaskTerms = z.infer<z.ZodObject<typeof terms>>;
 
-const aboutAll: readonly string[] = ['stats', 'keepers', 'recover'];
+const aboutAll: readonly string[] = ['stats', 'keepers', 'recover', 'approvals', 'approve'];
 
 export function readQueueRequest(said: {
   readonly do: string;

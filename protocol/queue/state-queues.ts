@@ -5,17 +5,41 @@
 import { utf8Length } from '../bytes.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { QueueRows } from './queue-rows.ts';
-import { isStateQueue, type QueueRequest, type QueueVerb, queueLimits } from './requests.ts';
+import { type CallTerms, isStateQueue, type QueueRequest, type QueueVerb, queueLimits } from './requests.ts';
 
-const workersVerbs: readonly QueueVerb[] = ['claim', 'renew', 'finish', 'fail', 'release'];
+const workersVerbs: readonly QueueVerb[] = [
+  'claim',
+  'renew',
+  'finish',
+  'fail',
+  'release',
+  'record',
+  'steps',
+  'suspend',
+  'emit',
+];
 /** These would run a call again, or store something beside its key's state. */
 const refusedVerbs: readonly QueueVerb[] = ['checkpoint', 'retry', 'rollback', 'tell', 'schedule'];
 /** Any other term, such as `limit`, could change the order of a key's calls. */
-const callFields = ['id', 'key', 'deadlineMs', 'value', 'long'];
+const callFields = [
+  'id',
+  'key',
+  'deadlineMs',
+  'delayMs',
+  'value',
+  'long',
+  'isRead',
+  'fingerprint',
+  'sharedWith',
+];
 const deletedAtOnce = 1_000;
 
 /** Refuses what would break the order of a key's calls, and state in any other queue. */
 export function judgeStateRequest(request: QueueRequest): Checked<undefined> {
+  const isCall = ({ isRead, fingerprint, sharedWith }: CallTerms) =>
+    (isRead ?? fingerprint ?? sharedWith) !== undefined;
+  if (!isStateQueue(request.queue) && request.do === 'add' && request.with.tasks.some(isCall))
+    return refuse('AMP-1005', 'Only a state queue takes `isRead`, `fingerprint` and `sharedWith`.', 'with');
   if (!isStateQueue(request.queue))
     return request.do === 'finish' && request.with.tasks.some(({ keyState }) => keyState !== undefined)
       ? refuse('AMP-1005', 'Only a state queue stores `keyState`.', 'with.keyState')
@@ -54,5 +78,8 @@ export function admitWorker(
 
 /** Deletes a page of states, and at last their owner. Returns a refusal that makes the client ask again while some remain. */
 export function deleteStates(rows: QueueRows): Checked<never> | undefined {
-  return rows.removeStates(deletedAtOnce) ? undefined : refuse('AMP-2007', 'The states are being deleted.');
+  rows.forgetRetained(Number.POSITIVE_INFINITY);
+  return !rows.head.retainedCount && rows.removeStates(deletedAtOnce)
+    ? undefined
+    : refuse('AMP-2007', 'The states are being deleted.');
 }

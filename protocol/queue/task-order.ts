@@ -13,6 +13,13 @@ export type ClaimFilter = Pick<QueueWith<'claim'>, 'id' | 'stage' | 'avoid'>;
 /** How many ready tasks a claim compares with `avoid` before it takes the first one. */
 const comparedMax = 64;
 
+/** The `dueAt` of a call that no timer wakes. */
+export const indefiniteAt = 7e15;
+
+function holdsKey(task: TaskRecord): task is TaskRecord & { readonly key: string } {
+  return task.key !== undefined && task.isRead !== true;
+}
+
 export class TaskLine {
   /** All tasks that have not ended, by id. The heaps may hold outdated entries, which are skipped. */
   readonly open = new Map<string, TaskRecord>();
@@ -52,7 +59,7 @@ export class TaskLine {
       const successors = this.#successors.get(id);
       if (successors?.delete(task) === true && successors.size === 0) this.#successors.delete(id);
     }
-    if (task.key === undefined || task.blockedBy !== undefined) return;
+    if (!holdsKey(task) || task.blockedBy !== undefined) return;
     this.#keys.get(task.key)!.admitted.delete(task);
     this.#admit(task.key);
   }
@@ -72,7 +79,8 @@ export class TaskLine {
 
   /** Makes an admitted task available to workers from its `dueAt` on. */
   offer(task: TaskRecord): void {
-    if (task.state !== 'waiting') return;
+    // A call on probation is claimed by its id, and one that waits without a time is offered when it is woken.
+    if (task.state !== 'waiting' || task.probationMs !== undefined || task.dueAt === indefiniteAt) return;
     if (task.isReserved !== true) this.#reservations.release(task);
     this.#delayed.push(task.dueAt, task);
   }
@@ -140,7 +148,7 @@ export class TaskLine {
       task.dueAt <= atMs &&
       task.blockedBy === undefined &&
       task.question === undefined &&
-      (task.key === undefined || this.#keys.get(task.key)!.admitted.has(task))
+      (!holdsKey(task) || this.#keys.get(task.key)!.admitted.has(task))
     );
   }
 
@@ -169,7 +177,7 @@ export class TaskLine {
 
   /** A task takes its place for `key` only after its predecessors are done, so the two orders cannot deadlock. */
   #lineUp(task: TaskRecord): void {
-    if (task.key === undefined) return this.offer(task);
+    if (!holdsKey(task)) return this.offer(task);
     const key = this.#keys.get(task.key) ?? { admitted: new Set(), held: new MinHeap() };
     this.#keys.set(task.key, key);
     if (task.state === 'working') key.admitted.add(task);

@@ -1,6 +1,8 @@
 /** The stored records of tasks and queues. Times are integer Unix ms by the leader's clock. */
 import type { Resource } from '../privacy/index.ts';
 import {
+  type AskedApproval,
+  type CallTerms,
   flowsQueue,
   isMeshQueue,
   isStateQueue,
@@ -61,7 +63,18 @@ export interface TaskNote {
   readonly text: string;
 }
 
-export interface TaskRecord extends TaskTerms, TaskConstraints {
+/** What a call waits for, or waited for last, beside its time. */
+export interface TaskWait {
+  readonly approvals: readonly (AskedApproval & { readonly at: number })[];
+  readonly calls: readonly { readonly queue: string; readonly id: string }[];
+  /** The worker that suspended the call, its name and its node. */
+  readonly worker: string;
+  readonly name: string;
+  readonly node: string;
+  readonly isPersonal: boolean;
+}
+
+export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
   readonly queue: string;
   readonly id: string;
   readonly owner: string;
@@ -97,6 +110,51 @@ export interface TaskRecord extends TaskTerms, TaskConstraints {
   isDegraded?: boolean | undefined;
   /** The ticket of the last retry or rollback, which makes repeating it idempotent. */
   changedBy?: string | undefined;
+  wait?: TaskWait | undefined;
+  /** In a state queue: the workers that it has lost since its last step, and those lost during a probation. */
+  lossCount?: number | undefined;
+  strikeCount?: number | undefined;
+  /** It may have crashed its workers. Its worker gets no other such call until it has run for this long. */
+  probationMs?: number | undefined;
+  /** It remains only to answer for its idempotency key. */
+  readonly isRetained?: true;
+}
+
+/** Whether a call has recorded steps. The mark is its `progress`, which a leader of release 0.6.0 passes on too. */
+export function hasSteps({ progress }: { readonly progress?: unknown }): boolean {
+  return progress !== undefined && Object(progress).hasSteps === true;
+}
+
+/** The answer to `follow`. */
+export interface CallFollowed {
+  /** The attempt that made the chunks. If it is not the one that the request named, they are its first. */
+  readonly fencing: number;
+  readonly chunks: readonly string[];
+  readonly hasEnded: boolean;
+  /** The call has been delayed or suspended, so only the leader knows its deadline. */
+  readonly hasWaited: boolean;
+  /** Set while the call is suspended. */
+  readonly wait?:
+    | {
+        readonly fencing: number;
+        readonly approvals: readonly Pick<AskedApproval, 'id' | 'question' | 'options'>[];
+      }
+    | undefined;
+}
+
+/** An item of the answer to `approvals`. */
+export interface CallApproval extends Pick<AskedApproval, 'id' | 'question' | 'opinions'> {
+  readonly options: readonly string[];
+  readonly why: string;
+  readonly from: string;
+  readonly fromName: string;
+  readonly at: number;
+}
+
+/** An item of the answer to `keys`. */
+export interface KeyShown extends TaskPayload {
+  readonly key: string;
+  readonly bytes: number;
 }
 
 /** The answer to `show`. */
@@ -115,6 +173,8 @@ export interface TaskClaimed
   readonly addedAt: number;
   /** Set in a state queue: the state of `key`, which is empty if none is stored. */
   readonly keyState?: TaskPayload | undefined;
+  /** Added by the node for a worker on another host: the id for `POST /heartbeats/:id`. */
+  readonly heartbeat?: string | undefined;
   readonly leaseMs: number;
   /** The time left until this attempt times out or the task's deadline passes. */
   readonly leftMs?: number | undefined;
@@ -133,6 +193,10 @@ export interface ReportAnswer extends Pick<TaskRecord, 'notes'> {
   readonly refused?: 'lost' | 'stopped' | 'outdated' | undefined;
   /** For a checkpoint report: the checkpoint's number. */
   readonly number?: number | undefined;
+  /** For `suspend`: the ids of the approvals that are new. */
+  readonly asked?: readonly string[] | undefined;
+  /** For `finish`: the file of the state that it has replaced. */
+  readonly replaced?: string | undefined;
 }
 
 /** An item of the answer to `results`. */

@@ -15,7 +15,15 @@ export {
   type StoreStatus,
   type WorkStore,
 } from './external/work-store.ts';
-export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker, type StoreReader } from './keeper-disk.ts';
+export {
+  erasureKey,
+  fileRowPrefix,
+  keeperBuckets,
+  keyBeyond,
+  restoreMarker,
+  type StoreReader,
+  scrubbedKey,
+} from './keeper-disk.ts';
 export { type KeeperInput, KeeperMachine } from './keeper-machine.ts';
 export type { LeaderRows } from './leader-rows.ts';
 export type { Gathering, ReplicatedService, ReplicatedServiceParts } from './leader-term.ts';

@@ -20,6 +20,11 @@ export const fileRowPrefix = 'f/';
 /** Rows that hold a group's id once it has stopped serving: `moving` for any reason, `migrating` for a migration. */
 export const controlKeys = { moving: 'moving', migrating: 'migrating' } as const;
 
+/** A row that changes whenever deleted rows must also disappear from logs and files. */
+export const erasureKey = 'erased';
+/** In the bucket `state`: the value of that row for which this node has last rewritten its files. */
+export const scrubbedKey = 'scrubbed';
+
 export function isControlKey(key: string): boolean {
   return Object.hasOwn(controlKeys, key);
 }
@@ -185,15 +190,8 @@ export class KeeperDisk {
       this.#save({ copiedTo: undefined });
     }
     if (index <= this.folded) return;
-    let { keepers, foldedLength, dropped } = this.#state;
-    while (foldedLength > this.foldedLengthMax && dropped.index < this.folded) {
-      const { term, length } =
-        this.#foldedSizes.get(dropped.index + 1) ?? sizeOf(this.entryAt(dropped.index + 1));
-      dropped = { index: dropped.index + 1, term };
-      this.#foldedSizes.delete(dropped.index);
-      foldedLength -= length;
-      this.#effects.persist(keeperBuckets.entries, keyOf(dropped.index), null);
-    }
+    let { keepers } = this.#state;
+    let { foldedLength, dropped } = this.#dropEntries(this.foldedLengthMax, this.folded);
     if (this.isCache) dropped = this.positionAt(index);
     const latest = new Map<string, string>();
     this.#lastFolded = this.#tail.splice(0, index - this.folded);
@@ -207,6 +205,24 @@ export class KeeperDisk {
     }
     for (const [key, value] of latest) this.#writeRow(key, value);
     this.#save({ folded: index, keepers, foldedLength, dropped });
+  }
+
+  /** Deletes the applied entries up to `index`. A follower that lacks one of them then needs a snapshot. */
+  trim(index: number): void {
+    if (!this.isCache) this.#save(this.#dropEntries(0, Math.min(index, this.folded)));
+  }
+
+  #dropEntries(lengthMax: number, lastIndex: number): Pick<SavedState, 'foldedLength' | 'dropped'> {
+    let { foldedLength, dropped } = this.#state;
+    while (foldedLength > lengthMax && dropped.index < lastIndex) {
+      const { term, length } =
+        this.#foldedSizes.get(dropped.index + 1) ?? sizeOf(this.entryAt(dropped.index + 1));
+      dropped = { index: dropped.index + 1, term };
+      this.#foldedSizes.delete(dropped.index);
+      foldedLength -= length;
+      this.#effects.persist(keeperBuckets.entries, keyOf(dropped.index), null);
+    }
+    return { foldedLength, dropped };
   }
 
   getRow(key: string): string | undefined {

@@ -3,6 +3,7 @@
  * keeper, and runs the application service while it is the leader. If partitions of a mesh each bootstrapped a group,
  * the groups merge when they meet: the younger one stops and transfers its rows to the older.
  */
+
 import type { NodeId } from '../brand.ts';
 import type { Machine } from '../machine.ts';
 import { isMajority, keepersMax } from './choose-keepers.ts';
@@ -17,7 +18,15 @@ import {
   withAbsorbed,
 } from './group-finder.ts';
 import { Keeper } from './keeper.ts';
-import { controlKeys, isAsUpToDate, KeeperDisk, keeperBuckets, type StoreReader } from './keeper-disk.ts';
+import {
+  controlKeys,
+  erasureKey,
+  isAsUpToDate,
+  KeeperDisk,
+  keeperBuckets,
+  type StoreReader,
+  scrubbedKey,
+} from './keeper-disk.ts';
 import { LeaderTerm, type ReplicatedService, type ReplicatedServiceParts } from './leader-term.ts';
 import { keeperTicks } from './leadership.ts';
 import type { KeeperParts, LogLeader, LogMember } from './log-port.ts';
@@ -28,6 +37,7 @@ import {
   type KeeperPacket,
   type RaftMessageOf,
 } from './messages.ts';
+import { StaleCopy } from './stale-copy.ts';
 
 export type KeeperInput = { readonly atMs: number } & (
   | ({ readonly type: 'packet-received'; readonly from: NodeId } & KeeperPacket)
@@ -40,6 +50,8 @@ export type KeeperInput = { readonly atMs: number } & (
   | { readonly type: 'leaving' }
   /** A call to the work store has ended. `apply` is what its effect's `run` returned. */
   | { readonly type: 'store-answered'; readonly apply: () => void }
+  /** Maintenance deletes the applied log up to this index. */
+  | { readonly type: 'trim-ordered'; readonly index: number }
   /** The last input before each commit of the store. */
   | { readonly type: 'turn-ended' }
 );
@@ -94,6 +106,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
   #next: GroupChange | undefined;
   /** Whether another node has reported that this group has keepers besides this node. */
   #hasOtherKeepers = false;
+  readonly #staleCopy = new StaleCopy();
 
   constructor(store: StoreReader, init: KeeperMachineInit<Service>) {
     this.#init = init;
@@ -198,6 +211,8 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
         if (this.mayRecover && (this.#keeper?.leader === undefined || this.external?.isFailing === true))
           this.#next = { kind: 'recover' };
         return;
+      case 'trim-ordered':
+        return this.disk.trim(input.index);
       case 'leaving':
         return this.#finder.leave();
       case 'store-answered':
@@ -261,8 +276,9 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     const { self, mayStore } = this.#init;
     const isReleased =
       told.id === own?.id && told.leader === from && told.term >= own.term && !told.keepers.includes(self);
-    if (isReleased && mayStore?.(self) === false && this.disk.hasCopy && told.external === undefined)
-      this.#next ??= { kind: 'erase' };
+    const mustErase =
+      isReleased && (mayStore?.(self) === false || this.#staleCopy.isDue(this.disk, told, atMs));
+    if (mustErase && this.disk.hasCopy && told.external === undefined) this.#next ??= { kind: 'erase' };
   }
 
   #meet(from: NodeId, other: KeeperGroup, atMs: number): void {
@@ -398,6 +414,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       released: [...leadership.released],
       external: group.external && this.external?.describe(finder.listStandbys(atMs).length),
       isMigrating: admin.isMigrating || undefined,
+      erasure: this.#tick === this.#foldedAtTick ? group.erasure : this.disk.getRow(erasureKey),
     });
   }
 
@@ -407,6 +424,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     this.#next = undefined;
     if (change.kind === 'erase') {
       this.disk.clear();
+      if (own!.erasure !== undefined) this.#effects.persist(keeperBuckets.state, scrubbedKey, 'due');
       return this.#enter(own!);
     }
     if (own !== undefined && (change.kind === 'join' || change.kind === 'hand-over'))

@@ -49,6 +49,8 @@ const group = z.object({
   external: externalLog.optional(),
   /** Set while the service is stopped for a migration. */
   isMigrating: z.literal(true).optional(),
+  /** The row that marks the latest erasure, for former keepers, which no longer get the log. */
+  erasure: f.name.optional(),
 });
 export type KeeperGroup = z.infer<typeof group>;
 

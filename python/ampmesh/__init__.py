@@ -16,12 +16,14 @@ from .calls import Coalition, Offer
 from .directory import Peer
 from .graph import Claim, Trace
 from .jobs import Job
+from .journal import StepError
 from .memory import Memory
 from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
 from .sources import Window
+from .steps import Approval
 from .tasks import Caller, Task
 from .typed import Skill, State, Topic
 from .values import FileData
@@ -32,6 +34,7 @@ __all__ = [
     "Agent",
     "AmpError",
     "Answer",
+    "Approval",
     "Ballot",
     "Board",
     "BoardTask",
@@ -57,6 +60,7 @@ __all__ = [
     "SearchResult",
     "Skill",
     "State",
+    "StepError",
     "Task",
     "Topic",
     "Trace",

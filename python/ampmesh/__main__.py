@@ -130,8 +130,9 @@ class WorkReporter:
         if problems := [one.problem for one in trackers.values() if one.problem]:
             counts["problem"] = max(problems)[1]
 
+        llm = [{"agent": name, **one.llm} for name, one in trackers.items() if one.llm["calls"]]
         if trackers:
-            emit(kind="calls", counts={**counts, "skills": skills, "llm": []})
+            emit(kind="calls", counts={**counts, "skills": skills, "llm": llm})
 
 
 class Proofs:

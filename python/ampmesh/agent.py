@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .asking import Answer, Budget, ask
 from .board import Board
-from .calling import APPROVAL_SECONDS, CallInit, CallOptions, SkillCaller, to_tool
+from .calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, CallOptions, SkillCaller, to_tool
 from .calls import Coalition, Offer, collect_offers, form_coalition
 from .connection import Connection
 from .directory import AgentRef, Peer, find_by_meaning, resolve, until_indexed
@@ -23,7 +23,7 @@ from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
-from .keyed import list_state_workers
+from .journal import read_journal
 from .keys import read_agent_key
 from .limiter import Limiter, freeing_place
 from .llm import call_llm
@@ -35,8 +35,11 @@ from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
 from .sources import FindRecords, ListChanges, define_source
+from .state_worker import list_state_workers
+from .steps import Steps
 from .streaming import Listeners
 from .tasks import Task, Tasks
+from .texts import without_none
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
 from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
 from .wire import AmpError, Content, Message, as_text, log, now_ms, remember
@@ -56,7 +59,7 @@ AT_ONCE_DEFAULT = 4
 SEAT_SECONDS_MAX = 24 * 3600
 
 
-class Agent(Handlers):
+class Agent(Handlers, Steps):
     """An agent. The same name keeps its identity, reputation and pending messages across restarts.
 
     `node` is an address or the name of a node on this machine, `token` a token or the path of its file; a node on
@@ -258,6 +261,7 @@ class Agent(Handlers):
         self._joined = connection
         if self._certify:
             await self._certify(connection)
+            await asyncio.gather(*(one.check_owner() for one in state_workers))
             for capability in capabilities:
                 await connection.announce(capability)
         self._queue_tasks = [connection.spawn(self.queue(name)._serve(work)) for name, work in self._queue_workers]
@@ -313,9 +317,14 @@ class Agent(Handlers):
         """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""
         return self._find_caller().stream(skill, input, CallOptions(**options))
 
+    async def submit(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> str:
+        """Store a call with a key, and return its id without waiting for it. A handler may submit to its own key."""
+        own = CallOptions(**options, is_submitted=True, default_timeout=SUBMITTED_SECONDS)
+        return str(await self._find_caller().call(skill, input, own))
+
     def tool(self, skill: Skill[Any, Any], **options: "Unpack[CallInit]") -> Callable[..., Awaitable[str]]:
         """A skill as a function for an LLM framework. Its calls may wait for a person's approval."""
-        given: Any = {"timeout": APPROVAL_SECONDS, **options}
+        given: Any = {"default_timeout": APPROVAL_SECONDS, **options}
         return to_tool(skill, self._find_caller, CallOptions(**given, chooser="llm"))
 
     def _find_caller(self) -> SkillCaller:
@@ -339,9 +348,13 @@ class Agent(Handlers):
 
     async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str:
         """Call an LLM that the mesh shares."""
-        if self._script is not None:
-            return self._script(prompt)
-        return await asyncio.to_thread(call_llm, self._connection.node, prompt, system, model)
+
+        async def ask(_step: object = None) -> str:
+            return self._script(prompt) if self._script else await call_llm(self._connection, prompt, system, model)
+
+        if (journal := read_journal()) is None:
+            return await ask()
+        return str(await journal.run("an LLM", without_none({"prompt": prompt, "system": system, "model": model}), ask))
 
     async def decide(
         self,

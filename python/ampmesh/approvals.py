@@ -8,7 +8,7 @@ from .directory import list_agents
 from .wire import Message, new_id
 
 
-async def ask_person(connection: Connection, question: str, opinions: Message) -> Message:
+async def ask_person(connection: Connection, question: str, opinions: Message, options: list[str] | None) -> Message:
     """The `approve` message of the node's operator. The question is asked again if the agent moves to another node."""
     asked: dict[str, str] = {}
     with connection.inbox(lambda one: one["type"] == "approve" and one["of"] in asked) as inbox:
@@ -16,7 +16,9 @@ async def ask_person(connection: Connection, question: str, opinions: Message) -
             while True:
                 if connection.node_did not in asked.values():
                     asked[key := new_id()] = connection.node_did
-                    await connection.send(type="escalate", id=key, question=question, opinions=opinions)
+                    await connection.send(
+                        type="escalate", id=key, question=question, opinions=opinions, options=options
+                    )
                 with suppress(asyncio.TimeoutError):
                     reply = await asyncio.wait_for(inbox.get(), 1)
                     for sender in await list_agents(connection, [reply["from"]]):

@@ -1,6 +1,5 @@
 """The caller's side of skills: finds the replicas, passes the context on, and checks what comes back."""
 
-import asyncio
 import dataclasses
 import inspect
 import re
@@ -11,17 +10,23 @@ from typing import Annotated, Any, TypedDict
 from .connection import Connection
 from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
 from .failover import call_replicas, failure_of
-from .keyed import call_by_key, check_key
+from .journal import Step, read_journal
+from .keyed import KeyedCall, KeyOptions, check_key
 from .limiter import freeing_place, read_context
 from .mail import from_content, request_task, to_content
 from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, parse
 from .outgoing import OutgoingCalls, Request
+from .steps import OnItem, pull_items, record_items
+from .texts import without_none
 from .typed import Skill, misuse
 from .values import show
+from .waits import NEEDS_APPROVAL, ask_durably, describe_denial
 from .wire import AUDIENCE_TAG, CALLS_TAG, NAMED_TAG, AmpError, Message, activity, log, now_ms, remember
 
 # A call that an LLM chose may wait for a person.
 APPROVAL_SECONDS = 3600
+# The longest deadline of a task. Nobody waits for a submitted call, and earlier calls of its key may take days.
+SUBMITTED_SECONDS = 30 * 86_400
 # A credential lasts a day.
 CREDENTIAL_MS = 6 * 3_600_000
 
@@ -31,6 +36,14 @@ class CallInit(TypedDict, total=False):
     """By default, the least busy of the nearest agents that have the skill."""
     key: str
     """For a skill with `state`: calls with the same key run one at a time, and share that key's state."""
+    delay: float
+    """With `key`: the call takes its place among the key's calls after this many seconds."""
+    idempotency_key: str
+    """With `key`: a repetition gets the first call's outcome, until a day after that has ended."""
+    on_restart: Callable[[], object]
+    """For a live stream: the items so far are void, and it starts again. Without this function, the stream raises."""
+    on_waiting: Callable[[list[Message]], object]
+    """With `key`: gets the open approvals each time that the call is suspended."""
     timeout: float
     """In seconds, 60 by default. Inside a handler, the deadline of its own call applies too."""
     durable: bool
@@ -40,10 +53,10 @@ class CallInit(TypedDict, total=False):
 
 
 @dataclasses.dataclass(frozen=True)
-class CallOptions:
+class CallOptions(KeyOptions):
     to: AgentRef | None = None
-    key: str | None = None
-    timeout: float = 60
+    timeout: float | None = None
+    default_timeout: float = 60
     durable: bool = False
     traceparent: str | None = None
     chooser: str | None = None
@@ -59,23 +72,90 @@ class SkillCaller:
     async def call(self, skill: Skill[Any, Any] | str, input: Any, options: CallOptions) -> Any:
         if not isinstance(skill, Skill | str):
             raise misuse("`call` takes a Skill, or a description.")
-        if isinstance(skill, Skill) and skill.is_stream != (options.on_item is not None):
+        if isinstance(skill, Skill) and not options.is_submitted and skill.is_stream != (options.on_item is not None):
             form = "a stream, so use `agent.stream`" if skill.is_stream else "no stream, so use `agent.call`"
             raise misuse(f"The skill {skill.name} is {form}.")
         if not re.fullmatch(r"(00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2})?", options.traceparent or ""):
             raise misuse("`traceparent` must be a W3C traceparent.")
-        if options.key is not None and (isinstance(skill, str) or options.to is not None):
+        if options.needs_state and (isinstance(skill, str) or options.to is not None):
             raise misuse("A call with `key` takes a Skill, and goes to any replica, so it takes no `to`.")
         name, context = skill if isinstance(skill, str) else skill.name, read_context()
-        seconds = min(options.timeout, context.ends_at - time.monotonic()) if context else options.timeout
+        seconds = options.default_timeout if options.timeout is None else options.timeout
+        options = dataclasses.replace(options, may_wait=options.timeout is None)
+        if context and not options.is_submitted:
+            journal = read_journal()
+            may_wait = options.may_wait and journal is not None and journal.may_wait
+            options = dataclasses.replace(options, held=context.keys, may_wait=may_wait)
+            seconds = min(seconds, context.ends_at - time.monotonic())
         if seconds <= 0:
             raise AmpError("AMP-1505", f"{name} was not called, because its time is up.", {"outcome": "not-started"})
         traceparent = options.traceparent or (context.traceparent if context else None)
         request = Request(name, input, seconds, {"chooser": options.chooser}, traceparent)
         async with freeing_place():
-            return await (
-                self._by_meaning(request, options) if isinstance(skill, str) else self._typed(skill, request, options)
-            )
+            if isinstance(skill, str):
+                return (await self._send(skill, request, options))["value"]
+            return await self._typed(skill, request, options)
+
+    async def _send(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Any:
+        """Within a call with a key, the call is a step."""
+        if (journal := read_journal()) is None:
+            return await self._route(skill, request, options)
+
+        async def send_as(step: Step, approval: str, own: CallOptions) -> Message:
+            if "steps" in self._connection.features:
+                request.head["step"] = {"id": step.id, "approval": approval}
+            return await self._route(skill, request, own)
+
+        async def send(step: Step, own: CallOptions = options) -> Message:
+            """A worker may leave the wait for a person to this call, which needs no process for it."""
+            try:
+                return await send_as(step, "offered", own)
+            except AmpError as error:
+                if error.facts.get("name") != NEEDS_APPROVAL:
+                    raise
+                answer = await ask_durably(journal, error.facts["data"], request.skill)
+
+            if answer["verdict"] == "approve":
+                return await send_as(step, "given", own)
+            denial = {"kind": "failed", "name": "Denied", "message": describe_denial(answer)}
+            raise failure_of("The worker", request.skill, denial)
+
+        async def stream(step: Step, add: OnItem, clear: Callable[[], None]) -> None:
+            def on_restart() -> object:
+                clear()
+                return options.on_restart and options.on_restart()
+
+            request.on_item = add
+            await send(step, dataclasses.replace(options, on_restart=on_restart if options.on_restart else None))
+
+        worker = getattr(options.to, "identity", None) or getattr(options.to, "did", options.to)
+        terms = {"value": request.value, "key": options.key, "worker": worker}
+        terms.update(idempotencyKey=options.idempotency_key, isSubmitted=options.is_submitted or None)
+        if request.on_item is None:
+            return await journal.run(request.skill, without_none(terms), send)
+
+        await record_items(journal, f"the items of {request.skill}", without_none(terms), request.on_item, stream)
+        return {"name": "", "value": None}
+
+    async def _route(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Message:
+        """Returns the worker's `name` and the output as `value`."""
+        if isinstance(skill, str):
+            return {"name": "", "value": await self._by_meaning(request, options)}
+
+        if skill.state is None and not options.needs_state:
+            replica, output = await self._call_replicas(skill, request, options, request.value)
+            reply = {"name": replica.name, "value": output}
+        else:
+            reply = await self._by_key(skill, request, options)
+        if request.on_item is None:
+            return reply
+
+        # By mail, and with a key, the items arrive as one list.
+        if not isinstance(reply["value"], list | None):
+            raise AmpError("AMP-1407", f"The skill {skill.name} of {reply['name']} is no stream.")
+        for item in reply["value"] or []:
+            await request.on_item(item)
+        return {**reply, "value": None}
 
     async def _by_meaning(self, request: Request, options: CallOptions) -> Any:
         connection = self._connection
@@ -101,15 +181,11 @@ class SkillCaller:
             if options.on_item is not None:
                 await options.on_item(parse(f"An item of {skill.name}", skill.output, item, True))
 
-        given, request.value = request.value, dump(f"The input of {skill.name}", skill.input, request.value, True)
+        request.value = dump(f"The input of {skill.name}", skill.input, request.value, True)
         request.head["checked"], request.is_idempotent = True, skill.is_idempotent
-        request.on_item = on_item if skill.is_stream else None
+        request.on_item = on_item if options.on_item else None
         try:
-            if skill.state is None and options.key is None:
-                replica, output = await self._call_replicas(skill, request, options, given)
-                worker = replica.name
-            else:
-                worker, output = await self._by_key(skill, request, options.key)
+            reply = await self._send(skill, request, options)
         except AmpError as error:
             declared = next(
                 (one for one in skill.options.get("errors", []) if one.__name__ == error.facts.get("name")), None
@@ -120,25 +196,21 @@ class SkillCaller:
             rebuilt = declared.__new__(declared, error.facts["reason"])
             vars(rebuilt).update(error.facts["data"] if isinstance(error.facts["data"], dict) else {})
             raise rebuilt from error
-        if not skill.is_stream:
-            return parse(f"The output of {skill.name} from {worker}", skill.output, output, True)
-        # By mail, the items arrive as one list.
-        if not isinstance(output, list | None):
-            raise AmpError("AMP-1407", f"The skill {skill.name} of {worker} is no stream.")
-        for item in output or []:
-            await on_item(item)
-        return None
+        if skill.is_stream or options.is_submitted:
+            return reply["value"]
+        return parse(f"The output of {skill.name} from {reply['name']}", skill.output, reply["value"], True)
 
-    async def _by_key(self, skill: Skill[Any, Any], request: Request, key: Any) -> tuple[str, Any]:
+    async def _by_key(self, skill: Skill[Any, Any], request: Request, options: CallOptions) -> Message:
         """The call waits for a replica until its deadline, because the only one may be moving to another machine."""
-        held = context.keys if (context := read_context()) else ()
-        state = check_key(skill, key, held)
+        check_key(skill, options)
         known = await list_known_replicas(self._connection, skill, False)
         if not known or any(one.has_tag(AUDIENCE_TAG) for one in known):
-            request.head["credential"] = await self._read_credential()
-        activity(self._connection.name, f"→ call {skill.name} for {key}")
-        reply = await call_by_key(self._connection, state, key, held, request)
-        return reply["name"], reply["value"]
+            credential = request.head["credential"] = await self._read_credential()
+            if known and credential and options.delay and now_ms() + 1000 * options.delay > credential["expiresAt"]:
+                raise misuse(f"{skill.name} has an audience, and the caller's credential expires during the delay.")
+
+        activity(self._connection.name, f"→ call {skill.name} for {options.key}")
+        return await KeyedCall(self._connection, skill, request, options).run()
 
     async def _call_replicas(
         self, skill: Skill[Any, Any], request: Request, options: CallOptions, given: Any = None
@@ -200,22 +272,8 @@ class SkillCaller:
             self._credential = (connection.node_did, now_ms() + CREDENTIAL_MS, own["credential"])
         return self._credential[2]
 
-    async def stream(self, skill: Skill[Any, Any], input: Any, options: CallOptions) -> AsyncIterator[Any]:
-        items: asyncio.Queue[Any] = asyncio.Queue(1)
-        calling = asyncio.ensure_future(self.call(skill, input, dataclasses.replace(options, on_item=items.put)))
-        taking: asyncio.Future[Any] | None = None
-        try:
-            while not calling.done() or not items.empty():
-                taking = asyncio.ensure_future(items.get())
-                if items.empty():
-                    await asyncio.wait([taking, calling], return_when=asyncio.FIRST_COMPLETED)
-                if taking.done() or not items.empty():
-                    yield await taking
-            calling.result()
-        finally:
-            for task in (calling, taking):
-                if task is not None:
-                    task.cancel()
+    def stream(self, skill: Skill[Any, Any], input: Any, options: CallOptions) -> AsyncIterator[Any]:
+        return pull_items(lambda put: self.call(skill, input, dataclasses.replace(options, on_item=put)))
 
 
 def to_tool(
@@ -232,7 +290,7 @@ def to_tool(
             items.append(item)
 
         arguments = {**dict(zip(fields or ["text"], given, strict=False)), **named}
-        own = dataclasses.replace(options, on_item=collect if skill.is_stream else None)
+        own = dataclasses.replace(options, on_item=collect if skill.is_stream else None, on_restart=items.clear)
         try:
             keys = {
                 name: one.validation_alias if isinstance(one.validation_alias, str) else name

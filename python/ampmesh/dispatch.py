@@ -18,7 +18,8 @@ async def take_call(
     connection: Connection, handlers: list[SkillHandler], frame: Message, value: Any, emit: Emit | None
 ) -> Any:
     name, names = frame["skill"], [one.skill.name for one in handlers]
-    terms = {"task": new_id(), "fencing": 1, "deadlineAt": now_ms() + frame["timeoutMs"], "content": value}
+    id = frame["step"]["id"] if "step" in frame else new_id()
+    terms = {"task": id, "fencing": 1, "deadlineAt": now_ms() + frame["timeoutMs"], "content": value}
     ext = {"amp/skill": f"[skill:{name}]", CALL_MARK: frame}
     request = SkillRequest(connection, Task(connection, {**frame, **terms, "ext": ext}), value, frame, emit)
     if name == TOOLS_SKILL and handlers:

@@ -1,192 +1,251 @@
 """Calls with a key: tasks in the queue of a skill's state, which commits the key's next state with each result."""
 
 import asyncio
-import json
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from functools import partial
+from dataclasses import dataclass
 from typing import Any
 
 from .connection import Connection
-from .environment import qualify
 from .failover import failure_of
-from .incoming import Reported, describe_error
-from .keys import read_state_key
-from .limiter import Refusal
-from .outgoing import Request
-from .queues import TRANSIENT, GivenBack, Queue
-from .serving import SkillHandler, SkillRequest
-from .tasks import Task
-from .typed import Skill, State, misuse
-from .values import PAYLOAD_BYTES_MAX, encode, to_json, unpack
-from .wire import CALL_MARK, AmpError, Message, activity, new_id, now_ms
+from .journal import DELAY_MS_MAX, read_journal, running_step
+from .live import NEEDS_RELEASE, LiveReader, notify
+from .outgoing import Request, start_span
+from .queues import TRANSIENT, WAIT_MS, Queue
+from .texts import derive_id, from_text, is_unsupported, queue_of_state, to_text, warn_once, without_none
+from .typed import Skill, misuse
+from .wire import AmpError, Message, new_id
 
-QUEUE_PREFIX = "@state."
 KEY_BYTES_MAX = 128
-CLAIMED_AT_ONCE = 500
+# Most calls end sooner, and then need no request to learn whether they wait.
+FOLLOW_AFTER_SECONDS = 0.5
+# Enough for an election.
+STATUS_SECONDS = 5
 
 
-def to_text(what: str, value: Any, **head: Any) -> str:
-    """The payload of a call as JSON text, which a queue stores unchanged."""
-    text = to_json({**{name: one for name, one in head.items() if one is not None}, **encode(what, value)})
-    if len(text) > PAYLOAD_BYTES_MAX:
-        raise AmpError("AMP-1002", f"{what} has more than {PAYLOAD_BYTES_MAX} characters as JSON.")
-    return text
+@dataclass(frozen=True)
+class KeyOptions:
+    key: str | None = None
+    delay: float | None = None
+    idempotency_key: str | None = None
+    on_restart: Callable[[], object] | None = None
+    on_waiting: Callable[[list[Message]], object] | None = None
+    is_submitted: bool = False
+    may_wait: bool = False
+    """The deadline is a default, and pauses while the call is suspended."""
+    held: tuple[str, ...] = ()
+    """The keys, as `state/key`, whose handlers wait for this call."""
+
+    @property
+    def needs_state(self) -> bool:
+        return self.is_submitted or (self.key, self.delay, self.idempotency_key) != (None, None, None)
 
 
-async def from_text(connection: Connection, text: str) -> Message:
-    payload = json.loads(text)
-    own = {"value": payload.get("value"), "types": payload.get("types", [])}
-    return {**payload, "value": await unpack(connection.node, own, connection.did)}
+def is_live_read(skill: Skill[Any, Any]) -> bool:
+    return bool(skill.options.get("live") and skill.options.get("read_only"))
 
 
-def check_key(skill: Skill[Any, Any], key: Any, held: tuple[str, ...]) -> State:
-    """`held` are the keys, as `state/key`, whose handlers wait for this call."""
+def check_key(skill: Skill[Any, Any], options: KeyOptions) -> None:
+    key = options.key
     if skill.state is None:
-        raise misuse(f"The skill {skill.name} takes no `key`, because it declares no `state`.")
+        raise misuse(f"The skill {skill.name} takes no `key`, delay or idempotency key: it declares no `state`.")
+
     is_text = isinstance(key, str) and key.encode(errors="ignore").decode() == key
-    if not is_text or not 0 < len(key.encode()) <= KEY_BYTES_MAX:
+    if not is_text or not 0 < len(str(key).encode()) <= KEY_BYTES_MAX:
         raise misuse(f"The skill {skill.name} has state, so give `key`: a text of 1 to {KEY_BYTES_MAX} bytes.")
-    if f"{skill.state.name}/{key}" in held:
+    if f"{skill.state.name}/{key}" in options.held and not is_live_read(skill):
         raise misuse(f'{skill.name} would wait for ever: a handler that waits for this call holds the key "{key}".')
-    return skill.state
+    if not 0 <= 1000 * (options.delay or 0) <= DELAY_MS_MAX:
+        raise misuse("`delay` takes seconds, up to a year.")
+    if options.idempotency_key is not None and not 0 < len(options.idempotency_key) <= 256:
+        raise misuse("`idempotency_key` takes a text of 1 to 256 characters.")
 
 
-async def call_by_key(
-    connection: Connection, state: State, key: str, held: tuple[str, ...], request: Request
-) -> Message:
-    """Returns the worker's `name` and the output as `value`."""
-    skill, id, queue = request.skill, new_id(), Queue(connection, QUEUE_PREFIX + qualify("state", state.name))
-    head = {**request.head, "skill": skill, "name": connection.name, "held": held, "traceparent": request.traceparent}
-    text = to_text(f"The input of {skill}", request.value, **head)
-    is_stored = False
+class KeyedCall:
+    def __init__(self, connection: Connection, skill: Skill[Any, Any], request: Request, options: KeyOptions) -> None:
+        assert skill.state is not None
+        self._connection = connection
+        self._skill = skill
+        self._request = request
+        self._options = options
+        self._queue = Queue(connection, queue_of_state(skill.state.name))
+        self._journal = read_journal()
+        self._step = running_step.get() if self._journal and self._journal.is_durable else None
+        self._is_stored = False
 
-    async def add() -> None:
-        # It is repeated for a minute, and keepers know its id for longer.
-        terms = {"id": id, "key": key, "deadlineMs": max(1, round(1000 * request.seconds))}
-        await queue._call("add", {"tasks": [{**terms, **await queue._pack(text)}]})
+        self._is_lasting = bool(options.idempotency_key or self._step)
+        self._may_cancel = not self._is_lasting
+        self._id = self._step.id if self._step else new_id()
+        if options.idempotency_key:
+            self._id = derive_id(skill.name, str(options.key), options.idempotency_key)
 
-    async def await_result() -> Any:
-        nonlocal is_stored
+        on_item = request.on_item if skill.options.get("live") else None
+        self._reader = LiveReader(connection, on_item, options.on_restart) if on_item else None
+
+    async def run(self) -> Message:
+        """Returns the worker's `name` and the output as `value`."""
+        adding = asyncio.ensure_future(self._add(self._write_input()))
+        replying = asyncio.ensure_future(self._await_reply(adding))
+
+        try:
+            await asyncio.wait([replying], timeout=(self._options.delay or 0) + self._request.seconds)
+            if not replying.done() and not await self._may_take_longer():
+                raise asyncio.TimeoutError
+            reply = await replying
+        except (AmpError, asyncio.TimeoutError, asyncio.CancelledError) as error:
+            is_restart = isinstance(error, AmpError) and error.facts.get("kind") == "stream-restarted"
+            continues = is_restart or (self._journal is not None and self._journal.will_resume)
+            if not continues and (self._may_cancel or isinstance(error, asyncio.CancelledError)):
+                self._connection.spawn(self._cancel(adding))
+            raise self._explain(error) from None
+        finally:
+            replying.cancel()
+
+        if self._step is not None:
+            self._step.wait = None
+        if "error" in reply:
+            raise failure_of(reply["name"], self._skill.name, reply["error"], reply["value"])
+        if self._reader is None or not isinstance(reply["value"], list):
+            return {"name": reply["name"], "value": reply["value"]}
+
+        await self._reader.finish(reply["value"])
+        return {"name": reply["name"], "value": None}
+
+    def _write_input(self) -> str:
+        request = self._request
+        trace, parent = start_span(request.traceparent)
+        head = {**request.head, "step": None, "skill": request.skill, "name": self._connection.name}
+        head.update(held=self._options.held, traceparent=trace, parentSpan=parent)
+        return to_text(f"The input of {request.skill}", request.value, **head, mayWait=self._options.may_wait or None)
+
+    async def _add(self, text: str) -> None:
+        options = self._options
+        # With the state key, the replica that takes over can follow the call.
+        permit = self._journal.attempt.queue._owner if self._journal and self._is_lasting else None
+        plain = {"key": options.key, "deadlineMs": max(1, round(1000 * self._request.seconds))}
+        plain.update(await self._queue._pack(text))
+        terms = {
+            "fingerprint": derive_id(to_text("", self._request.value)) if self._is_lasting else None,
+            "isRead": is_live_read(self._skill) or None,
+            "delayMs": round(1000 * (options.delay or 0)) or None,
+            "sharedWith": permit and permit["did"],
+        }
+
+        # The request is repeated for a minute, and keepers know its id for longer.
+        try:
+            [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
+        except AmpError as error:
+            if not is_unsupported(error) or not any(terms.values()) or options.idempotency_key or options.delay:
+                raise
+            if terms["isRead"]:
+                warn_once(NEEDS_RELEASE)
+            self._id = new_id()
+            await self._queue._call("add", {"tasks": [{"id": self._id, **plain}]})
+            return
+
+        if added.get("isConflict"):
+            raise AmpError("AMP-2004", "The idempotency key was used with another input. Use a new one.")
+        if not added["isNew"]:
+            self._queue._owner = permit
+
+    async def _await_reply(self, adding: asyncio.Future[None]) -> Message:
         await asyncio.shield(adding)
-        is_stored = True
+        self._is_stored = True
+        if self._options.is_submitted:
+            return {"name": "", "value": self._id}
+
+        if self._options.delay and (await self._read_status()).get("hasEnded") is False:
+            self._suspend_caller()
+        if self._reader is not None:
+            await self._follow()
+
+        result = asyncio.ensure_future(_until_answered(lambda: self._queue.result(self._id)))
+        try:
+            if self._reader is None and (self._step or self._options.on_waiting):
+                await asyncio.wait([result], timeout=FOLLOW_AFTER_SECONDS)
+                if not result.done():
+                    await self._follow()
+            return await from_text(self._connection, await result)
+        finally:
+            result.cancel()
+
+    async def _follow(self) -> None:
+        terms: Message = {"id": self._id, "waited": 0, "waitMs": WAIT_MS}
+
         while True:
             try:
-                return await queue.result(id)
+                terms.update(self._reader.cursor if self._reader else {})
+                [followed] = await _until_answered(lambda: self._queue._call("follow", terms))
             except AmpError as error:
-                if error.code not in TRANSIENT:
+                if not is_unsupported(error):
                     raise
+                return warn_once(NEEDS_RELEASE) if self._reader else None
 
-    async def cancel() -> None:
+            if self._reader is not None:
+                await self._reader.read(followed)
+            if followed["hasEnded"]:
+                return
+            if (wait := followed.get("wait")) and wait["fencing"] > terms["waited"]:
+                terms["waited"] = wait["fencing"]
+                self._suspend_caller()
+                if self._options.on_waiting is not None:
+                    await notify(self._options.on_waiting, wait["approvals"])
+
+    def _suspend_caller(self) -> None:
+        """A handler whose call is suspended needs no worker either."""
+        if self._journal and self._step:
+            self._journal.wait(self._step, call={"queue": self._queue.name, "id": self._id})
+
+    async def _read_status(self) -> Message:
+        """It is empty if the keepers do not say."""
+        try:
+            return (await asyncio.wait_for(self._queue._call("follow", {"id": self._id}), STATUS_SECONDS))[0]
+        except (AmpError, asyncio.TimeoutError):
+            return {}
+
+    async def _may_take_longer(self) -> bool:
+        """Only the leader knows the deadline of a call that was suspended, or that an earlier request has added."""
+        if not self._is_stored or not self._options.may_wait:
+            return False
+
+        status = await self._read_status()
+        self._may_cancel &= bool(status)
+        return bool(status and (status["hasWaited"] or status["hasEnded"] or self._is_lasting))
+
+    async def _cancel(self, adding: asyncio.Future[None]) -> None:
         # If the cancellation fails, the call has either finished, or its deadline ends it.
         with suppress(AmpError):
             await adding
-            await queue.cancel(id)
+            await self._queue.cancel(self._id)
 
-    def explain(error: BaseException) -> BaseException:
+    def _explain(self, error: BaseException) -> BaseException:
+        skill = self._skill.name
         is_ended = isinstance(error, AmpError) and error.code == "AMP-2003"
+
         if isinstance(error, asyncio.TimeoutError) or (is_ended and "deadline" in str(error)):
-            what = f'{skill} did not finish for the key "{key}" within {request.seconds:g} s.'
+            what = f'{skill} did not finish for the key "{self._options.key}" within {self._request.seconds:g} s.'
             todo = (
-                "Check that an agent with this skill runs, or raise `timeout`."
-                if is_stored
+                "Check that an agent with this skill runs and no earlier call of the key waits, or raise `timeout`."
+                if self._is_stored
                 else 'The keepers did not confirm the call: see "ampmesh queue keepers".'
             )
             return AmpError("AMP-1505", f"{what} {todo}", {"outcome": "unknown", "kind": "deadline"})
         if is_ended:
             return failure_of("The replicas", skill, {"kind": "unknown", "message": str(error).rstrip(".")})
-        if not isinstance(error, AmpError):
+        if not isinstance(error, AmpError) or "outcome" in error.facts:
             return error
-        is_refused = not is_stored and error.code in ("AMP-1005", "AMP-1212", "AMP-2005")
-        todo = " Calls with a key need nodes of release 0.6.0 or later." if error.code == "AMP-1005" else ""
-        what = str(error).removeprefix(f"{error.code} ") + todo
+
+        is_refused = not self._is_stored and error.code in ("AMP-1005", "AMP-1212", "AMP-2004", "AMP-2005")
+        what = str(error).removeprefix(f"{error.code} ")
+        if is_refused and is_unsupported(error):
+            what += " Calls with a key need nodes of release 0.6.0, and a delay or an idempotency key 0.7.0."
         return AmpError(error.code, what, {"outcome": "not-started" if is_refused else "unknown"})
 
-    adding = asyncio.ensure_future(add())
-    try:
-        result = await asyncio.wait_for(await_result(), request.seconds)
-    except (AmpError, asyncio.TimeoutError, asyncio.CancelledError) as error:
-        connection.spawn(cancel())
-        raise explain(error) from None
-    reply = await from_text(connection, result)
-    if "error" in reply:
-        raise failure_of(reply["name"], skill, reply["error"], reply["value"])
-    return reply
 
-
-class StateWorker:
-    """Runs the calls of one state. The state arrives with each call, so an idle key costs the agent nothing."""
-
-    def __init__(self, connection: Connection, name: str, handlers: list[SkillHandler]) -> None:
-        self._connection, self._name = connection, name
-        self._handlers = {one.skill.name: one for one in handlers}
-        self._queue_name = QUEUE_PREFIX + qualify("state", name)
-        self._key = read_state_key()
-        self._free = max(one.limiter.concurrency for one in handlers)
-        self._freed = asyncio.Event()
-
-    async def serve(self) -> None:
-        """Returns when the agent drains and its calls have ended. Raises `AmpError` if another key owns the state."""
-        connection = self._connection
-        queue = Queue(connection, self._queue_name, self._key.permit(connection.mesh, connection.did))
-        running: set[asyncio.Task[None]] = set()
-        while not connection.workload.draining.is_set():
-            if self._free <= 0:
-                self._freed.clear()
-                await self._freed.wait()
-                continue
-            for claimed in await queue._claim(min(self._free, CLAIMED_AT_ONCE)):
-                self._count_free(-1)
-                running.add(task := connection.spawn(queue._attempt(claimed, partial(self._work, queue, claimed))))
-                task.add_done_callback(running.discard)
-                task.add_done_callback(lambda _: self._count_free(1))
-        if running:
-            await asyncio.wait(running)
-
-    def _count_free(self, change: int) -> None:
-        self._free += change
-        self._freed.set()
-
-    async def _work(self, queue: Queue, claimed: Message) -> Message:
-        """The fields of the attempt's `finish`."""
-        connection, key, what = self._connection, claimed["key"], f"The state {self._name}"
-        call = await from_text(connection, await queue._unpack(claimed))
-        if (handler := self._handlers.get(call["skill"])) is None or handler.skill.state is None:
-            raise GivenBack
-        left_ms = claimed.get("leftMs")
-        terms = {"type": "call", "id": claimed["id"], "task": claimed["id"], "fencing": claimed["fencing"]}
-        caller = {"from": claimed["owner"], "name": str(call["name"]), "content": call["value"]}
-        facts = {"deadlineAt": left_ms and now_ms() + left_ms, "ext": {CALL_MARK: {"trace": call.get("traceparent")}}}
-        task = Task(connection, {**terms, **caller, **facts})
-        task.key, task.state = key, {}
-        # Stored fields that this version does not know stay in the state, so a rollback loses nothing.
-        texts = [to_text(what, handler.skill.state.initial), await queue._unpack(claimed["keyState"])]
-        for text in filter(None, texts):
-            task.state.update((await from_text(connection, text))["value"])
-        before, held = to_text(what, task.state), (*call["held"], f"{self._name}/{key}")
-        head = {**call, "checked": True}
-        request = SkillRequest(connection, task, call["value"], head, held=held, on_wait=self._count_free)
-        activity(connection.name, f"← {call['name']} call {call['skill']} for {key}")
+async def _until_answered(ask: Callable[[], Awaitable[Any]]) -> Any:
+    while True:
         try:
-            output = await asyncio.wait_for(handler.run(request), None if left_ms is None else left_ms / 1000)
-            reply = to_text(f"The output of {call['skill']}", output, name=connection.name)
-            if not isinstance(task.state, dict | None):
-                raise TypeError("the state must be a dict, or None to delete it")
-            after = None if task.state is None else to_text(what, task.state)
-            if after != before and handler.options.get("read_only"):
-                raise ValueError("it is read-only, but changed its state")
-        except Exception as error:
-            if isinstance(error, asyncio.TimeoutError) or (isinstance(error, Refusal) and error.kind == "overloaded"):
-                raise GivenBack from None
-            data = error.data if isinstance(error, Reported) else None
-            return await queue._pack(to_text("", data, name=connection.name, error=describe_error(error)))
-        if after == before:
-            return await queue._pack(reply)
-        return {**await queue._pack(reply), "keyState": {} if after is None else await queue._pack(after)}
-
-
-def list_state_workers(connection: Connection, handlers: list[SkillHandler]) -> list[StateWorker]:
-    by_state: dict[str, list[SkillHandler]] = {}
-    for one in handlers:
-        if one.skill.state is not None:
-            by_state.setdefault(one.skill.state.name, []).append(one)
-    return [StateWorker(connection, name, own) for name, own in by_state.items()]
+            return await ask()
+        except AmpError as error:
+            if error.code not in TRANSIENT:
+                raise

@@ -64,6 +64,7 @@ async def request_task(
     facts: Message | None = None,
 ) -> Any:
     task, award, ms = new_id(), new_id(), round(1000 * seconds)
+    task = (facts or {}).get("step", {}).get("id", task)
     late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.", {"outcome": "unknown"})
     if ms <= 0:
         raise late

@@ -163,13 +163,13 @@ class OutgoingCalls:
         one.id, one.instance = f"{worker.session}.{one.number}", None if one.is_idempotent else worker.instance
         one.sent_at = one.quiet_since = time.monotonic()
         worker.sent[one.id] = one
-        _, trace, parent, flags = (request.traceparent or f"00-{_ids.getrandbits(128):032x}--01").split("-")
+        trace, parent = start_span(request.traceparent)
         terms = {
             "timeoutMs": max(1, min(2**53 - 1, math.ceil(1000 * min(one.ends_at - one.sent_at, 2**43)))),
             "instance": one.instance,
             "settled": next(iter(worker.sent.values())).number,
             "window": request.on_item and WINDOW,
-            "trace": f"00-{trace}-{_ids.getrandbits(64):016x}-{flags}",
+            "trace": trace,
             "parentSpan": parent or None,
         }
         self._post(
@@ -305,3 +305,9 @@ class OutgoingCalls:
 
 # The user's seed must not repeat the ids of traces.
 _ids = random.Random()
+
+
+def start_span(traceparent: str | None) -> tuple[str, str]:
+    """The W3C `traceparent` of a new span, and the id of its parent, which may be empty."""
+    _, trace, parent, flags = (traceparent or f"00-{_ids.getrandbits(128):032x}--01").split("-")
+    return f"00-{trace}-{_ids.getrandbits(64):016x}-{flags}", parent

@@ -13,6 +13,7 @@ from typing import Any
 from .connection import Connection
 from .node import File
 from .running import call
+from .texts import QUEUE_PREFIX
 from .wire import AmpError, Message, log, new_id, reason_of
 
 # The keepers have no majority or are busy, or the answer was lost. The same ticket makes a repetition safe.
@@ -25,6 +26,7 @@ RENEW_SECONDS_MAX = 3
 GIVEN_BACK_MS = 200
 INLINE_CHARS_MAX = 16 * 1024
 INLINE_CONTAINERS_MAX = 12
+HEAD_CHARS_MAX = 4096
 # What a message cannot carry exactly: these keys, and integers beyond 2**53.
 NOT_INLINE = re.compile(r'"(?:__proto__|constructor|prototype)"|(?<![.\d])\d{16}')
 
@@ -42,6 +44,13 @@ class QueuedTask:
 
 class GivenBack(Exception):
     """This worker cannot run the task now. It uses up no try."""
+
+
+class Suspended(Exception):
+    """The call waits without a worker."""
+
+    def __init__(self, terms: Message) -> None:
+        self.terms = terms
 
 
 class Queue:
@@ -89,7 +98,7 @@ class Queue:
         while not workload.draining.is_set():
             async with workload.hold():
                 for claimed in await self._claim():
-                    await self._attempt(claimed, partial(self._work, claimed, function))
+                    await Attempt(self, claimed).run(partial(self._work, claimed, function))
 
     async def _work(self, claimed: Message, function: Callable[[QueuedTask], Any]) -> Message:
         node = self._connection.node
@@ -111,34 +120,6 @@ class Queue:
             return await self._call("claim", {"count": count, "waitMs": WAIT_MS}, ticket, float("inf"))
         finally:
             ending.cancel()
-
-    async def _attempt(self, claimed: Message, work: Callable[[], Awaitable[Message]]) -> None:
-        """Renews the lease while `work` runs, and reports the fields that it returns."""
-
-        async def report(verb: str, **fields: Any) -> bool:
-            task = {"id": claimed["id"], "fencing": claimed["fencing"], **fields}
-            [answer] = await self._call(verb, {"tasks": [task]}, seconds=float("inf"))
-            if "refused" in answer:
-                log.warning("task %s was cancelled, or its lease has ended", claimed["id"])
-            return "refused" not in answer
-
-        if self._connection.workload.draining.is_set():
-            await report("release")
-            return
-        working = asyncio.ensure_future(work())
-        try:
-            while not (await asyncio.wait([working], timeout=min(RENEW_SECONDS_MAX, claimed["leaseMs"] / 3000)))[0]:
-                if not await report("renew"):
-                    return
-        finally:
-            working.cancel()
-        if isinstance(error := working.exception(), GivenBack):
-            await report("release", delayMs=GIVEN_BACK_MS)
-        elif error:
-            log.error("failed at task %s", claimed["id"], exc_info=error)
-            await report("fail", error=reason_of(error))
-        else:
-            await report("finish", **working.result())
 
     async def _call(
         self, verb: str, fields: Message, ticket: str | None = None, seconds: float = RETRY_SECONDS
@@ -163,10 +144,69 @@ class Queue:
         is_plain = text.count("{") + text.count("[") <= INLINE_CONTAINERS_MAX and not NOT_INLINE.search(text)
         if len(text) <= INLINE_CHARS_MAX and (is_plain or isinstance(value, str)):
             return {"value": value}
-        return {"long": await asyncio.to_thread(self._connection.node.keep, "value.json", text.encode())}
+
+        head = {}
+        if self.name.startswith(QUEUE_PREFIX) and str(value).startswith('{"'):
+            # The mark lets nodes delete the file with its row. The head stays inline, for the leader's metrics.
+            text = json.dumps(f'{{"amp/single-use":"{new_id()}",{value[1:]}')
+            end = -1 if value.startswith('{"value":') else value.find(',"value":', 0, HEAD_CHARS_MAX)
+            head = {"value": value[:end] + "}"} if end > 0 else {}
+        return {**head, "long": await asyncio.to_thread(self._connection.node.keep, "value.json", text.encode())}
 
     async def _unpack(self, payload: Message) -> Any:
         if "long" not in payload:
             return payload.get("value")
         path = f"/blobs/{payload['long']['sha256']}"
         return json.loads(await asyncio.to_thread(self._connection.node.fetch, "GET", path))
+
+
+class Attempt:
+    """One lease on a task."""
+
+    def __init__(self, queue: Queue, claimed: Message) -> None:
+        self.queue = queue
+        self.claimed = claimed
+        self.id: str = claimed["id"]
+        self.fenced: Message = {"id": self.id, "fencing": claimed["fencing"]}
+        self.refused: str | None = None
+        """Why the keepers have refused a report."""
+
+    async def report(self, verb: str, **fields: Any) -> bool:
+        [answer] = await self.queue._call(verb, {"tasks": [{**self.fenced, **fields}]}, seconds=float("inf"))
+        if "refused" in answer:
+            self.refused = answer["refused"]
+            log.warning("task %s was cancelled, or its lease has ended", self.id)
+        return "refused" not in answer
+
+    async def run(self, work: Callable[[], Awaitable[Message]]) -> None:
+        """Renews the lease while `work` runs, and reports the fields that it returns."""
+        if self.queue._connection.workload.draining.is_set():
+            await self.report("release")
+            return
+
+        working = asyncio.ensure_future(work())
+        seconds = min(RENEW_SECONDS_MAX, self.claimed["leaseMs"] / 3000)
+        try:
+            while not (await asyncio.wait([working], timeout=seconds))[0]:
+                if not await self.report("renew"):
+                    return
+        finally:
+            working.cancel()
+
+        if isinstance(error := working.exception(), Suspended):
+            await self._suspend(error.terms)
+        elif isinstance(error, GivenBack):
+            await self.report("release", delayMs=GIVEN_BACK_MS)
+        elif error:
+            log.error("failed at task %s", self.id, exc_info=error)
+            await self.report("fail", error=reason_of(error))
+        else:
+            await self.report("finish", **working.result())
+
+    async def _suspend(self, terms: Message) -> None:
+        try:
+            await self.report("suspend", **terms)
+        except AmpError as error:
+            # The leader may have changed to one of release 0.6.0.
+            log.warning("task %s cannot be suspended: %s", self.id, error)
+            await self.report("release", delayMs=GIVEN_BACK_MS)

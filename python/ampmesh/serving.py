@@ -9,10 +9,10 @@ from contextlib import aclosing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from .approvals import ask_person
 from .connection import Connection
 from .environment import skill_tag
 from .incoming import Emit, Reported, describe_error
+from .journal import APPROVALS_CHARS_MAX, Step, read_journal
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
@@ -21,6 +21,7 @@ from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
+from .waits import NEEDS_APPROVAL, ask_at_node, ask_durably, describe_denial
 from .wire import (
     AUDIENCE_TAG,
     CALLS_TAG,
@@ -55,6 +56,8 @@ class SkillRequest:
     held: tuple[str, ...] = ()
     """For a call with a key: `keys` of its `Context`."""
     on_wait: Callable[[int], object] | None = None
+    on_item: Callable[[Any], None] | None = None
+    """Gets each item of a live stream."""
 
 
 class SkillHandler:
@@ -94,7 +97,7 @@ class SkillHandler:
         if isinstance(error, Refusal):
             return None, code
 
-        answers = ["Denied", *(one.__name__ for one in self.options.get("errors", []))]
+        answers = ["Denied", NEEDS_APPROVAL, *(one.__name__ for one in self.options.get("errors", []))]
         return "done" if code in answers else "failed", code
 
     async def _run(self, request: SkillRequest) -> Any:
@@ -103,7 +106,7 @@ class SkillHandler:
             raise Refusal("invalid", f"it has the state {self.skill.state.name}, so the call needs a `key`")
         if is_llm and self.llm == "hide":
             raise Refusal("denied", "the skill is not for LLMs")
-        identity = await identify(request) if "audience" in self.options else {}
+        identity = await _identify_once(request) if "audience" in self.options else {}
         if identity and not self.admits(identity):
             raise Refusal("denied", "the caller is not in its audience")
         task.caller = replace(
@@ -128,21 +131,32 @@ class SkillHandler:
 
     async def _await_approval(self, request: SkillRequest, caller: Caller) -> None:
         connection, name, shown = request.connection, self.skill.name, show(request.value)[:8000]
+        who = f"{caller.name}, {caller.person or f'…{caller.did[-8:]}'}"
+        question = " ".join(f"May an LLM ({who}) call {connection.name}/{name} with {shown[:200]}?".split())
+        asked = {"question": question, "opinions": {"action": name, "arguments": shown, "askedBy": caller.did}}
+        may_suspend = len(json.dumps(asked)) <= APPROVALS_CHARS_MAX
+
+        offer = request.head.get("step", {}).get("approval")
+        if offer and may_suspend and await _may_caller_ask(request):
+            if offer == "given":
+                return
+            raise Reported(NEEDS_APPROVAL, "a person must approve it", asked)
+
         how = f'ampmesh approvals --node {connection.node.origin}. To run it without one, give the skill llm="allow"'
         log.warning("An LLM's call of %s/%s waits for a person: %s.", connection.name, name, how)
         if request.on_waiting is not None:
             await request.on_waiting(
                 {"message": f'{name} waits for a person: "ampmesh approvals" on the machine that runs it'}
             )
-        who = f"{caller.name}, {caller.person or f'…{caller.did[-8:]}'}"
-        question = " ".join(f"May an LLM ({who}) call {connection.name}/{name} with {shown[:200]}?".split())
+
+        journal = read_journal() if may_suspend else None
         try:
-            reply = await ask_person(connection, question, {"action": name, "arguments": shown, "askedBy": caller.did})
+            reply = await (ask_durably(journal, asked, name) if journal else ask_at_node(connection, asked))
         except AmpError as error:
             raise Refusal("denied", f"no person could be asked: {error}") from None
         # A refusal would send the call on to the next replica.
         if reply["verdict"] != "approve":
-            raise Reported("Denied", ": ".join(filter(None, ["a person denied it", reply.get("reason")])))
+            raise Reported("Denied", describe_denial(reply))
 
     async def _produce(self, request: SkillRequest, given: Any) -> Any:
         task, what = request.task, f"The output of {self.skill.name}"
@@ -153,6 +167,8 @@ class SkillHandler:
         async with aclosing(_iterate(made, task)) as stream:
             async for item in stream:
                 content = dump(what, self.skill.output, item, True)
+                if request.on_item is not None:
+                    request.on_item(content)
                 if request.emit is not None:
                     await request.emit(content)
                 elif len(items) >= COLLECTED_MAX:
@@ -185,6 +201,11 @@ class SkillHandler:
         marks[SOURCE_TAG] = self.skill.name.startswith(SOURCE_PREFIX)
         marks[NAMED_TAG] = self.must_be_named
         tags = [skill_tag(self.skill.name), *(tag for tag, is_set in marks.items() if is_set)]
+        if self.skill.is_stream or self.skill.state or not fits:
+            # For callers without the skill's definition. client/define/skill-contracts.ts reads it.
+            options = [*filter(self.options.get, ("stream", "live", "read_only")), *schemas]
+            state = self.skill.state.name if self.skill.state else ""
+            tags.append(f"amp/form:{''.join(one[0] for one in options)}:{state}")
         # For `ampmesh access show`. A record has up to 32 tags of 64 characters.
         audience = [f"with:{name}" for name in self.options.get("audience") or []]
         if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
@@ -219,6 +240,26 @@ async def identify(request: SkillRequest) -> Message:
     reply = await request.connection.request(type="query", what="identify", filter={"agents": [caller]})
     identities: list[Message] = reply["items"]
     return identities[0]
+
+
+async def _identify_once(request: SkillRequest) -> Message:
+    """A call with a key may wait for longer than its caller's credential lasts."""
+    if (journal := read_journal()) is None:
+        return await identify(request)
+
+    async def look_up(step: Step) -> list[Message]:
+        step.is_deferred = True
+        return [await identify(request)]
+
+    return dict((await journal.run("the caller", None, look_up))[0])
+
+
+async def _may_caller_ask(request: SkillRequest) -> bool:
+    """The owner of a personal machine approves only its skills, and nobody else does."""
+    agents = [{"agent": request.task.sender}, {"agent": request.connection.did}]
+    both = (await request.connection.request(type="query", what="identify", filter={"agents": agents}))["items"]
+    nodes = {one.get("node") for one in both}
+    return None not in nodes and (len(nodes) == 1 or not any("machineOwner" in one for one in both))
 
 
 def describe_tools(name: str, did: str, handlers: list[SkillHandler]) -> list[Message]:

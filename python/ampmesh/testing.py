@@ -19,7 +19,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack
 from pathlib import Path
-from typing import Any, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
 
 import pytest
 
@@ -82,6 +82,21 @@ class Mesh:
                 return value
             await asyncio.sleep(0.05)
         raise AmpError("AMP-1505", f"The condition did not hold within {timeout} s.")
+
+    async def answer(self, verdict: Literal["approve", "deny"]) -> str:
+        """Wait until something needs a person's approval, answer it, and return the question."""
+        return str(await self.until(lambda: asyncio.to_thread(self._answer_first, verdict)))
+
+    def _answer_first(self, verdict: str) -> str | None:
+        for at, node in enumerate(self._nodes):
+            if self._processes[at].poll() is not None:
+                continue
+
+            operator = Node(node.origin, (self._folder / f"n{at}" / "token").read_text().strip(), node.place)
+            if asked := [one for one in json.loads(operator.fetch("GET", "/approvals")) if "answer" not in one]:
+                operator.fetch("POST", f"/approvals/{asked[-1]['id']}", json.dumps({"verdict": verdict}).encode())
+                return str(asked[-1]["question"])
+        return None
 
     def _checked(self, node: int) -> int:
         if node not in range(self._count):

@@ -27,6 +27,7 @@ class WorkTracker:
     def __init__(self) -> None:
         self._tallies: defaultdict[str, Tally] = defaultdict(Tally)
         self.on_change: Callable[[], None] = lambda: None
+        self.llm = {"calls": 0, "tokens": 0, "cost": 0}
         self.problem: tuple[int, str] | None = None
         """The time and text of the latest failure. It may quote a request."""
 
@@ -55,6 +56,11 @@ class WorkTracker:
         finally:
             del self._tallies[name].started_at[key]
             self.on_change()
+
+    def count_llm_call(self, tokens: int) -> None:
+        self.llm["calls"] += 1
+        self.llm["tokens"] += tokens
+        self.on_change()
 
     def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "") -> None:
         if outcome is None:

@@ -1,7 +1,7 @@
 """Skills and topics: the typed contracts that agents share. Their schemas are pydantic models."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, TypeVar, overload
 
@@ -43,10 +43,16 @@ class State:
     name: str
     initial: Mapping[str, Any] = field(default_factory=dict)
     """The state of a new key. It also supplies the fields that a stored state lacks. Callers need none."""
+    version: int = 1
+    """Raise it when the state's form changes. Code with a lower version refuses what this one has stored."""
+    migrate: Callable[[dict[str, Any], int], Any] | None = None
+    """Converts a state, given the lower version that stored it. The result is stored with the next change."""
 
     def __post_init__(self) -> None:
         if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", str(self.name), re.ASCII) or not isinstance(self.initial, dict):
             raise misuse('A state needs a name such as "conversation", and then a dict.')
+        if type(self.version) is not int or self.version < (2 if self.migrate else 1):
+            raise misuse("A state's `version` is a whole number from 1, and with `migrate` from 2.")
 
 
 class HandlerOptions(TypedDict, total=False):
@@ -76,6 +82,8 @@ class SkillOptions(HandlerOptions, total=False):
     """These reach the caller as instances of the same class, with their attributes."""
     state: State
     """Each call then needs a `key`, and its handler gets that key's `task.state`."""
+    live: bool
+    """With `state`: a stream's items arrive as they are made, and a read-only skill does not wait for its key."""
 
 
 def check_options(where: str, given: Any, known: Any) -> None:

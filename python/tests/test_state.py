@@ -1,12 +1,13 @@
 """Calls with a key, on the nodes of the fixture `mesh`."""
 
 import asyncio
+from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 from pydantic import BaseModel
 
-from ampmesh import Agent, AmpError, Skill, State, Task
+from ampmesh import Agent, AmpError, Skill, State, StepError, Task
 from ampmesh.keys import Key
 from ampmesh.testing import Mesh
 
@@ -84,3 +85,102 @@ async def test_calls_with_one_key_run_one_at_a_time_and_share_their_state(mesh: 
     stranger._owner = Key(b"x" * 32).permit(mesh.user._connection.mesh, mesh.user.did)
     with pytest.raises(AmpError, match="AMP-1212"):
         await stranger._claim()
+
+
+talk = Skill("talk", "Talks about a tally", state=tally, stream=True, live=True)
+peek = Skill("peek", "Shows a tally", state=tally, read_only=True, live=True)
+send = Skill("send", "Sends a voucher")
+
+
+async def test_a_suspended_stream_continues_on_another_replica_without_repeating_a_step(mesh: Mesh) -> None:
+    effects: list[str] = []
+    mailer = Agent("mailer")
+
+    def act(name: str) -> str:
+        effects.append(name)
+        return name
+
+    def decline(step_id: str) -> None:
+        raise TooLarge(act("declined"))
+
+    async def words() -> AsyncIterator[str]:
+        yield act("word")
+
+    def make_talker(name: str) -> Agent:
+        agent = make_counter(name)
+        agent.skill(peek)(lambda _, task: str(task.state["n"]))
+
+        @agent.skill(talk)
+        async def run(text: str, task: Task) -> AsyncIterator[str]:
+            yield await agent.llm("llm")
+            async for word in agent.stream_step("words", words):
+                yield word
+            with pytest.raises(StepError):
+                await agent.step("charge", decline)
+            number = await agent.step("count", lambda: Number(n=len(act("four"))), output=Number)
+            task.state["n"] = (await agent.call(add, number, key="other")).n
+            yield name
+            yield await agent.tool(send)("sent")
+            yield str(bool(await agent.approval("Again?")))
+
+        return agent
+
+    seen: list[str] = []
+    asked: list[Any] = []
+
+    async def read() -> None:
+        options: Any = {"on_restart": lambda: seen.append("RESTART"), "on_waiting": asked.extend}
+        async for item in mesh.user.stream(talk, "", key="ada", **options):
+            seen.append(item)
+
+    mailer.skill(send)(act)
+    mesh.llm = act
+    await mesh.start(first := make_talker("first"), mailer)
+    reading = asyncio.ensure_future(read())
+    await mesh.until(lambda: asked or reading.done())
+    assert seen == ["llm", "word", "first"]
+    assert await mesh.user.call(peek, "", key="ada") == "0"
+
+    await first.drain()
+    await mesh.start(make_talker("second"))
+    assert "mailer/send" in await mesh.answer("approve")
+    assert await mesh.answer("deny") == "Again?"
+    await reading
+    assert seen[3:] == ["RESTART", "llm", "word", "second", "sent", "False"]
+    assert effects == ["llm", "word", "declined", "four", "sent"]
+    assert [await mesh.user.call(peek, "", key=key) for key in ("ada", "other")] == ["4", "4"]
+
+
+async def test_delays_idempotency_keys_long_sleeps_trials_and_versions(mesh: Mesh) -> None:
+    call = mesh.user.call
+    newer = Agent("newer")
+    migrated = State("tally", version=2, migrate=lambda old, _: {"n": [old["n"]]})
+    grow = Skill("grow", "Grows a list", state=migrated)
+
+    @newer.skill(grow)
+    async def append(text: str, task: Task) -> str:
+        await newer.sleep(float(text))
+        task.state["n"].append(0)
+        return str(task.state["n"])
+
+    @newer.skill(add)
+    def fail(input: Number) -> Number:
+        raise KeyError("broken")
+
+    await mesh.start(make_counter("counter"), newer)
+    newer._typed[1].is_on_trial = True
+    await mesh.user.submit(add, Number(n=50), key="ada", delay=3600)
+    for once in "aabbcd":
+        total = await call(add, Number(n=1), key="ada", idempotency_key=once)
+    assert total.n == 4
+    assert next(newer._connection.workload.report("newer"))["failed"] > 0
+
+    assert await call(grow, "0", key="ada") == "[4, 0]"
+    with pytest.raises(AmpError, match="version 2"):
+        await call(note, "", key="ada", timeout=6)
+
+    waits: list[Any] = []
+    sleeping = asyncio.ensure_future(call(grow, "259200", key="ada", on_waiting=waits.append))
+    await mesh.until(lambda: waits)
+    await newer.drain()
+    sleeping.cancel()

@@ -53,6 +53,13 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /a2a/*path': 'A2A over REST.',
   'POST /a2a/*path': 'A2A over REST.',
   'DELETE /a2a/*path': 'A2A over REST.',
+  'GET /skills': 'Describe the [skills](../http-skills.md) in OpenAPI.',
+  'GET /skills/:name': 'Describe one skill in OpenAPI.',
+  'POST /skills/:name': 'Call a skill.',
+  'GET /skills/:name/calls/:id': 'Follow a call with a key to its end.',
+  'DELETE /skills/:name/calls/:id': 'Cancel a call with a key.',
+  'POST /heartbeats/:id':
+    'Keep the [calls with a key](../state.md#handlers-that-block) of a worker on another host.',
   'GET /approvals': "List the requests for a person's approval.",
   'POST /approvals/:id': 'Approve or deny a request.',
   'GET /decisions': 'List the votes that this node took part in.',

@@ -98,6 +98,11 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
   team: {
     team: 'The text of a request. Agents bid for the request and form a team, as they do for `ampmesh ask`.',
   },
+  call: {
+    call: 'The name of a skill, which is called once.',
+    input: 'The input of the skill. A text that is only one placeholder keeps the type of its value.',
+    key: 'For a skill with state: the key.',
+  },
   person: { person: 'The question for a person.', options: 'The allowed answers.' },
   end: { end: 'The step ends the workflow successfully, and this text is the result.' },
   fail: { fail: 'The step makes the workflow fail, and this text is the reason.' },

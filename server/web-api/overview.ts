@@ -1,8 +1,11 @@
 /** The state of the mesh in one answer, with what needs attention first. */
+
 import { QueueLink } from '../../client/queue/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { authorize, hasRight, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
+import { listCallApprovals } from '../../node/runtime/all-approvals.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from './browser/api-types.ts';
@@ -15,7 +18,7 @@ const shownMax = { events: 30, jobs: 6, heldUp: 20, approvals: 50, inbox: 50, an
 /** A job without a contribution, or a task without a worker, is flagged after this long. */
 const stalledMs = 20_000;
 const alarmMs = 3_600_000;
-const everyMs = { queues: 10_000, names: 600_000 } as const;
+const everyMs = { queues: 10_000, names: 600_000, approvals: 2_000 } as const;
 const recentMax = 300;
 
 export function openNow(
@@ -29,7 +32,11 @@ export function openNow(
     .filter(isNews)
     .slice(-recentMax);
   peer.events.watch((event) => isNews(event) && recent.push(event) > recentMax && recent.shift());
-  const askedAtMs = { queues: 0, names: 0 };
+  const askedAtMs = { queues: 0, names: 0, approvals: 0 };
+  let callApprovals: readonly PendingApproval[] = [];
+  peer.events.watch(({ kind, id }) => {
+    if (kind === 'approval-given') callApprovals = callApprovals.filter((one) => one.id !== id);
+  });
   let queues: readonly (QueueStats & { readonly isGrowing: boolean })[] = [];
 
   /** Refreshes data that needs a query to other nodes. It runs rarely, and a later request shows the result. */
@@ -37,6 +44,12 @@ export function openNow(
     if (Date.now() - askedAtMs[what] < everyMs[what]) return;
     askedAtMs[what] = Date.now();
     ask().catch(onProblem);
+  }
+
+  /** Without a majority of the keepers, which is shown as a fault, the last list stays. */
+  async function readCallApprovals(): Promise<void> {
+    const listed = await listCallApprovals(peer);
+    if (listed.ok) callApprovals = listed.value;
   }
 
   async function readQueues({ person }: PageViewer): Promise<void> {
@@ -166,7 +179,8 @@ export function openNow(
       const head = known.find((one) => space !== undefined && one.space === space);
       return head && { id: head.id, query: head.query.slice(0, 200) };
     }
-    const asked = may('GET /approvals') ? peer.approvals.list() : [];
+    if (may('GET /approvals')) refresh('approvals', readCallApprovals);
+    const asked = may('GET /approvals') ? [...callApprovals, ...peer.approvals.list()] : [];
     const approvals = asked.filter(({ answer }) => answer === undefined);
     const answered = asked.flatMap(({ answer, question: text, space, work = space }) =>
       answer === undefined

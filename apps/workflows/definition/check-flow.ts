@@ -194,6 +194,8 @@ function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: ReportMist
       ['review'],
       'must name a step that its author can revise: ask, supervise, handoff or chat, without "undo" and "does"',
     );
+  if (step.kind === 'call' && step.tries !== undefined)
+    tell(['tries'], 'does not apply to "call", which runs once');
   if (step.kind !== 'ask') return;
   const count =
     (step.who?.reduce((sum, one) => sum + one.count, 0) ?? 1) *

@@ -157,6 +157,11 @@ export const stepForms = {
   }),
   handoff: step({ handoff: text, among: teamOf(member({ sees: listOf(line, 0).optional() })) }),
   team: step({ team: text }),
+  call: step({
+    call: line.regex(/^[a-z][\w-]{0,47}$/i, 'must be the name of a skill'),
+    input: z.json().optional(),
+    key: plain.optional(),
+  }),
   person: step({ person: text, options: listOf(plain, 2, 32).optional() }),
   end: step({ end: text }),
   fail: step({ fail: text }),

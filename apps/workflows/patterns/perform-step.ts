@@ -1,10 +1,12 @@
 /** Dispatches a step to the implementation of its kind. */
+
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';
 import { awaitPerson } from '../running/await-approval.ts';
 import type { StepEnd } from '../running/flow-journal.ts';
 import { markOfFacts, type StepRun, stepFailure } from '../running/run-context.ts';
 import { runAskStep } from './ask-step.ts';
+import { runCallStep } from './call-step.ts';
 import { runChatStep } from './chat-step.ts';
 import { runHandoffStep } from './handoff-step.ts';
 import { runReviewStep } from './review-step.ts';
@@ -26,6 +28,8 @@ export async function performStep(run: StepRun, step: FlowStep): Promise<Omit<St
       return runHandoffStep(run, step);
     case 'team':
       return runTeamStep(run, step);
+    case 'call':
+      return runCallStep(run, step);
     case 'person':
       return runPersonStep(run, step);
     case 'end':

@@ -70,6 +70,11 @@ export class NatsFiles {
     return true;
   }
 
+  async delete(session: NatsSession, sha256: string): Promise<void> {
+    this.#putAtMs.delete(sha256);
+    await (await this.#open(session))?.files.delete(sha256);
+  }
+
   async drop(session: NatsSession, isNeeded: (sha256: string) => boolean): Promise<void> {
     const oldMs = Date.now() - graceMs;
     for (const [sha256, atMs] of this.#putAtMs) if (atMs < oldMs) this.#putAtMs.delete(sha256);

@@ -192,6 +192,10 @@ export class NatsWorkStore implements WorkStore {
     return this.#connection.use((session) => this.#files.drop(session, isNeeded));
   }
 
+  deleteFile(sha256: string) {
+    return this.#connection.use((session) => this.#files.delete(session, sha256));
+  }
+
   close(): Promise<void> {
     return this.#connection.close();
   }

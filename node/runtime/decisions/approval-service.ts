@@ -82,6 +82,8 @@ export interface ApprovalService {
   queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void;
   /** Closes a request whose agent stopped waiting, so that nobody gives an answer that has no effect. */
   withdraw(cancel: EnvelopeOf<'cancel'>): void;
+  /** The agent through which this node's operators answer. */
+  findOperator(): LocalAgent;
   /** Newest first. */
   list(): readonly PendingApproval[];
   /** Records a person's answer and sends the requesting agent a signed `approve` message. */
@@ -266,7 +268,16 @@ export function createApprovalService(
     });
   }
 
-  return { admit, hold, queue, queueDecision, withdraw, list: () => [...waiting.values()].reverse(), answer };
+  return {
+    admit,
+    hold,
+    queue,
+    queueDecision,
+    withdraw,
+    findOperator,
+    list: () => [...waiting.values()].reverse(),
+    answer,
+  };
 }
 
 function withdrawalAt(at: number, why = 'the requester no longer waits for an answer here'): ApprovalAnswer {

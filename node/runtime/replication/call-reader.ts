@@ -109,6 +109,7 @@ export function createCallReader(
       owner: owner?.did ?? agent,
       role,
       isPersonal,
+      isNodeOperator: caller.role === 'operator',
       identify: () => ({
         ...identities.resolve(agent, caller.signer, home),
         actsForOthers: caller.actsForOthers,

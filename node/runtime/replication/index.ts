@@ -3,3 +3,4 @@
 export { type Isolation, missingWorkStore } from './explain-outage.ts';
 export type { ReplicationInit } from './keeper-service.ts';
 export { type ReplicaShown, ReplicationModule } from './replication-module.ts';
+export { fileGraceMs } from './state-files.ts';

@@ -13,6 +13,7 @@ import {
   rowPrefixes,
 } from '../../../protocol/queue/index.ts';
 import { isMoved } from '../../../protocol/queue/partitions/index.ts';
+import { filesOfRequest, isStateQueue, type QueueVerb } from '../../../protocol/queue/requests.ts';
 import {
   type KeeperInput,
   KeeperMachine,
@@ -31,11 +32,13 @@ import type { TokenService } from '../tokens/index.ts';
 import { type Caller, createCallReader } from './call-reader.ts';
 import { CallRelay, type RelayAnswer } from './call-relay.ts';
 import { explainOutage, type Isolation, onlyCopyWarning, turnedAway } from './explain-outage.ts';
+import { type KeyedEvents, observeAnswer } from './keyed-events.ts';
 import { KeyedLeases } from './keyed-leases.ts';
 import { describeCaller } from './local-callers.ts';
 import { PartitionService } from './partitions/partition-service.ts';
 import type { PartitionParts } from './partitions/parts.ts';
 import { type FetchReplicatedFile, ReplicatedFiles, withWorkStore } from './replicated-files.ts';
+import { findReleasedFile } from './state-files.ts';
 
 export interface ReplicationInit {
   readonly nodeName: string;
@@ -74,6 +77,7 @@ export class KeeperService implements TimerOwner {
   /** The queues to which a worker's connection has given the rule of its part. */
   readonly #ruledQueues = new WeakMap<AgentLink, readonly unknown[]>();
   readonly #relay: CallRelay;
+  readonly #keyed: KeyedEvents;
   readonly #leases: KeyedLeases;
   readonly #files: ReplicatedFiles;
   readonly machine: KeeperMachine<QueueService>;
@@ -91,14 +95,15 @@ export class KeeperService implements TimerOwner {
   constructor(
     core: PeerCore,
     init: ReplicationInit,
-    { sinceMs, tokens }: { sinceMs: number; tokens: TokenService },
+    { sinceMs, tokens, keyed }: { sinceMs: number; tokens: TokenService; keyed: KeyedEvents },
   ) {
+    this.#keyed = keyed;
     this.#core = core;
     this.#tokens = tokens;
     this.#onDetachedWork = init.onDetachedWork;
     this.#init = init;
     this.#relay = new CallRelay(core);
-    this.#leases = new KeyedLeases(core.clock, (agent, message, onAnswer) =>
+    this.#leases = new KeyedLeases(core, (agent, message, onAnswer) =>
       this.#submit(describeCaller(agent, tokens, core.clock.nowMs()), message, onAnswer),
     );
     const fetch: FetchReplicatedFile =
@@ -123,6 +128,7 @@ export class KeeperService implements TimerOwner {
       createService: (parts) =>
         new QueueService(parts, createCallReader({ core, tokens }, parts.isTrusted), {
           onCall: (call, isRefused) => tokens.observer?.noteQueueCall(call, isRefused),
+          onKeyedCallEnded: (call) => keyed.onEnded?.(call),
           directory: this.partitions.createDirectory(parts),
           countLoaded: () => this.partitions.host.countLoaded(),
         }),
@@ -163,9 +169,13 @@ export class KeeperService implements TimerOwner {
     if (message.do === 'recover' && this.machine.group !== undefined && !this.machine.mayRecover)
       return sendError(agent, nothingToRecover, message.request);
     const { link } = agent;
+    const isKeyed = isStateQueue(request.value.queue);
+    if (isKeyed) this.#keyed.files.noteNamed(filesOfRequest(request.value));
+    this.#keyed.files.isInUse ||= isKeyed;
     const updateLeases = this.#leases.observe(agent, message, request.value);
     const reply = (answer: RelayAnswer): void => {
       updateLeases?.(answer);
+      if (isKeyed) observeAnswer(this.#keyed, request.value, answer);
       this.#reply(agent, link, message, answer);
     };
     const rule = message.do === 'claim' ? link?.access?.part : undefined;
@@ -180,6 +190,35 @@ export class KeeperService implements TimerOwner {
       this.#ruledQueues.set(link!, [...(this.#ruledQueues.get(link!) ?? []), message.queue]);
       if (agent.link === link) this.#submit(caller, message, reply);
     });
+  }
+
+  /** Sends a request about all queues in the name of this node's operator. */
+  askAsOperator({ attachment }: LocalAgent, verb: QueueVerb, terms: object): Promise<RelayAnswer> {
+    const message = {
+      type: 'queue',
+      request: verb,
+      do: verb,
+      with: JSON.parse(JSON.stringify(terms)),
+    } as const;
+    return new Promise((resolve) => this.#submit({ role: 'operator', attachment }, message, resolve));
+  }
+
+  /** @see KeyedLeases.noteHeartbeat */
+  noteHeartbeat(id: string): boolean {
+    return this.#leases.noteHeartbeat(id);
+  }
+
+  /** Deletes the applied log up to `index` from the store. */
+  trimLog(index = Number.POSITIVE_INFINITY): void {
+    this.#core.turn.flush();
+    this.#step({ type: 'trim-ordered', index, atMs: this.#core.clock.nowMs() });
+    this.#core.turn.flush();
+  }
+
+  /** Deletes a file from the work store, if this node leads a log there. */
+  deleteStoredFile(sha256: string): Promise<void> | undefined {
+    const { external, leader } = this.machine.group ?? {};
+    return external && leader === this.#core.self ? this.#init.workStore?.deleteFile?.(sha256) : undefined;
   }
 
   #submit(caller: Caller, message: EdgeMessageOf<'queue'>, reply: (answer: RelayAnswer) => void): void {
@@ -241,6 +280,7 @@ export class KeeperService implements TimerOwner {
   }
 
   #hold(leader: NodeId, { files, agent }: RaftMessageOf<'hold'>): void {
+    this.#keyed.files.noteNamed(files);
     for (const file of files)
       this.#files.want(file, agent as Did, (problem) =>
         this.#send(leader, { word: { kind: 'held', file, problem: problem?.slice(0, 500) }, lines: [] }),
@@ -302,9 +342,16 @@ export class KeeperService implements TimerOwner {
     this.#openTurn();
   }
 
-  #persist({ bucket, key, value }: Write): void {
+  #persist(write: Write): void {
+    const { bucket, key, value } = write;
     const { turn } = this.#core;
     turn.persist(bucket, key, value);
+
+    const released = findReleasedFile(write);
+    if (released !== undefined)
+      turn.afterCommit(() =>
+        this.#files.whenSettled(released, () => this.#keyed.files.onReleased?.(released)),
+      );
     if (value === null || bucket !== keeperBuckets.rows || this.#onDetachedWork === undefined) return;
     if (detachedWorkPrefixes.some((prefix) => key.startsWith(prefix))) turn.afterCommit(this.#onDetachedWork);
   }

@@ -1,11 +1,13 @@
 /**
  * Renews the leases of calls with a key for workers whose event loop is blocked. An open connection from the node's own
- * host shows that the worker lives, because the operating system closes it when the process ends. The leader sees an
- * ordinary `renew`, and refuses it after the call's deadline or cancellation.
+ * host shows that the worker lives, because the operating system closes it when the process ends. A worker on
+ * another host sends heartbeats from a thread. The leader sees an ordinary `renew`, and refuses it after the call's
+ * deadline or cancellation.
  */
+import { toHex } from '../../../protocol/bytes.ts';
 import type { ErrorCode } from '../../../protocol/errors.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import type { Clock } from '../../../protocol/ports.ts';
+import type { Clock, Rng } from '../../../protocol/ports.ts';
 import { isStateQueue, type QueueRequest } from '../../../protocol/queue/requests.ts';
 import {
   defaultSettingsOf,
@@ -34,12 +36,19 @@ const transientCodes: readonly ErrorCode[] = ['AMP-2001', 'AMP-2007'];
 /** Heuristic: far more than the agents of one host run at once. Further leases are renewed only by their workers. */
 const leasesMax = 100_000;
 
+/** Workers send one each second. */
+const heartbeatLifeMs = 2_500;
+
 export class KeyedLeases {
   readonly #clock: Clock;
   readonly #submit: Submit;
   readonly #leases = new Map<string, Lease>();
+  readonly #rng: Rng;
+  /** By the DID of a worker on another host. */
+  readonly #heartbeats = new Map<string, { readonly id: string; atMs: number }>();
 
-  constructor(clock: Clock, submit: Submit) {
+  constructor({ clock, rng }: { readonly clock: Clock; readonly rng: Rng }, submit: Submit) {
+    this.#rng = rng;
     this.#clock = clock;
     this.#submit = submit;
   }
@@ -50,7 +59,7 @@ export class KeyedLeases {
 
   /** Observes an agent's request. If it can begin or end a lease, returns a function that must get the answer. */
   observe(agent: LocalAgent, message: QueueMessage, request: QueueRequest): OnAnswer | undefined {
-    if (agent.link?.isSameHost !== true || !isStateQueue(request.queue)) return undefined;
+    if (agent.link?.isSameHost === undefined || !isStateQueue(request.queue)) return undefined;
 
     const reports = listReports(request);
     if (reports === undefined) return undefined;
@@ -63,16 +72,40 @@ export class KeyedLeases {
         if (hasEnded(request.do, answer, index)) this.#leases.delete(keyOf(agent, message, attempt));
 
       // Claimed tasks follow the answers to the reports. A repeated claim does not extend their leases.
-      for (const task of (answer.items ?? []).slice(reports.length))
-        if (isClaimed(task) && !this.#leases.has(keyOf(agent, message, task)))
-          this.#track(agent, message, task);
+      for (const task of (answer.items ?? []).slice(reports.length).filter(isClaimed)) {
+        if (!this.#leases.has(keyOf(agent, message, task))) this.#track(agent, message, task);
+        if (agent.link?.isSameHost === false) Object.assign(task, { heartbeat: this.#openHeartbeat(agent) });
+      }
     };
+  }
+
+  /** Returns whether the id belongs to a connected worker. */
+  noteHeartbeat(id: string): boolean {
+    const known = this.#heartbeats.values().find((one) => one.id === id);
+    if (known !== undefined) known.atMs = this.#clock.nowMs();
+    return known !== undefined;
+  }
+
+  #openHeartbeat({ did }: LocalAgent): string {
+    if (!this.#heartbeats.has(did))
+      this.#heartbeats.set(did, { id: toHex(this.#rng.bytes(16)), atMs: -Infinity });
+    return this.#heartbeats.get(did)!.id;
+  }
+
+  #isAlive({ did, link }: LocalAgent, atMs: number): boolean {
+    return (
+      link?.isSameHost === true || atMs - (this.#heartbeats.get(did)?.atMs ?? -Infinity) < heartbeatLifeMs
+    );
   }
 
   /** Renews the leases that their workers have not renewed in time. */
   tick(atMs: number): void {
     for (const [key, lease] of this.#leases) {
       if (atMs - lease.renewedAtMs < lease.leaseMs * renewAfterShare) continue;
+      if (!this.#isAlive(lease.agent, atMs)) {
+        if (atMs - lease.renewedAtMs > lease.leaseMs) this.#leases.delete(key);
+        continue;
+      }
 
       lease.renewedAtMs = atMs;
       this.#submit(lease.agent, lease.renewal, (answer) => {
@@ -83,6 +116,7 @@ export class KeyedLeases {
 
   /** Lets the leases of a disconnected agent expire. */
   forget(agent: string): void {
+    this.#heartbeats.delete(agent);
     for (const [key, lease] of this.#leases) if (lease.agent.did === agent) this.#leases.delete(key);
   }
 
@@ -110,6 +144,7 @@ function listReports(request: QueueRequest): readonly Attempt[] | undefined {
     case 'finish':
     case 'fail':
     case 'release':
+    case 'suspend':
       return request.with.tasks;
     default:
       return undefined;

@@ -44,6 +44,7 @@ export class ReplicatedFiles {
     { from?: Did | undefined; tell?: ((problem?: string) => void) | undefined }
   >();
   readonly #running = new Set<string>();
+  readonly #onFetched = new Map<string, () => void>();
   /** Cursor of the current scan over all rows. */
   #walkKey: string | undefined;
   #walkAtMs = 0;
@@ -58,6 +59,12 @@ export class ReplicatedFiles {
     if (this.#wanted.size >= wantedMax) this.#mayLack = true;
     else if (tell !== undefined || !this.#wanted.has(file)) this.#wanted.set(file, { from, tell });
     this.#startSome();
+  }
+
+  /** Runs `action` now, or after the pending fetch of the file, which would otherwise bring it back. */
+  whenSettled(file: string, action: () => void): void {
+    if (this.#wanted.has(file)) this.#onFetched.set(file, action);
+    else action();
   }
 
   tick(atMs: number): void {
@@ -82,6 +89,8 @@ export class ReplicatedFiles {
         this.#wanted.get(file)?.tell?.(problem);
         this.#wanted.delete(file);
         this.#running.delete(file);
+        this.#onFetched.get(file)?.();
+        this.#onFetched.delete(file);
         this.#mayLack ||= problem !== undefined;
         this.#startSome();
       });

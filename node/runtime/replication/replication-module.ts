@@ -1,4 +1,5 @@
 /** Creates the Raft service when the mesh first uses a job or queue, so that it costs nothing until then. */
+
 import type { NodeId } from '../../../protocol/brand.ts';
 import {
   flowsQueue,
@@ -7,17 +8,22 @@ import {
   type QueueStats,
   rowPrefixes,
 } from '../../../protocol/queue/index.ts';
+import { stateQueuePrefix } from '../../../protocol/queue/requests.ts';
 import {
+  erasureKey,
   fileRowPrefix,
   keeperBuckets,
   keyBeyond,
   nameOfKeeper,
   readKeeperPacket,
   rowsOfEntry,
+  scrubbedKey,
 } from '../../../protocol/raft/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { KeeperService, type ReplicationInit } from './keeper-service.ts';
+import type { KeyedEvents } from './keyed-events.ts';
+import { StateFiles } from './state-files.ts';
 
 /** One node's copy of the replicated log. */
 export interface ReplicaShown {
@@ -44,17 +50,23 @@ export class ReplicationModule {
   readonly #tokens: TokenService;
   readonly #init: ReplicationInit;
   readonly #sinceMs: number;
+  readonly keyed: KeyedEvents;
   made: KeeperService | undefined;
 
   constructor(core: PeerCore, tokens: TokenService, init: ReplicationInit) {
     this.#tokens = tokens;
     this.#core = core;
     this.#init = init;
+    this.keyed = { files: new StateFiles(core.clock) };
     this.#sinceMs = Math.max(0, core.clock.nowMs());
   }
 
   get service(): KeeperService {
-    this.made ??= new KeeperService(this.#core, this.#init, { sinceMs: this.#sinceMs, tokens: this.#tokens });
+    this.made ??= new KeeperService(this.#core, this.#init, {
+      sinceMs: this.#sinceMs,
+      tokens: this.#tokens,
+      keyed: this.keyed,
+    });
     return this.made;
   }
 
@@ -82,6 +94,25 @@ export class ReplicationModule {
   holdsFile(sha256: string): boolean {
     const held = this.made?.isStopped === false ? [...this.made.partitions.host.held.values()] : [];
     return this.#hasRow(`${fileRowPrefix}${sha256}/`) || held.some((one) => one.holdsFile(sha256));
+  }
+
+  /** Like `holdsFile`, but it includes the entries that are not applied yet. A stopped node needs every file. */
+  needsFile(sha256: string): boolean {
+    if (this.made?.isStopped !== false) return true;
+    return this.holdsFile(sha256) || this.made.machine.disk.unfolded.some((entry) => entry.includes(sha256));
+  }
+
+  /** Whether this node has had to do with states, and is not a keeper whose rows may be outdated. */
+  get maySweepStates(): boolean {
+    const { self, transport, store } = this.#core;
+    const { group, isStale, disk } = this.made?.machine ?? {};
+    if (group?.leader === undefined || isStale) return false;
+
+    const isFollowing = disk!.hasCopy && [self, ...transport.peers()].includes(group.leader);
+    if (group.keepers.includes(self) && !isFollowing) return false;
+
+    const hasErased = this.#hasRow(erasureKey) || store.get(keeperBuckets.state, scrubbedKey) !== undefined;
+    return this.keyed.files.isInUse || hasErased || this.#hasRow(`${rowPrefixes.queue}${stateQueuePrefix}`);
   }
 
   /**

@@ -26,6 +26,11 @@ export class LogCompaction {
     this.#end = disk.folded;
   }
 
+  /** Whether the pass has ended without a failed read. */
+  get isComplete(): boolean {
+    return this.isDone && this.#next > this.#end;
+  }
+
   /** Returns the rows to append, and the index at which the log then starts. Returns nothing while it reads. */
   step(): { readonly rows: Iterable<ReplicatedRow>; readonly start: number } | undefined {
     if (this.#entries.length === 0) return void this.#read();

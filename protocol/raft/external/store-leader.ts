@@ -5,7 +5,7 @@
 import type { NodeId } from '../../brand.ts';
 import { utf8Length } from '../../bytes.ts';
 import { type ReplicatedRow, rowsOfEntry, writeEntry } from '../entry.ts';
-import { fileRowPrefix, type KeeperDisk, keyBeyond } from '../keeper-disk.ts';
+import { erasureKey, fileRowPrefix, type KeeperDisk, keyBeyond } from '../keeper-disk.ts';
 import { keeperTicks } from '../leadership.ts';
 import type { KeeperParts, LogLeader } from '../log-port.ts';
 import { LogCompaction } from './log-compaction.ts';
@@ -53,6 +53,9 @@ export class StoreLeader implements LogLeader {
   /** What was written since the last compaction began. The previous leader may have left outdated entries. */
   #writtenBytes = writtenBytesMin;
   #trimmedTo = 0;
+  /** The latest erasure, and the one that preceded the last complete compaction of this term. */
+  #erasure: string | undefined;
+  #compactedErasure: string | undefined;
   #checkedAtTick = Number.NEGATIVE_INFINITY;
   #isChecking = false;
   /** The head of the last committed entry. */
@@ -95,6 +98,8 @@ export class StoreLeader implements LogLeader {
     const { quota } = this;
     this.#tick += 1;
     quota.tick();
+    if (this.#tick % statusTicks === 0 && this.#compaction === undefined)
+      this.#erasure = this.#parts.disk.getRow(erasureKey);
     if (this.#unsent.length === 0) {
       this.#idleAtTick = this.#tick;
       if (this.#parts.hasHeartbeat && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat)
@@ -198,6 +203,7 @@ export class StoreLeader implements LogLeader {
     const { disk, caller } = this.#parts;
     const { quota } = this;
     const { start, state } = this.#lastHead;
+    if (this.#compaction?.isComplete === true) this.#compactedErasure = this.#erasure;
     if (this.#compaction?.isDone === true) this.#compaction = undefined;
     if (this.#compaction === undefined && this.#isCompactionDue() && start <= disk.folded) {
       this.#compaction = new LogCompaction(disk, caller, start);
@@ -215,6 +221,7 @@ export class StoreLeader implements LogLeader {
     const { quota } = this;
     const { foldedLengthMax } = this.#parts.disk;
     if (this.#tick === this.#compactedAtTick || this.#trimmedTo < this.#lastHead.start) return false;
+    if (this.#erasure !== this.#compactedErasure) return true;
     if (quota.wantsCompaction) return this.#writtenBytes > 0;
     const bytesMax = Math.min(outdatedFactor * quota.rowBytes + foldedLengthMax, quota.outdatedBytesMax);
     return (

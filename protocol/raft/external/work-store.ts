@@ -83,6 +83,8 @@ export interface WorkStore {
   getFile(sha256: string): Promise<boolean>;
   /** Deletes the files that are not needed and were not put recently. */
   dropFiles(isNeeded: (sha256: string) => boolean): Promise<void>;
+  /** Deletes a file that no row will name again. Without this method, it stays until `dropFiles`. */
+  deleteFile?(sha256: string): Promise<void>;
   /** Returns a further log of this store, with files of its own. Its first append creates it. */
   openLog(name: string, description: string): WorkStore & { destroy(): Promise<void> };
 }

@@ -1,0 +1,111 @@
+/** The `call` step: one call of a skill by its name. */
+import { encodeValue, makeId, openUntypedCaller, type TeamContent } from '../../../client/internal.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { parseJsonExactly } from '../../../protocol/json.ts';
+import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';
+import {
+  type FlowScope,
+  fillIn,
+  listPlaceholders,
+  lookUpPath,
+  outputText,
+  readOutputData,
+} from '../definition/placeholders.ts';
+import { passRules } from '../running/await-approval.ts';
+import { bookTask } from '../running/flow-budget.ts';
+import { type StepRun, stepFailure } from '../running/run-context.ts';
+
+/** Time for a replica to be replaced. */
+const findMs = 30_000;
+/** As for the other steps. */
+const timeoutMsDefault = 600_000;
+
+export async function runCallStep(run: StepRun, step: FlowStep<'call'>) {
+  const { journal } = run;
+  const key = `${run.key}/call#1`;
+  const ended = journal.find('answered', key) ?? journal.find('failed', key);
+  if (ended?.type === 'answered') return { output: ended.output };
+  if (ended !== undefined) throw stepFailure(ended.reason);
+
+  try {
+    const { value } = await encodeValue('The output', await call(run, step, key));
+    const text = JSON.stringify(value);
+    if (text.length > flowLimits.lengthMax)
+      throw stepFailure(`${step.call} returned more than ${flowLimits.lengthMax} characters.`);
+
+    const output = parseJsonExactly(text) as TeamContent;
+    journal.add('answered', key, { output, cost: 0, tokens: 0, files: [] });
+    return { output };
+  } catch (error) {
+    if (run.lost.aborted || !(error instanceof AmpError) || error.code === 'AMP-2603') throw error;
+
+    const how = error.facts.outcome === 'unknown' ? 'silent' : 'failed';
+    if (journal.find('given', key) !== undefined) journal.add('failed', key, { how, reason: error.what });
+    throw stepFailure(error.what);
+  }
+}
+
+async function call(run: StepRun, step: FlowStep<'call'>, key: string): Promise<unknown> {
+  const { agent, journal, scope } = run;
+  const caller = openUntypedCaller(agent, { signal: run.lost, hint: (line) => journal.say(key, line) });
+  const skill = await caller.find(step.call, findMs);
+  const filled = fillInValue(step.input ?? (skill.schemas.input ? {} : ''), scope);
+  const input = skill.schemas.input ? readOutputData(filled) : filled;
+  const stateKey = step.key === undefined ? undefined : fillIn(step.key, scope);
+
+  let given = journal.find('given', key);
+  if (given !== undefined && skill.state === undefined && !skill.idempotent)
+    throw new AmpError('AMP-1430', `${skill.name} may have acted before the run's node failed.`, {
+      outcome: 'unknown',
+    });
+
+  if (given === undefined) {
+    const text = `${skill.name}${stateKey === undefined ? '' : ` for ${stateKey}`}: ${outputText(input)}`;
+    const allowed = await passRules(run, 'call', text, {
+      did: skill.agent,
+      name: skill.name,
+      can: [skill.description],
+    });
+    given = await bookTask(run, key, {
+      to: skill.agent as Did,
+      name: skill.name,
+      task: makeId(),
+      text,
+      given: [],
+      allowed,
+    });
+  }
+  await journal.kept();
+
+  const items: unknown[] = [];
+  const init = {
+    signal: AbortSignal.any([run.lost, run.cancelled]),
+    onRestart: () => items.splice(0),
+    ...(stateKey !== undefined && { key: stateKey, idempotencyKey: given.task }),
+    ...(step.timeout !== undefined && { timeoutMs: step.timeout }),
+  };
+  // The run's agent has the token of the node that runs it, which must not stand in for the run's owner.
+  const extras = {
+    timeoutMsDefault,
+    isAnonymous: true,
+    onItem: skill.stream ? (item: unknown) => items.push(item) : undefined,
+  };
+  const output = await caller.call(skill, input, init, extras);
+  return skill.stream ? { items } : output;
+}
+
+/** A text that is only one placeholder keeps the type of its value. */
+function fillInValue(template: unknown, scope: FlowScope): unknown {
+  if (Array.isArray(template)) return template.map((item) => fillInValue(item, scope));
+  if (typeof template === 'object' && template !== null)
+    return Object.fromEntries(
+      Object.entries(template).map(([name, field]) => [name, fillInValue(field, scope)]),
+    );
+  if (typeof template !== 'string') return template;
+
+  const [path] = listPlaceholders(template);
+  return path !== undefined && /^\{\{[^{}]*\}\}$/.test(template)
+    ? lookUpPath(path, scope)
+    : fillIn(template, scope);
+}

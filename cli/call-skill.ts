@@ -1,0 +1,89 @@
+/** `ampmesh tools call SKILL`: calls a skill by its name, with a key if it has state. */
+import { encodeValue, parseFrame } from '../client/calls/index.ts';
+import { connectAgent, createAgentKey } from '../client/connection/index.ts';
+import { type CallInit, openUntypedCaller, type Waiting } from '../client/define/index.ts';
+import { parseEnvironment, qualify } from '../protocol/environment.ts';
+import { AmpError } from '../protocol/errors.ts';
+import { findNodes, type NodeChoice } from './find-nodes.ts';
+import { readSpanMs } from './jobs/as-person.ts';
+import { openPersonKey } from './person-key.ts';
+import { block, json, note, print } from './screen.ts';
+
+export interface SkillFlags
+  extends NodeChoice,
+    Readonly<Partial<Record<'key' | 'delay' | 'timeout' | 'idempotencyKey' | 'environment', string>>> {
+  readonly detach?: boolean;
+}
+
+/** @param id `SKILL` or `AGENT/SKILL` */
+export async function callSkill(
+  id: string,
+  text: string | undefined,
+  flags: SkillFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  const [name = '', worker] = id.split('/').reverse();
+  const [workerName, workerEnvironment] = worker?.split('~') ?? [];
+  const given = {
+    key: flags.key,
+    to: flags.key === undefined ? workerName : undefined,
+    idempotencyKey: flags.idempotencyKey,
+    delayMs: readSpanMs('--delay', flags.delay),
+    timeoutMs: readSpanMs('--timeout', flags.timeout),
+  };
+  const init: CallInit = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+
+  async function show(field: string, given: unknown): Promise<void> {
+    const { value } = await encodeValue('The output', given);
+    if (flags.json === true) print(json({ [field]: value }));
+    else print(typeof value === 'string' ? block(value) : json(value));
+  }
+
+  function onRestart(): void {
+    if (flags.json === true) print(json({ restart: true }));
+    else note('The stream starts again. Discard the items above.');
+  }
+
+  const agent = await connectAgent({
+    nodes: findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token })),
+    name: qualify('agent', 'asker', parseEnvironment(flags.environment ?? workerEnvironment)),
+    key: await createAgentKey(),
+    transient: true,
+  });
+
+  try {
+    const caller = openUntypedCaller(agent, { hint: note, sharedKey: await openPersonKey(), signal });
+    const skill = await caller.find(name);
+    const isSubmitted = flags.detach === true;
+    const onItem = skill.stream && !isSubmitted ? (item: unknown) => show('item', item) : undefined;
+    const onAccepted = (stored: string) =>
+      signal.addEventListener('abort', () =>
+        note(`The call continues. To cancel it: ampmesh queue cancel ${caller.queueOf(skill)} ${stored}`),
+      );
+
+    const input = readInput(text, skill.schemas.input !== undefined);
+    const extras = { isSubmitted, onItem, onAccepted, isDetached: true };
+    const output = await caller.call(skill, input, { ...init, signal, onRestart, onWaiting }, extras);
+    if (onItem === undefined) await show(isSubmitted ? 'id' : 'output', output);
+  } finally {
+    await agent.flush().finally(() => agent.close());
+  }
+}
+
+function onWaiting({ approvals }: Waiting): void {
+  if (approvals.length === 0) note('The call sleeps, or waits for another call.');
+  for (const { id, question } of approvals) note(`${question} To decide: ampmesh approvals approve ${id}`);
+}
+
+function readInput(text: string | undefined, hasSchema: boolean): unknown {
+  try {
+    return hasSchema ? parseFrame(text ?? '{}') : (text ?? '');
+  } catch (cause) {
+    throw new AmpError(
+      'AMP-1502',
+      `The input must be a JSON object, such as '{"NAME": "value"}'.`,
+      {},
+      cause,
+    );
+  }
+}

@@ -1,0 +1,123 @@
+/** `ampmesh queue keys`, `export` and `erase`: the keys of a state, for the holder of its state key or an operator. */
+import type { Command } from 'commander';
+import { readStateKey } from '../../client/connection/index.ts';
+import { QueueLink } from '../../client/queue/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { parseEnvironment, qualify } from '../../protocol/environment.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
+import type { KeyShown } from '../../protocol/queue/task-record.ts';
+import { json, note, print, table } from '../screen.ts';
+import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
+import { checkQueueExists } from './queue-results.ts';
+
+interface KeyFlags extends PersonFlags {
+  readonly environment?: string;
+}
+
+type KeyAction = (link: QueueLink, key: string | undefined, flags: KeyFlags) => Promise<void>;
+
+/** The maximum number of rows in a table. `--json` lists all. */
+const shownMax = 200;
+
+export function addKeyCommands(parent: Command): void {
+  const add = (usage: string, summary: string, act: KeyAction) =>
+    addPersonCommand(parent, usage, summary)
+      .option('--environment <name>', 'environment of the state, such as staging')
+      .action(function (this: Command) {
+        return withState(this.args, this.opts(), act);
+      });
+
+  add(
+    'keys <state> [key]',
+    "list the keys of a skill's state, or show the state of one",
+    (link, key, flags) => (key === undefined ? listKeys(link, flags) : exportKeys(link, key)),
+  );
+  add('export <state> [key]', 'print the state of every key, or of one, as lines of JSON', exportKeys);
+  add('erase <state> <key>', "erase a key's state and calls from the disks of all keepers", eraseKey);
+}
+
+function withState([state = '', key]: readonly string[], flags: KeyFlags, act: KeyAction): Promise<void> {
+  const environment = parseEnvironment(flags.environment);
+  const name = state.startsWith(stateQueuePrefix)
+    ? state
+    : `${stateQueuePrefix}${qualify('state', state, environment)}`;
+
+  return asPerson(flags, async (agent, init) => {
+    await checkQueueExists({ agent, queue: agent.queue(name, init) });
+    const owner = flags.operator === true ? init.owner : await readStateKey(environment);
+
+    await act(new QueueLink(agent, name, { ...init, owner }), key, flags).catch((error: unknown) => {
+      if (!(error instanceof AmpError && error.code === 'AMP-1005' && error.facts.path === 'do')) throw error;
+      throw new AmpError('AMP-1005', 'This needs release 0.7.0 on the keepers.', {}, error, 'Upgrade them.');
+    });
+  });
+}
+
+async function listKeys(link: QueueLink, flags: KeyFlags): Promise<void> {
+  const rows: string[][] = [];
+
+  for await (const { key, bytes } of link.page<KeyShown>('keys', {})) {
+    if (flags.json === true) print(json({ key, bytes }));
+    else if (rows.push([key, String(bytes)]) > shownMax) break;
+  }
+
+  if (flags.json !== true)
+    print(rows.length === 0 ? 'none' : table(['key', 'bytes'], rows.slice(0, shownMax)));
+  if (rows.length > shownMax) note(`Showing only ${shownMax} keys. --json lists all.`);
+}
+
+async function exportKeys(link: QueueLink, key: string | undefined): Promise<void> {
+  const { parseState } = await import('../../client/define/index.ts');
+  const { encodeValue } = await import('../../client/calls/index.ts');
+  let count = 0;
+
+  for await (const stored of link.page<KeyShown>('keys', { key, withStates: true })) {
+    const text = await readLatest(link, stored);
+    if (text === undefined) continue;
+
+    const { version, value, types } = parseState(text);
+    const { value: state } = await encodeValue('The state', value);
+    print(json({ key: stored.key, version, state, types: types?.length ? types : undefined }));
+    count += 1;
+  }
+
+  if (key !== undefined && count === 0) throw describeMissing(link, key);
+}
+
+/** A call may replace or delete a state while its file is fetched. */
+async function readLatest(link: QueueLink, stored: KeyShown, triesLeft = 5): Promise<string | undefined> {
+  try {
+    return await link.unpack(stored);
+  } catch (error) {
+    const [latest] = (await link.call<KeyShown>('keys', { key: stored.key, withStates: true })).items;
+    if (triesLeft === 0 || latest?.long?.sha256 === stored.long?.sha256) throw error;
+    return latest && readLatest(link, latest, triesLeft - 1);
+  }
+}
+
+async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlags): Promise<void> {
+  const counts = await Array.fromAsync(link.page<number>('erase', { key }));
+  const count = counts.reduce((sum, one) => sum + one, 0);
+  if (flags.json === true) return print(json({ erased: key, count }));
+
+  print(
+    count === 0
+      ? `${link.name} has no state and no calls for "${key}".`
+      : `Erased "${key}": ${countOf(count, 'record')}.`,
+  );
+  note(
+    'The keepers now rewrite their files, which takes up to two minutes. One that is offline or runs 0.6.0 does so once it is back or upgraded.',
+    'Not changed: backups, logs, and the archive of an earlier Raft group, which "ampmesh compact --history" deletes.',
+  );
+}
+
+function describeMissing({ name }: QueueLink, key: string): AmpError {
+  return new AmpError(
+    'AMP-2002',
+    `${name} has no key "${key}".`,
+    { key },
+    undefined,
+    'Omit the key to list all.',
+  );
+}

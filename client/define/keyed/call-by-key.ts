@@ -1,0 +1,229 @@
+/**
+ * The caller's side of a call with a key: a task in the queue of the skill's state. The queue runs a key's tasks one at
+ * a time, and commits the state with the result.
+ */
+
+import { utf8Length } from '../../../protocol/bytes.ts';
+import type { KeyedHead } from '../../../protocol/calls/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { queueLimits } from '../../../protocol/queue/requests.ts';
+import { type CallRequest, failureOf, startSpan } from '../../calls/index.ts';
+import { type AgentKey, makeId, waitFor } from '../../connection/index.ts';
+import { fail } from '../options.ts';
+import type { CallInit, SkillInit, Waiting } from '../types.ts';
+import type { Journal, Step } from './journal.ts';
+import { KeyedCall, type KeyedCallInit } from './keyed-call.ts';
+import { LiveReader, needsLiveRelease } from './live-items.ts';
+import { deriveId, isUnsupported, toText } from './texts.ts';
+
+/** The options of a call, with those that only the library sets. */
+export interface CallOptions extends CallInit {
+  /** The keys, as `state/key`, whose handlers wait for this call. */
+  readonly held?: readonly string[] | undefined;
+  /** The deadline is a default, and pauses while the call is suspended. */
+  readonly mayWait?: boolean;
+  /** Resolves with the call's id once it is stored. */
+  readonly isSubmitted?: boolean;
+  /** The call continues when its caller leaves. */
+  readonly isDetached?: boolean;
+  /** The call shows no credential, so it is in no audience. */
+  readonly isAnonymous?: boolean;
+  /** Follows this stored call instead of adding one. */
+  readonly attachTo?: string | undefined;
+  readonly sharedKey?: AgentKey | undefined;
+  readonly onAccepted?: (id: string) => void;
+  /** Set if the call is a step of another. */
+  readonly within?: { readonly journal: Journal; readonly step: Step };
+}
+
+export interface CallOutput {
+  /** The worker. */
+  readonly name: string;
+  readonly value: unknown;
+}
+
+type Caller = Pick<KeyedCallInit, 'agent' | 'hint'>;
+
+const isLiveRead = ({ live, readOnly }: SkillInit) => live === true && readOnly === true;
+/** An abort without a reason would build an exception for each call. */
+const callerLeft = new Error('The caller no longer waits.');
+
+/** @throws AmpError AMP-1502 */
+export function checkKey(skill: SkillInit, options: CallOptions): void {
+  const { name, state } = skill;
+  const { key = '', held = [], isSubmitted } = options;
+
+  if (state === undefined) {
+    const option = (['key', 'delayMs', 'idempotencyKey'] as const).find((one) => options[one] !== undefined);
+    if (option !== undefined)
+      fail(`The skill ${name} takes no \`${option}\`, because it declares no \`state\`.`);
+    if (isSubmitted || options.attachTo)
+      fail(`The calls of ${name} are not stored, because it declares no \`state\`.`);
+    return;
+  }
+
+  if (options.attachTo !== undefined) return;
+  if (key === '' || !key.isWellFormed() || utf8Length(key) > queueLimits.stateKeyBytesMax)
+    fail(
+      `The skill ${name} has state, so give \`key\`: a text of 1 to ${queueLimits.stateKeyBytesMax} bytes.`,
+    );
+  if ('to' in options) fail('A call with `key` goes to any replica, so it takes no `to`.');
+  if (held.includes(`${state.name}/${key}`) && !isSubmitted && !isLiveRead(skill))
+    fail(`${name} would wait for ever: a handler that waits for this call holds the key "${key}".`);
+}
+
+export async function callByKey(
+  caller: Caller,
+  skill: SkillInit,
+  request: CallRequest,
+  options: CallOptions,
+): Promise<CallOutput> {
+  const { signal, onItem } = request;
+  const { key = '', idempotencyKey, within, attachTo, delayMs = 0, onRestart } = options;
+  const stepId = within?.journal.isDurable ? within.step.id : undefined;
+  const lastingId =
+    attachTo ?? (idempotencyKey === undefined ? stepId : deriveId(skill.name, key, idempotencyKey));
+  const sharedKey = options.sharedKey ?? within?.journal.init.stateKey;
+  const open = (id: string) =>
+    new KeyedCall({ agent: caller.agent, hint: caller.hint, state: skill.state!.name, id, sharedKey });
+
+  const text = await toText(`The input of ${skill.name}`, request.value, writeHead(caller, request, options));
+  const reader = skill.live && onItem ? new LiveReader(caller.agent, { onItem, onRestart }) : undefined;
+  const left = new AbortController();
+  let call = open(lastingId ?? makeId());
+  let isStored = false;
+  let mayCancel = lastingId === undefined;
+
+  async function add(): Promise<void> {
+    if (attachTo !== undefined) return call.attach();
+
+    const plain = { key, deadlineMs: Math.ceil(request.timeoutMs) };
+    const fingerprint = lastingId && deriveId(await toText('', request.value));
+    const isRead = isLiveRead(skill) || undefined;
+    try {
+      await call.add(text, {
+        ...plain,
+        fingerprint,
+        isRead,
+        sharedWith: sharedKey?.did,
+        delayMs: delayMs || undefined,
+      });
+    } catch (error) {
+      const isOptional =
+        (fingerprint ?? isRead ?? sharedKey) !== undefined && idempotencyKey === undefined && delayMs === 0;
+      if (!isUnsupported(error) || !isOptional) throw error;
+
+      if (isRead) caller.hint(needsLiveRelease);
+      call = open(makeId());
+      await call.add(text, plain);
+    }
+  }
+
+  /** A handler whose call is suspended needs no worker either. */
+  function suspendCaller(): void {
+    within?.journal.wait(within.step, { call: { queue: call.queue, id: call.id } });
+  }
+
+  function onWaiting(waiting: Waiting): unknown {
+    suspendCaller();
+    return options.onWaiting?.(waiting);
+  }
+
+  async function awaitReply(): ReturnType<KeyedCall['awaitReply']> {
+    await added;
+    isStored = true;
+    options.onAccepted?.(call.id);
+    if (options.isSubmitted) return { name: '', value: call.id };
+
+    if (delayMs > 0 && (await call.readStatus())?.hasEnded === false) suspendCaller();
+    const isFollowed = within !== undefined || options.onWaiting !== undefined;
+    return call.awaitReply({ reader, signal: left.signal, onWaiting: isFollowed ? onWaiting : undefined });
+  }
+
+  const added = add();
+  const replied = awaitReply();
+  const waitForReply = (timeoutMs: number) =>
+    waitFor<Awaited<typeof replied> | undefined>({ signal, timeoutMs }, (resolve, reject) => {
+      replied.then(resolve, reject);
+      return within === undefined ? [] : [within.journal.onSuspended(reject)];
+    });
+  // The signal may have aborted before anything waits for the reply.
+  void Promise.allSettled([replied]);
+
+  /** Only the leader knows the deadline of a call that has been suspended, or that an earlier request has added. */
+  async function waitLonger(): typeof replied {
+    if (isStored && options.mayWait) {
+      const status = await call.readStatus();
+      if (status && (status.hasWaited || status.hasEnded || lastingId))
+        return (await waitForReply(Infinity))!;
+      mayCancel &&= status !== undefined;
+    }
+    throw explainDelay(request, key, isStored);
+  }
+
+  let reply: Awaited<typeof replied>;
+  try {
+    reply = (await waitForReply(delayMs + request.timeoutMs)) ?? (await waitLonger());
+  } catch (error) {
+    const continues =
+      options.isDetached || within?.journal.willResume || Object(error).facts?.kind === 'stream-restarted';
+    // If the cancellation fails, the call has either finished, or its deadline ends it.
+    if (!continues && (mayCancel || signal?.aborted))
+      void Promise.allSettled([added.then(() => call.cancel())]);
+    throw explain(error, request, options, isStored);
+  } finally {
+    left.abort(callerLeft);
+  }
+
+  if (within !== undefined) within.step.wait = undefined;
+  if (reply.error !== undefined) throw failureOf(reply.name, skill.name, reply.error, reply.value);
+  if (reader === undefined || !Array.isArray(reply.value)) return { name: reply.name, value: reply.value };
+
+  await reader.finish(reply.value);
+  return { name: reply.name, value: undefined };
+}
+
+function writeHead({ agent }: Caller, request: CallRequest, options: CallOptions): KeyedHead {
+  const { skill, chooser, credential, checked } = request;
+  const { trace, parentSpan = '' } = startSpan(request.traceparent);
+  return {
+    skill,
+    chooser,
+    credential,
+    traceparent: trace,
+    parentSpan,
+    held: options.isSubmitted ? [] : (options.held ?? []),
+    name: agent.name,
+    mayWait: options.mayWait || undefined,
+    checked: checked ? undefined : false,
+  };
+}
+
+function explain(error: unknown, request: CallRequest, options: CallOptions, isStored: boolean): unknown {
+  if (!(error instanceof AmpError) || error === request.signal?.reason || 'outcome' in error.facts)
+    return error;
+  const { code, what, facts } = error;
+
+  if (code === 'AMP-2003' && /deadline/.test(String(facts.reason)))
+    return explainDelay(request, options.key ?? '', isStored);
+  if (code === 'AMP-2003')
+    return failureOf('The replicas', request.skill, { kind: 'unknown', message: what.replace(/\.$/, '') });
+
+  const isRefused = !isStored && ['AMP-1005', 'AMP-1212', 'AMP-2004', 'AMP-2005'].includes(code);
+  const advice: Record<string, string | undefined> = {
+    'AMP-1005': isStored
+      ? undefined
+      : 'Calls with a key need nodes of release 0.6.0, and a delay or an idempotency key 0.7.0.',
+    'AMP-2002': 'The call has expired or was erased, or another caller has made it.',
+    'AMP-2004': 'Use a new one.',
+  };
+  return new AmpError(code, what, { outcome: isRefused ? 'not-started' : 'unknown' }, error, advice[code]);
+}
+
+function explainDelay({ skill, timeoutMs }: CallRequest, key: string, isStored: boolean): AmpError {
+  const what = `${skill} did not finish for the key "${key}" within ${timeoutMs} ms.`;
+  const todo = isStored
+    ? 'Check that an agent with this skill runs and that no earlier call of the key waits, or raise `timeoutMs`.'
+    : 'The keepers did not confirm the call: see "ampmesh queue keepers".';
+  return new AmpError('AMP-1505', what, { outcome: 'unknown', kind: 'deadline' }, undefined, todo);
+}

@@ -1,0 +1,82 @@
+/** Calls skills by name, for HTTP clients and workflows, which have no definitions. */
+
+import { AmpError } from '../../protocol/errors.ts';
+import { type Agent, type AgentKey, sleep } from '../connection/index.ts';
+import { callSkill, type Extras } from './call-skills.ts';
+import { openDirectory } from './directory.ts';
+import { checkKey } from './keyed/call-by-key.ts';
+import { KeyedCall } from './keyed/keyed-call.ts';
+import { queueOfState } from './keyed/texts.ts';
+import { fail } from './options.ts';
+import { findContracts, type SkillContract } from './skill-contracts.ts';
+import type { CallInit } from './types.ts';
+
+export interface UntypedCallerInit {
+  readonly hint: (line: string) => void;
+  readonly sharedKey?: AgentKey;
+  readonly signal?: AbortSignal;
+}
+
+export type UntypedCaller = ReturnType<typeof openUntypedCaller>;
+
+/** No event announces a new capability, so the search is repeated. */
+const pollMs = 250;
+const freshMs = 2_000;
+const knownMax = 1_000;
+
+export function openUntypedCaller(
+  agent: Agent,
+  { hint, sharedKey, signal = new AbortController().signal }: UntypedCallerInit,
+) {
+  const caller = { agent, signal, hint, directory: openDirectory(agent, signal), note: () => undefined };
+  const known = new Map<string, { readonly contract: SkillContract; readonly atMs: number }>();
+
+  async function lookUp(name: string): Promise<SkillContract | undefined> {
+    const last = known.get(name);
+    if (last !== undefined && Date.now() - last.atMs < freshMs) return last.contract;
+
+    // A replica of release 0.6.0 announces neither its state nor its stream.
+    const { contracts } = await findContracts(agent, name);
+    const contract = contracts.find(({ state, stream }) => state ?? stream) ?? contracts[0];
+    // A call with a key can wait for a replica that is moving.
+    if (contract === undefined) return last?.contract.state && last.contract;
+
+    if (known.size >= knownMax) known.clear();
+    known.set(name, { contract, atMs: Date.now() });
+    return contract;
+  }
+
+  return {
+    agent,
+    queueOf: ({ state }: SkillContract) => queueOfState(agent, state!.name),
+    list: () => findContracts(agent),
+
+    /** @throws AmpError AMP-1406 if no agent has announced the skill within `waitMs` */
+    async find(name: string, waitMs = freshMs): Promise<SkillContract> {
+      if (!/^[a-z][\w-]{0,47}$/i.test(name))
+        fail('The name of a skill has up to 48 letters, digits, "_" and "-".');
+
+      for (const untilMs = Date.now() + waitMs; Date.now() <= untilMs; await sleep(pollMs, signal)) {
+        const contract = await lookUp(name);
+        if (contract !== undefined) return contract;
+      }
+      throw new AmpError(
+        'AMP-1406',
+        `No agent has the skill ${name}.`,
+        { outcome: 'not-started' },
+        undefined,
+        'Start one.',
+      );
+    },
+
+    call: (skill: SkillContract, input: unknown, init: CallInit, extras: Extras) =>
+      callSkill(caller, skill, input, init, { ...extras, sharedKey, isUntyped: true }),
+
+    async cancel(skill: SkillContract, id: string): Promise<void> {
+      checkKey(skill, { attachTo: id });
+      const call = new KeyedCall({ agent, hint, state: skill.state!.name, id, sharedKey });
+      call.attach();
+      await call.cancel();
+    },
+  };
+}

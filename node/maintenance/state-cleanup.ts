@@ -1,0 +1,112 @@
+/** Frees the files of replaced states, and removes erased keys from this node's log and database. */
+import type { Clock } from '../../protocol/ports.ts';
+import { erasureKey, keeperBuckets, scrubbedKey } from '../../protocol/raft/index.ts';
+import type { SqliteStore } from '../adapters/sqlite-store.ts';
+import { type BlobStore, sha256Pattern } from '../blobs/blob-store.ts';
+import { forgetDeletedBlobs } from '../quotas/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { fileGraceMs } from '../runtime/replication/index.ts';
+import { isEarlierStateFile, isSingleUseFile } from './state-file-kind.ts';
+
+interface StateCleanupParts {
+  readonly clock: Clock;
+  readonly store: SqliteStore;
+  readonly peer: MeshPeer;
+  readonly blobs: BlobStore;
+  /** @throws AmpError AMP-2304 */
+  readonly requireDiskSpace: (bytes: number) => void;
+}
+
+/** An erasure can arrive in the log, in a snapshot or before an upgrade, so the node polls for its row. */
+const lookMs = 2_000;
+/** Rewriting the database blocks the node, so it may take only this share of the time. */
+const scrubShare = 0.05;
+const otherFilesMax = 100_000;
+
+export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace }: StateCleanupParts) {
+  const { keeping } = peer;
+  const { files } = keeping.keyed;
+  /** Files that are known to belong to no state queue. */
+  const otherFiles = new Set<string>();
+  /** The erasure that the previous look found. Its entry stays in the log until now, for the other keepers. */
+  let due: { readonly erasure: string; readonly index: number } | undefined;
+  let sweepAtMs = clock.nowMs() + fileGraceMs;
+  let sweptAtCount = 0;
+
+  files.onReleased = (sha256) => {
+    try {
+      release(sha256);
+    } catch (error) {
+      report(error);
+    }
+  };
+  lookLater(lookMs);
+
+  function report(error: unknown): void {
+    peer.events.note({ kind: 'upkeep', chore: 'states', problem: String(error) });
+  }
+
+  /** A file of release 0.6.0 waits for a sweep, because a later state may have the same content. */
+  function release(sha256: string): void {
+    if (!sha256Pattern.test(sha256) || !isSingleUseFile(blobs, sha256) || keeping.needsFile(sha256)) return;
+    blobs.remove(sha256);
+    keeping.made?.deleteStoredFile(sha256)?.catch(report);
+  }
+
+  function isNeeded(sha256: string): boolean {
+    if (otherFiles.has(sha256) || files.isPending(sha256) || keeping.needsFile(sha256)) return true;
+    if (isSingleUseFile(blobs, sha256) || isEarlierStateFile(blobs, sha256)) return false;
+
+    if (otherFiles.size < otherFilesMax) otherFiles.add(sha256);
+    return true;
+  }
+
+  /** Deletes the files of state queues that no row names. Returns their number. */
+  function sweep(): number {
+    sweepAtMs = clock.nowMs() + fileGraceMs;
+    const count = keeping.maySweepStates ? blobs.removeOlder(clock.nowMs() - fileGraceMs, isNeeded) : 0;
+
+    if (blobs.removedCount > sweptAtCount) forgetDeletedBlobs({ blobs, store });
+    sweptAtCount = blobs.removedCount;
+    return count;
+  }
+
+  function scrub({ erasure, index }: NonNullable<typeof due>): void {
+    keeping.made!.trimLog(index);
+    blobs.removeIdle();
+    sweep();
+    requireDiskSpace(2 * store.bytes());
+    store.compact();
+    store.commit([{ bucket: keeperBuckets.state, key: scrubbedKey, value: erasure }]);
+    peer.events.note({ kind: 'upkeep', chore: 'erasure' });
+  }
+
+  function look(): void {
+    if (keeping.made?.isStopped !== false) return;
+    if (clock.nowMs() >= sweepAtMs) sweep();
+
+    // A snapshot that is being installed has not replaced all rows yet.
+    const { disk } = keeping.made.machine;
+    if (disk.state.copiedTo) return;
+    if (due !== undefined) scrub(due);
+
+    const erasure = disk.getRow(erasureKey) ?? '0';
+    const isScrubbed = erasure === (store.get(keeperBuckets.state, scrubbedKey) ?? '0');
+    due = isScrubbed ? undefined : { erasure, index: disk.folded };
+  }
+
+  function lookLater(delayMs: number): void {
+    clock.setTimer(clock.nowMs() + delayMs, () => {
+      const startedAtMs = clock.nowMs();
+      try {
+        look();
+        lookLater(Math.max(lookMs, (clock.nowMs() - startedAtMs) / scrubShare));
+      } catch (error) {
+        report(error);
+        lookLater(fileGraceMs);
+      }
+    });
+  }
+
+  return { sweep };
+}

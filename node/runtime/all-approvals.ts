@@ -1,0 +1,42 @@
+/** Joins a node's own approval queue with the approvals of calls with a key, which the keepers store. */
+import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
+import { accept, type Checked } from '../../protocol/errors.ts';
+import type { PendingApproval } from './decisions/index.ts';
+import type { MeshPeer } from './mesh-peer.ts';
+
+/** Lists the open approvals of calls with a key that this node may answer, the newest first. */
+export async function listCallApprovals(peer: MeshPeer): Promise<Checked<readonly PendingApproval[]>> {
+  const all: PendingApproval[] = [];
+  let after: string | undefined;
+
+  do {
+    const { items = [], next, refusal } = (await askKeepers(peer, 'approvals', { after })) ?? {};
+    // A leader of release 0.6.0 suspends no call.
+    if (refusal !== undefined && refusal.code !== 'AMP-1005') return { ok: false, refusal };
+    all.push(...(items as PendingApproval[]));
+    after = next;
+  } while (after !== undefined);
+
+  return accept(all.sort((a, b) => b.at - a.at));
+}
+
+/** Records a person's answer, wherever the request is stored. */
+export async function answerAnyApproval(
+  peer: MeshPeer,
+  id: string,
+  answer: Pick<ApprovalAnswer, 'verdict' | 'option' | 'reason' | 'by'>,
+): Promise<Checked<PendingApproval>> {
+  const isOwn = peer.approvals.list().some((one) => one.id === id);
+  const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer });
+  if (reply === undefined || reply.refusal?.code === 'AMP-1005') return peer.approvals.answer(id, answer);
+  if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };
+
+  peer.events.note({ kind: 'approval-given', id, ...answer });
+  return accept(reply.items?.[0] as PendingApproval);
+}
+
+/** Asks nothing in a mesh that has no queues, because that would make its nodes choose keepers. */
+function askKeepers({ keeping, approvals }: MeshPeer, verb: 'approvals' | 'approve', terms: object) {
+  if (keeping.made?.machine.group === undefined) return undefined;
+  return keeping.made.askAsOperator(approvals.findOperator(), verb, terms);
+}

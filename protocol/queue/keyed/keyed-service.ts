@@ -1,0 +1,162 @@
+/** Serves the requests that only state queues take. */
+import { readKeyedHead } from '../../calls/index.ts';
+import { accept, type Checked, refuse } from '../../errors.ts';
+import { AnswerPage, maySee, type QueueAnswer, type QueueCall } from '../queue-call.ts';
+import type { QueueRows } from '../queue-rows.ts';
+import type { QueueStateMachine } from '../queue-state.ts';
+import type { QueueWith } from '../requests.ts';
+import type { TaskRecord } from '../task-record.ts';
+import { answerApproval, listApprovals } from './approval-requests.ts';
+import { eraseKey, listKeys } from './key-requests.ts';
+import { KeyedQueue } from './keyed-queue.ts';
+import { LiveStreams } from './live-streams.ts';
+
+/** A call with a key that has ended, for metrics and OpenTelemetry. */
+export interface EndedKeyedCall {
+  readonly id: string;
+  readonly skill: string;
+  readonly caller: string;
+  readonly worker: string;
+  readonly trace: string | undefined;
+  readonly parentSpan: string | undefined;
+  readonly atMs: number;
+  /** `ok`, or the kind of the error. */
+  readonly end: string;
+}
+
+export interface KeyedServiceParts {
+  readonly queues: ReadonlyMap<string, { readonly book: QueueStateMachine }>;
+  /** Replies without waiting for a commit. */
+  readonly answerNow: (call: QueueCall, item: unknown) => void;
+  readonly onEnded: (call: EndedKeyedCall) => void;
+}
+
+const rememberedAnswersMax = 100;
+
+export class KeyedService {
+  readonly #parts: KeyedServiceParts;
+  /** The latest replies to `approve` by ticket, for a node that sends its request again. */
+  readonly #approved = new Map<string, Checked<QueueAnswer>>();
+  readonly streams: LiveStreams;
+
+  constructor(parts: KeyedServiceParts) {
+    this.#parts = parts;
+    this.streams = new LiveStreams(parts.answerNow);
+  }
+
+  openQueue(name: string, rows: QueueRows): KeyedQueue {
+    return new KeyedQueue(name, rows, {
+      isOpen: ({ queue, id }) => this.#parts.queues.get(queue)?.book.line.open.has(id) === true,
+      onChange: (task) => {
+        this.streams.notify(task);
+        if (task.endedAt !== undefined) this.#parts.onEnded(describeEnded(task, rows));
+      },
+    });
+  }
+
+  /** Runs a request about the approvals of all queues. Returns `undefined` for any other request. */
+  runForAll(call: QueueCall, atMs: number): Checked<QueueAnswer> | undefined {
+    const { request, ticket } = call;
+    const books = [...this.#parts.queues.values()].flatMap(({ book }) =>
+      book instanceof KeyedQueue ? book : [],
+    );
+    if (request.do === 'approvals') return accept(listApprovals(books, call, request.with, atMs));
+    if (request.do !== 'approve') return undefined;
+
+    const key = `${call.agent} ${ticket}`;
+    const answer = this.#approved.get(key) ?? answerApproval(books, call, request.with, atMs);
+    this.#approved.set(key, answer);
+    if (this.#approved.size > rememberedAnswersMax)
+      this.#approved.delete(this.#approved.keys().next().value!);
+    return answer;
+  }
+
+  /** Returns `undefined` if the reply does not wait for a commit. */
+  run(book: QueueStateMachine, call: QueueCall, atMs: number): Checked<QueueAnswer> | undefined {
+    const { request, agent } = call;
+    if (!(book instanceof KeyedQueue))
+      return refuse('AMP-1005', `${book.name} is not a state queue.`, 'queue');
+
+    switch (request.do) {
+      case 'record':
+        return accept({ items: request.with.tasks.map((task) => book.record(task, agent)) });
+      case 'suspend':
+        return accept({ items: request.with.tasks.map((task) => book.suspend(task, call, atMs)) });
+      case 'steps':
+        return listSteps(book, agent, request.with);
+      case 'emit': {
+        const task = book.findHeld(request.with, agent);
+        return task ? void this.#parts.answerNow(call, this.streams.append(task, request.with)) : leaseEnded;
+      }
+      case 'follow': {
+        const task = book.find(request.with.id);
+        if (task !== undefined && maySee(call, task))
+          return void this.streams.follow(task, call, request.with, atMs);
+        return refuse(
+          'AMP-2002',
+          `There is no task ${request.with.id} in the queue ${book.name}.`,
+          'with.id',
+        );
+      }
+      case 'keys':
+        return judgeOwner(book, call) ?? accept(listKeys(book, request.with));
+      case 'erase':
+        return judgeOwner(book, call) ?? accept(eraseKey(book, request.with, atMs));
+      default:
+        return refuse('AMP-1005', `"${request.do}" takes no queue.`, 'queue');
+    }
+  }
+}
+
+const leaseEnded = refuse('AMP-2008', 'The call is no longer leased to this worker.');
+
+function listSteps(book: KeyedQueue, worker: string, asked: QueueWith<'steps'>): Checked<QueueAnswer> {
+  const task = book.findHeld(asked, worker);
+  if (task === undefined) return leaseEnded;
+
+  const page = new AnswerPage();
+  for (const one of book.steps.list(task, asked.after)) {
+    page.add(one);
+    if (page.isFull) return accept({ items: page.items, next: one.step });
+  }
+  return accept({ items: page.items });
+}
+
+/** Operators act on trusted machines, which can read and delete all that the keepers store. */
+function judgeOwner({ name, rows }: KeyedQueue, { owner, role }: QueueCall): Checked<never> | undefined {
+  const known = rows.readStateOwner();
+  if (known === owner || role === 'operator') return undefined;
+  if (known === undefined) return refuse('AMP-2002', `${name} has no keys and no owner.`, 'queue');
+  return refuse(
+    'AMP-1212',
+    `${name} belongs to another state key. Set AMPMESH_STATE_KEY, or add --operator.`,
+    'owner',
+  );
+}
+
+function describeEnded(task: TaskRecord, rows: QueueRows): EndedKeyedCall {
+  const { skill, traceparent, parentSpan } = readKeyedHead(rows.readPayload(task.id, 'input').value);
+  const match = (value: unknown, form: RegExp) =>
+    typeof value === 'string' && form.test(value) ? value : undefined;
+
+  function readEnd(): string {
+    if (task.state === 'cancelled') return 'cancelled';
+    if (task.state === 'dead') return task.endedAt! >= (task.deadlineAt ?? Infinity) ? 'deadline' : 'unknown';
+
+    const { error } = readKeyedHead(rows.readPayload(task.id, `result-${task.fencing}`).value);
+    return error === undefined ? 'ok' : (match(Object(error).kind, /^(denied|invalid)$/) ?? 'failed');
+  }
+
+  // Callers of release 0.6.0 pass on their parent's span, and name none for the call.
+  const hasSpan = parentSpan !== undefined;
+  return {
+    id: task.id,
+    skill: match(skill, /^[\w-]{1,48}$/) ?? task.queue,
+    caller: task.owner,
+    worker: task.attempts.at(-1)?.worker ?? '',
+    trace: hasSpan ? match(traceparent, /^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/) : undefined,
+    parentSpan: match(parentSpan, /^[0-9a-f]{16}$/),
+    atMs: task.addedAt,
+    end: readEnd(),
+  };
+}

@@ -1,0 +1,59 @@
+/** The recorded steps of calls. They are stored under their key, so that erasing finds those whose call is gone. */
+import { idOfState, type QueueRows } from '../queue-rows.ts';
+import type { TaskPayload } from '../requests.ts';
+import type { TaskRecord } from '../task-record.ts';
+
+const stepsMark = 'steps';
+const pageSize = 1_000;
+
+const idOfSteps = ({ key, id }: TaskRecord) => `${stepsMark}${idOfState(key!)}/${id}`;
+
+export class StepRows {
+  readonly #rows: QueueRows;
+
+  constructor(rows: QueueRows) {
+    this.#rows = rows;
+  }
+
+  has(task: TaskRecord, step: string): boolean {
+    return Object.keys(this.#rows.readPayload(idOfSteps(task), `step-${step}`)).length > 0;
+  }
+
+  /** A step keeps its first record, so a repeated request changes nothing. */
+  save(task: TaskRecord, step: string, payload: TaskPayload): void {
+    if (!this.has(task, step)) this.#rows.savePayload(idOfSteps(task), `step-${step}`, payload);
+  }
+
+  /** Lists a call's steps in the order of their ids. */
+  *list(task: TaskRecord, after: string | undefined): Generator<TaskPayload & { readonly step: string }> {
+    const prefix = `${idOfSteps(task)}/step-`;
+
+    for (let last = after; ; ) {
+      const page = this.#rows.scanPayloads(prefix, last, 100);
+      if (page.length === 0) return;
+
+      for (const { rest, payload } of page) yield { step: rest, ...payload };
+      last = page.at(-1)!.rest;
+    }
+  }
+
+  removeOfCall(task: TaskRecord): void {
+    this.#remove(`${idOfSteps(task)}/`);
+  }
+
+  /** Without a key, removes the steps of all keys. */
+  removeOfKey(key?: string): void {
+    this.#remove(key === undefined ? `${stepsMark}@` : `${stepsMark}${idOfState(key)}/`);
+  }
+
+  #remove(prefix: string): void {
+    for (let count = pageSize; count === pageSize; ) {
+      const page = this.#rows.scanPayloads(prefix, undefined, pageSize);
+      for (const { rest, payload } of page) {
+        this.#rows.removeScanned(`${prefix}${rest}`, payload);
+        this.#rows.sealIfFull();
+      }
+      count = page.length;
+    }
+  }
+}

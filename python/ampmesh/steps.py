@@ -1,0 +1,207 @@
+"""The methods of an agent that a call with a key records: steps, sleeps and approvals."""
+
+import asyncio
+import inspect
+import math
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar, overload
+
+from .connection import Connection
+from .journal import Journal, Step, StepError, describe_failure, read_journal
+from .limiter import freeing_place
+from .running import call
+from .texts import to_text, without_none
+from .typed import misuse
+from .waits import ask_at_node, ask_durably, sleep_durably
+from .wire import AmpError, mask_secrets
+
+Value = TypeVar("Value")
+OnItem = Callable[[Any], Awaitable[object]]
+
+# For a stream that may never end.
+RECORDED_ITEMS_MAX = 100_000
+
+
+@dataclass(frozen=True)
+class Approval:
+    is_approved: bool
+    option: str | None = None
+    reason: str | None = None
+
+    def __bool__(self) -> bool:
+        return self.is_approved
+
+
+class Steps:
+    @property
+    def _connection(self) -> Connection:
+        raise NotImplementedError
+
+    @overload
+    async def step(
+        self, name: str, function: Callable[..., Awaitable[Value]], *, input: Any = None, output: Any = None
+    ) -> Value: ...
+    @overload
+    async def step(
+        self, name: str, function: Callable[..., Value], *, input: Any = None, output: Any = None
+    ) -> Value: ...
+    async def step(self, name: str, function: Callable[..., Any], *, input: Any = None, output: Any = None) -> Any:
+        """In a call with a key: run a function and record its result, which later attempts get instead.
+
+        A function with a parameter gets the step's id, which is the same in each attempt. `input` identifies the step
+        together with its name. `output` is the result's type, if pydantic must convert it. Raises `StepError`.
+        """
+        journal = _require_journal("step", name, function)
+
+        async def act(step: Step) -> Any:
+            try:
+                made = await call(_bind(function), step.id)
+            except (AmpError, StepError):
+                raise
+            except Exception as error:
+                raise StepError(type(error).__name__, mask_secrets(str(error))) from error
+
+            # The first attempt gets a copy too, so that all attempts take the same path.
+            return await journal.read(to_text(f"The result of the step {name}", _dump(output, made)))
+
+        return _load(output, await journal.run(f"the step {name}", input, act))
+
+    def stream_step(
+        self, name: str, function: Callable[..., Any], *, input: Any = None, output: Any = None
+    ) -> AsyncIterator[Any]:
+        """Like `step`, for a function that returns an async iterable. The items are recorded at its end."""
+        journal = _require_journal("stream_step", name, function)
+
+        async def produce(step: Step, add: OnItem, _clear: Callable[[], None]) -> None:
+            made = _bind(function)(step.id)
+            async for item in made if isinstance(made, AsyncIterable) else await made:
+                await add(_dump(output, item))
+
+        return pull_items(
+            lambda put: record_items(journal, f"the stream {name}", input, lambda one: put(_load(output, one)), produce)
+        )
+
+    async def sleep(self, seconds: float) -> None:
+        """In a call with a key, the sleep survives its worker, and a long one holds none."""
+        if not 0 <= seconds < math.inf:
+            raise misuse("`sleep` takes seconds.")
+        journal = read_journal()
+        await (sleep_durably(journal, round(1000 * seconds)) if journal else asyncio.sleep(seconds))
+
+    async def approval(
+        self, question: str, *, options: Sequence[str] | None = None, timeout: float | None = None
+    ) -> Approval:
+        """Ask a person. A call with a key waits without a worker. No answer within `timeout` seconds is a denial."""
+        listed = None if options is None else list(options)
+        are_valid = len(listed or []) <= 32 and all(_is_text(one, 200) for one in listed or [])
+        if not _is_text(question, 8000) or not are_valid or isinstance(options, str):
+            raise misuse("`approval` takes a question of up to 8,000 characters, and up to 32 `options` of 200.")
+        if timeout is not None and not 0 < timeout < math.inf:
+            raise misuse("`timeout` takes seconds.")
+
+        timeout_ms = timeout and math.ceil(1000 * timeout)
+        asked = without_none({"question": question, "options": listed, "timeoutMs": timeout_ms})
+        async with freeing_place():
+            if journal := read_journal():
+                answer = await ask_durably(journal, asked, [question, listed, None])
+            else:
+                answer = await ask_at_node(self._connection, asked)
+        return Approval(answer["verdict"] == "approve", answer.get("option"), answer.get("reason"))
+
+
+async def record_items(
+    journal: Journal,
+    name: str,
+    input: Any,
+    on_item: OnItem,
+    produce: Callable[[Step, OnItem, Callable[[], None]], Awaitable[object]],
+) -> None:
+    """Passes the items on as they are made, and records them when the stream ends or fails."""
+    made: list[str] = []
+
+    async def add(item: Any) -> None:
+        if len(made) >= RECORDED_ITEMS_MAX:
+            journal.stop_recording(f"a stream has more than {RECORDED_ITEMS_MAX} items")
+        else:
+            made.append(to_text(f"An item of {name}", item))
+        await on_item(item)
+
+    async def act(step: Step) -> Any:
+        try:
+            await produce(step, add, made.clear)
+        except Exception as error:
+            step.is_deferred = journal.is_on_trial
+            return {"texts": made, "failure": describe_failure(error)}
+        return {"texts": made}
+
+    record = await journal.run(name, input, act)
+    for text in record["texts"][len(made) :]:
+        await on_item(await journal.read(text))
+    if "failure" in record:
+        await journal.read(record["failure"])
+
+
+async def pull_items(produce: Callable[[OnItem], Awaitable[object]]) -> AsyncIterator[Any]:
+    """Turns a producer into an iterator. It continues when the consumer asks for the next item."""
+    items: asyncio.Queue[Any] = asyncio.Queue()
+
+    async def put(item: Any) -> None:
+        items.put_nowait(item)
+        await items.join()
+
+    producing = asyncio.ensure_future(produce(put))
+    taking: asyncio.Future[Any] | None = None
+    try:
+        while not producing.done() or not items.empty():
+            taking = asyncio.ensure_future(items.get())
+            if items.empty():
+                await asyncio.wait([taking, producing], return_when=asyncio.FIRST_COMPLETED)
+            if taking.done() or not items.empty():
+                yield await taking
+                items.task_done()
+        producing.result()
+    finally:
+        for task in (producing, taking):
+            if task is not None:
+                task.cancel()
+
+
+def _require_journal(method: str, name: str, function: Any) -> Journal:
+    if not isinstance(name, str) or not callable(function):
+        raise misuse(f"`{method}` takes a name, and then a function.")
+    if (journal := read_journal()) is None:
+        raise misuse(f"`{method}` records a step of a call with a key, so it needs the handler of a skill with state.")
+    return journal
+
+
+def _is_text(value: Any, length_max: int) -> bool:
+    """Nodes count UTF-16 code units."""
+    return isinstance(value, str) and 0 < len(value.encode("utf-16-le")) <= 2 * length_max
+
+
+def _bind(function: Callable[..., Any]) -> Callable[[str], Any]:
+    try:
+        inspect.signature(function).bind()
+    except TypeError:
+        return function
+    except ValueError:
+        # Some built-in functions, such as `time.time`, have no signature.
+        return lambda _: function()
+    return lambda _: function()
+
+
+def _dump(output: Any, value: Any) -> Any:
+    if output is None:
+        return value
+    from pydantic import TypeAdapter
+
+    return TypeAdapter(output).dump_json(value, by_alias=True).decode()
+
+
+def _load(output: Any, value: Any) -> Any:
+    if output is None:
+        return value
+    from pydantic import TypeAdapter
+
+    return TypeAdapter(output).validate_json(value)

@@ -1,0 +1,93 @@
+/** `/skills`: calls any skill for an HTTP client. An agent with the client's token makes the call. */
+import { createHmac, createPrivateKey, createPublicKey } from 'node:crypto';
+import type { Request, Response } from 'express';
+import { type AgentKey, readAgentKey } from '../../client/connection/index.ts';
+import { openUntypedCaller, type UntypedCaller } from '../../client/define/index.ts';
+import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
+import { qualify } from '../../protocol/environment.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { accessOfCall, type Callers } from '../callers/callers.ts';
+import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
+import { describeSkills } from './openapi.ts';
+import { readInput, readOptions } from './read-request.ts';
+import { openEventReply, openJsonReply, sendFailure } from './replies.ts';
+
+/** What precedes the seed of an Ed25519 key in PKCS #8 (RFC 8410). */
+const pkcs8Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+export function openSkillsIntegration(callers: Callers, { mesh }: IntegrationHost): IntegrationHandler {
+  const clientOf = callers.keep('http', openClient);
+
+  async function serve(request: Request, response: Response, signal: AbortSignal): Promise<unknown> {
+    const { name, id } = request.params as Partial<Record<'name' | 'id', string>>;
+    const { init, environment, chooser, isSubmitted, wantsEvents } = readOptions(request);
+    const ownName = qualify('agent', `http-${accessOfCall(response).name}`.slice(0, 40), environment);
+    const caller = await (await clientOf(response, ownName)).connect();
+
+    if (name === undefined) {
+      const { contracts, isComplete } = await caller.list();
+      return response.json(describeSkills(mesh, contracts, isComplete));
+    }
+
+    const skill = await caller.find(name);
+    if (request.method === 'DELETE') return caller.cancel(skill, id!).then(() => response.status(204).end());
+    if (request.method !== 'POST' && id === undefined)
+      return response.json(describeSkills(mesh, [skill], true));
+
+    const input =
+      id === undefined ? await readInput(request, response, skill.schemas.input !== undefined) : undefined;
+    if (isSubmitted) {
+      const stored = await caller.call(skill, input, init, { chooser, isSubmitted });
+      const query = environment && `?environment=${environment}`;
+      return response.status(202).location(`/skills/${name}/calls/${stored}${query}`).json({ id: stored });
+    }
+
+    signal.throwIfAborted();
+    const reply = wantsEvents
+      ? openEventReply(response, signal)
+      : openJsonReply(response, skill.stream === true);
+    const listeners = { onRestart: reply.restart, ...(reply.wait && { onWaiting: reply.wait }) };
+    const onItem = skill.stream ? reply.item : undefined;
+    const extras = { chooser, onItem, attachTo: id, isDetached: true, onAccepted: reply.accept };
+    return reply.finish(await caller.call(skill, input, { ...init, ...listeners, signal }, extras));
+  }
+
+  return async (request, response) => {
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+
+    try {
+      await serve(request, response, closed.signal);
+    } catch (error) {
+      if (closed.signal.aborted) return;
+      if (!(error instanceof AmpError)) throw error;
+      await sendFailure(response, error);
+    }
+  };
+}
+
+function openClient(client: IntegrationCaller) {
+  const delegate = openDelegate(client, { onMessage: () => undefined, onReceipt: () => undefined });
+  let sharedKey: AgentKey | undefined;
+  let caller: UntypedCaller | undefined;
+
+  return {
+    async connect(): Promise<UntypedCaller> {
+      sharedKey ??= await deriveKey((await client.findNodes(true))[0]!.token);
+      const agent = await delegate.agent();
+      if (caller?.agent !== agent) caller = openUntypedCaller(agent, { sharedKey, hint: client.onProblem });
+      return caller;
+    },
+    isBusy: () => false,
+    close: delegate.close,
+  };
+}
+
+/** A token has the same key on every node, so its client can follow a call through another one. */
+function deriveKey(token: string): Promise<AgentKey> {
+  const key = Buffer.concat([pkcs8Prefix, createHmac('sha256', token).update('amp/1/http-calls').digest()]);
+  const { x } = createPublicKey(createPrivateKey({ key, format: 'der', type: 'pkcs8' })).export({
+    format: 'jwk',
+  });
+  return readAgentKey(`${x}.${key.toString('base64url')}`);
+}

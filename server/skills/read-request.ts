@@ -1,0 +1,76 @@
+/** Reads the input and the options of a skill's call from an HTTP request. */
+import { promisify } from 'node:util';
+import express, { type Request, type Response } from 'express';
+import * as z from 'zod';
+import { parseFrame } from '../../client/calls/index.ts';
+import { type CallInit, checkOptions } from '../../client/define/index.ts';
+import { readUtf8 } from '../../protocol/bytes.ts';
+import { parseEnvironment } from '../../protocol/environment.ts';
+import { AmpError } from '../../protocol/errors.ts';
+
+const bodyBytesMax = 8 * 1024 * 1024;
+const readBody = promisify(express.raw({ type: () => true, limit: bodyBytesMax }));
+
+const milliseconds = z
+  .string()
+  .regex(/^\d{1,12}$/, 'expected milliseconds')
+  .transform(Number)
+  .optional();
+const queryShape = {
+  key: z.string().optional(),
+  to: z.string().optional(),
+  timeoutMs: milliseconds,
+  delayMs: milliseconds,
+  chooser: z.literal('llm').optional(),
+  environment: z.string().optional(),
+};
+
+/** @throws AmpError AMP-1502 */
+export function readOptions(request: Request) {
+  checkOptions('The query', request.query, queryShape);
+  const { environment, chooser, ...query } = z.object(queryShape).parse(request.query);
+  const given = {
+    ...query,
+    idempotencyKey: request.get('idempotency-key'),
+    traceparent: request.get('traceparent'),
+  };
+
+  return {
+    init: Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as CallInit,
+    environment: parseEnvironment(environment),
+    chooser,
+    isSubmitted: request.method === 'POST' && /\brespond-async\b/.test(request.get('prefer') ?? ''),
+    wantsEvents: request.get('accept')?.includes('text/event-stream') === true,
+  };
+}
+
+/** A skill with a schema always takes JSON. @throws AmpError AMP-1002, AMP-1005 */
+export async function readInput(request: Request, response: Response, hasSchema: boolean): Promise<unknown> {
+  await readBody(request, response).catch((cause: Error & { status?: number }) => {
+    const code = cause.status === 413 ? 'AMP-1002' : 'AMP-1005';
+    throw new AmpError(
+      code,
+      `The body cannot be read: ${cause.message}.`,
+      {},
+      cause,
+      `Send up to ${bodyBytesMax} bytes.`,
+    );
+  });
+
+  const text = readUtf8(request.body ?? new Uint8Array());
+  if (text === undefined) throw new AmpError('AMP-1005', 'The body is not UTF-8.');
+  if (text === '') return hasSchema ? {} : '';
+  if (!hasSchema && !request.is('json')) return text;
+
+  try {
+    return parseFrame(text);
+  } catch (cause) {
+    throw new AmpError(
+      'AMP-1005',
+      'The body is not JSON.',
+      {},
+      cause,
+      'GET /skills shows the input of each skill.',
+    );
+  }
+}

@@ -1,0 +1,113 @@
+/** Writes the course of a call as one JSON reply or as server-sent events. */
+import { once } from 'node:events';
+import type { Response } from 'express';
+import { encodeValue } from '../../client/calls/index.ts';
+import type { Waiting } from '../../client/define/index.ts';
+import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { limits } from '../../protocol/limits.ts';
+
+export interface Reply {
+  accept(id: string): void;
+  item(item: unknown): Promise<void>;
+  restart(): void;
+  wait?(waiting: Waiting): void;
+  /** A stream has no output. */
+  finish(output: unknown): Promise<void>;
+}
+
+/** Proxies close a silent connection after about a minute. */
+const keepAliveMs = 15_000;
+
+const statuses: Partial<Record<ErrorCode, number>> = {
+  'AMP-1002': 413,
+  'AMP-1005': 400,
+  'AMP-1502': 400,
+  'AMP-1212': 403,
+  'AMP-1406': 404,
+  'AMP-2002': 404,
+  'AMP-2004': 409,
+  'AMP-1407': 422,
+  'AMP-1431': 429,
+  'AMP-2005': 429,
+  'AMP-2001': 503,
+  'AMP-1505': 504,
+};
+
+/** Bytes become base64, and dates ISO 8601. */
+async function toJson(value: unknown): Promise<string> {
+  return JSON.stringify((await encodeValue('The output', value)).value);
+}
+
+export function openJsonReply(response: Response, isStream: boolean): Reply {
+  let items: string[] = [];
+  let length = 0;
+
+  return {
+    accept: (id) => void response.set('x-amp-call', id),
+    async item(item) {
+      items.push(await toJson(item));
+      length += items.at(-1)!.length;
+      if (length > limits.longBytesMax)
+        throw new AmpError(
+          'AMP-1002',
+          'The stream is too long for one reply.',
+          {},
+          undefined,
+          'Accept text/event-stream.',
+        );
+    },
+    restart() {
+      items = [];
+      length = 0;
+    },
+    async finish(output) {
+      response.type('json').send(isStream ? `{"items":[${items.join(',')}]}` : await toJson({ output }));
+    },
+  };
+}
+
+/** The events begin with the first one, so that an earlier refusal still has its status. */
+export function openEventReply(response: Response, closed: AbortSignal): Reply {
+  function write(text: string): boolean {
+    if (response.writableEnded) return true;
+    if (!response.headersSent)
+      response.writeHead(200, {
+        'content-type': 'text/event-stream',
+        'cache-control': 'no-store',
+        'x-accel-buffering': 'no',
+      });
+    return response.write(text);
+  }
+
+  const timer = setInterval(() => write(':\n\n'), keepAliveMs);
+  closed.addEventListener('abort', () => clearInterval(timer));
+
+  return {
+    accept: (id) => void write(toEvent('start', JSON.stringify({ id }))),
+    async item(item) {
+      if (!write(toEvent('item', await toJson(item)))) await once(response, 'drain', { signal: closed });
+    },
+    restart: () => void write(toEvent('restart', '{}')),
+    wait: (waiting) => void write(toEvent('waiting', JSON.stringify(waiting))),
+    async finish(output) {
+      write(toEvent('done', await toJson({ output })));
+      response.end();
+    },
+  };
+}
+
+export async function sendFailure(response: Response, { code, message, facts }: AmpError): Promise<void> {
+  const { outcome, kind, name, data } = facts;
+  const body = await toJson({ code, error: message, outcome, name, data });
+
+  if (response.headersSent) response.end(toEvent('failed', body));
+  else
+    response
+      .status(kind === 'invalid' ? 400 : (statuses[code] ?? 502))
+      .type('json')
+      .send(body);
+}
+
+function toEvent(name: string, json: string): string {
+  return `event: ${name}\ndata: ${json}\n\n`;
+}
