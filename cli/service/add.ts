@@ -14,18 +14,8 @@ import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
-import {
-  askService,
-  awaitService,
-  environmentFile,
-  serviceFile,
-} from '../../server/service/service-client.ts';
-import {
-  type PartEntry,
-  readServiceState,
-  readServiceVariables,
-  saveServiceVariables,
-} from '../../server/service/service-file.ts';
+import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
+import { type PartEntry, readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { planFolder } from '../access/planned-changes.ts';
 import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
 import { refuseBreakingChange } from '../access/show.ts';
@@ -37,6 +27,7 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
+import { saveVariables } from './save-variables.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -66,7 +57,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
-    return report(await addPart(name, entry), flags);
+    return report(await addPart(name, { ...entry, secrets: flags.env }), flags);
   }
   if (target === undefined)
     throw new AmpError(
@@ -89,6 +80,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
   const added = await addFolder(target, {
     daily,
+    secrets: flags.env,
     name: flags.name,
     force: flags.force,
     alsoExclude,
@@ -150,7 +142,11 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
   const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
-  return addPart(flags.name ?? toPartName(file.name), { agent: path, ...readRuleFlags(flags) });
+  return addPart(flags.name ?? toPartName(file.name), {
+    agent: path,
+    secrets: flags.env,
+    ...readRuleFlags(flags),
+  });
 }
 
 /** Adding a running file again restarts it with its current code, unless that does not load. */
@@ -216,7 +212,13 @@ async function addWords(
   // The command may need this shell's programs, such as those of a virtual environment.
   const { PATH } = process.env;
   const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
-  const added = await addPart(names, { run: words, cwd: process.cwd(), env, ...readRuleFlags(flags) });
+  const added = await addPart(names, {
+    run: words,
+    cwd: process.cwd(),
+    env,
+    secrets: flags.env,
+    ...readRuleFlags(flags),
+  });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   if (outdated.some(({ pid }) => pid === added.pid)) {
     if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)
@@ -253,22 +255,6 @@ export async function saveSecretsNamedIn(settingsJson: string): Promise<void> {
       ),
     );
   await saveVariables(names.filter((name) => process.env[name] !== undefined));
-}
-
-/** @throws AmpError AMP-1502 for a variable that is not set */
-export async function saveVariables(names: readonly string[]): Promise<void> {
-  const missing = names.find((name) => process.env[name] === undefined);
-  if (missing !== undefined)
-    throw new AmpError(
-      'AMP-1502',
-      `--env takes the name of a variable, and ${missing.split('=')[0]} is not set.`,
-    );
-  if (names.length === 0) return;
-  const saved = await saveServiceVariables(
-    Object.fromEntries(names.map((name) => [name, process.env[name]!])),
-  );
-  if (saved.length > 0 && existsSync(environmentFile()))
-    note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
 }
 
 function report(part: PartStatus, flags: AddFlags): void {
