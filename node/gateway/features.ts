@@ -1,5 +1,5 @@
 import { erasableFeature } from '../../crdt/texts/index.ts';
-import { callsFeature } from '../../protocol/calls/index.ts';
+import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
@@ -25,6 +25,7 @@ const features = [
   'moderation',
   ballotTopicFeature,
   callsFeature,
+  stepsFeature,
   directJobsFeature,
   erasableFeature,
   learningFeature,

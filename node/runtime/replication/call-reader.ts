@@ -110,6 +110,7 @@ export function createCallReader(
       owner: owner?.did ?? agent,
       role,
       isPersonal,
+      isNodeOperator: caller.role === 'operator',
       partAudience: caller.partAudience,
       identify: () => ({
         ...identities.resolve(agent, caller.signer, home),
