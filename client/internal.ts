@@ -6,6 +6,7 @@ export { type IncomingCall, Limiter } from './calls/index.ts';
 export {
   actOnlyForOthers,
   describeMissing,
+  discoverAll,
   findLocalNodes,
   findTravel,
   hasIdentities,

@@ -36,8 +36,27 @@ export const querySchema = z.strictObject({
   limit: z.int().min(1).max(discoveryLimits.hitsMax).optional(),
   /** Hits below this similarity are left out, and a skill without a hit above it is not covered. */
   similarityMin: f.share.optional(),
+  /** For a caller that cannot fail over: a DHT search waits until it has probed distant nodes. */
+  probe: z.boolean().optional(),
 });
-export type SearchQuery = z.infer<typeof querySchema>;
+export type SearchQuery = z.infer<typeof querySchema> & {
+  /** Searches only the capabilities of these agents. */
+  readonly among?: readonly string[] | undefined;
+};
+
+/** The tag with a skill's exact name, in a record or a filter. */
+export function skillTagOf(tagged: Pick<QueryFilter, 'tags'> | undefined): string | undefined {
+  return tagged?.tags?.find((tag) => tag.startsWith('skill:'));
+}
+
+/** A lookup by a skill's name also finds a description that has nothing in common with the query's text. */
+export function similarityFloorOf(filter: QueryFilter | undefined): number {
+  return skillTagOf(filter) === undefined ? 0 : 0.01;
+}
+
+export function raiseToFloor(similarity: number, filter: QueryFilter | undefined): number {
+  return skillTagOf(filter) === undefined ? similarity : Math.max(similarity, similarityFloorOf(filter));
+}
 
 /** Defaults for omitted query fields. */
 export const queryDefaults = {

@@ -15,6 +15,7 @@ import {
   type SearchQuery,
   type Seeker,
   type SkillAnswer,
+  similarityFloorOf,
   skillsOf,
 } from './query.ts';
 import { type CandidateFacts, explainRank, weighCandidate } from './rank.ts';
@@ -68,6 +69,8 @@ export interface Searchable {
   readonly vectors: VectorSource;
   indexOf(space: string): FlatVectorIndex<HeldRecord> | undefined;
   loadOf(held: HeldRecord): number | undefined;
+  /** The keys of the records to search. @default all */
+  readonly keys?: readonly string[] | undefined;
 }
 
 /** Searches for each skill of the query. An empty query returns no skills, with a reason. */
@@ -126,11 +129,17 @@ function searchSkill(
     return weighCandidate(factsOf(body, load, standing));
   };
   const isForOwners = isAboutDocuments(query.filter ?? {});
-  let hits = index.search(vector, { limit: isForOwners ? index.size : limit, similarityMin, weigh });
+  const terms = {
+    similarityMin,
+    weigh,
+    keys: searchable.keys,
+    similarityFloor: similarityFloorOf(query.filter),
+  };
+  let hits = index.search(vector, { limit: isForOwners ? index.size : limit, ...terms });
   if (isForOwners) hits = firstPerAgent(hits, (hit) => bodyOf(hit).agent).slice(0, limit);
   if (trafficDraw !== undefined && hits.some((hit) => isShared(bodyOf(hit)))) {
     // Fetch extra hits, because other versions of the service may rank lower.
-    const more = index.search(vector, { limit: limit + versionsMax, similarityMin, weigh });
+    const more = index.search(vector, { limit: limit + versionsMax, ...terms });
     hits = chooseVersions(more, bodyOf, trafficDraw).slice(0, limit);
   }
   const space = request.dense?.space ?? searchable.vectors.space;

@@ -20,6 +20,10 @@ export interface VectorSearch<Payload> {
   readonly limit: number;
   /** Rows below this cosine are left out; 0 or more. Default 0. */
   readonly similarityMin?: number;
+  /** Searches only these rows. */
+  readonly keys?: readonly string[] | undefined;
+  /** Every row counts as at least this similar. Default 0. */
+  readonly similarityFloor?: number;
   /**
    * A row's other factors as one number from 0 to 1; 0 leaves the row out. Called only for rows whose
    * similarity could still enter the answer, so it may cost something.
@@ -102,17 +106,24 @@ export class FlatVectorIndex<Payload> {
   search(query: Int8Array, search: VectorSearch<Payload>): readonly VectorHit<Payload>[] {
     this.#checkDimensions(query);
     const queryLength = lengthOf(query);
-    if (queryLength === 0 || search.limit <= 0) return [];
-    this.#scan(query);
+    const { similarityFloor = 0 } = search;
+    if ((queryLength === 0 && similarityFloor === 0) || search.limit <= 0) return [];
+
+    const rows = search.keys?.flatMap((key) => this.#rowOf.get(key) ?? []);
+    this.#query.set(query);
+    if (rows === undefined) this.#scan(0, (this.#keys.length + 1) >> 1);
+    else for (const row of rows) this.#scan(row >> 1, (row >> 1) + 1);
+
     const best = new BestHits<Payload>(search.limit);
     const similarityMin = Math.max(0, search.similarityMin ?? 0);
     const dots = this.#dots;
     const lengths = this.#lengths;
-    const rowCount = this.#keys.length;
-    for (let row = 0; row < rowCount; row++) {
+    const rowCount = (rows ?? this.#keys).length;
+    for (let at = 0; at < rowCount; at++) {
+      const row = rows === undefined ? at : rows[at]!;
       const dot = dots[row]!;
-      if (dot <= 0) continue;
-      const similarity = dot / (lengths[row]! * queryLength);
+      if (dot <= 0 && similarityFloor === 0) continue;
+      const similarity = Math.max(similarityFloor, dot > 0 ? dot / (lengths[row]! * queryLength) : 0);
       // A weight is at most 1, so a score is at most the similarity: most rows end here.
       if (similarity < similarityMin || similarity < best.floor) continue;
       const payload = this.#payloads[row]!;
@@ -122,15 +133,13 @@ export class FlatVectorIndex<Payload> {
     return best.sorted();
   }
 
-  /** Computes the query's dot product with every row into `#dots`, two rows at a time. */
-  #scan(query: Int8Array): void {
+  /** Computes the query's dot product with a range of row pairs into `#dots`. */
+  #scan(firstPair: number, endPair: number): void {
     const q = this.#query;
-    q.set(query);
     const pairs = this.#pairs;
     const dots = this.#dots;
     const dimensions = this.dimensions;
-    const pairCount = (this.#keys.length + 1) >> 1;
-    for (let pair = 0; pair < pairCount; pair++) {
+    for (let pair = firstPair; pair < endPair; pair++) {
       const start = pair * dimensions;
       let a = 0;
       let b = 0;

@@ -44,6 +44,7 @@ const programs = [
   'extras/agents/large/read-large.ts',
   'extras/bench/ws-*.ts',
   'extras/bench/swarm-run.ts',
+  'extras/bench/baseline/bare-libp2p.ts',
   'extras/bench/calls/party.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',

@@ -202,6 +202,8 @@ export function openSurvey(agent: Agent, ownDeployer?: string, proofs: readonly 
   async function describe(): Promise<Survey & { readonly plans: readonly Plan[] }> {
     const deployers = new Set([ownDeployer ?? [], watch.list().map(({ deployer }) => deployer)].flat());
     const problems = new Set<string>();
+    if (deployers.size > deployersMax)
+      problems.add(`Only the plans of ${deployersMax} of ${deployers.size} deployers were read.`);
     const read = [...deployers].slice(0, deployersMax).map(async (deployer) => {
       const failure = await within(
         readPlan(deployer).then(() => '', reasonOf),

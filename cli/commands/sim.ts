@@ -18,9 +18,9 @@ import { describeReplay, describeUsage } from '../../sim/scenario/llm-responses.
 import { readRecord } from '../../sim/scenario/results-folder.ts';
 import { planRuns, type RunTask } from '../../sim/scenario/run-task.ts';
 import type { RunnerInit } from '../../sim/scenario/runner.ts';
-import { resolveScenario, type ScenarioFile } from '../../sim/scenario/scenario-file.ts';
+import type { ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../sim/scenario/summary.ts';
-import { expandGrid, type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
+import { parseSeeds } from '../../sim/scenario/sweep.ts';
 import { exitCodes } from '../exit.ts';
 import { loadExtraCommand } from '../extra-command.ts';
 import { json, note, print, progress } from '../screen.ts';
@@ -226,8 +226,8 @@ async function runScenario(
     grid,
     seeds,
     code,
-    // User code always runs in a worker thread, which can be terminated if it hangs.
-    workerCount: Number(flags.jobs) > 1 || hasOwnCode(file, expandGrid(grid)[0]!) ? Number(flags.jobs) : 0,
+    // A run in a worker thread can be terminated if it hangs, and this thread can report its progress.
+    workerCount: Number(flags.jobs),
     callModel: ['languageModels', 'agents'].some((key) => file.tree.entries.has(key))
       ? createModelCaller(file.path)
       : undefined,
@@ -271,10 +271,6 @@ async function printEstimate(file: ScenarioFile, tasks: readonly RunTask[], flag
     note('`until` can end the runs much earlier. To see when, run a few seeds, which the sweep reuses.');
 }
 
-function hasOwnCode(file: ScenarioFile, point: Point): boolean {
-  return file.model.program?.(resolveScenario(file, point)) !== undefined;
-}
-
 /** Warns that the stored runs cannot be reused. */
 function noteOtherCode(folder: string, code: string): void {
   const before = readRecord(folder);
@@ -308,10 +304,12 @@ function createProgress(file: ScenarioFile): Pick<RunnerInit, 'progress' | 'runn
         done === count,
       );
     },
-    running: (task, at) =>
-      show(
-        `${finished}  at ${'steps' in task.settings ? `step ${at}` : `${at} virtual s`} (${nameOf(task)})`,
-      ),
+    running(task, at) {
+      const place = 'steps' in task.settings ? `at step ${at}` : `at ${at} virtual s`;
+      // A run is at 0 while it sets up, and some models have no clock.
+      const elapsed = `running for ${Math.round((performance.now() - startMs) / 1_000)} s`;
+      show(`${finished}  ${at > 0 ? place : elapsed} (${nameOf(task)})`);
+    },
   };
 }
 

@@ -4,7 +4,7 @@ import { openMemory } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
-import { json, print, table } from '../screen.ts';
+import { json, note, print, table } from '../screen.ts';
 import { addMemoryFlags, askSpace, type MemoryFlags } from './memory-access.ts';
 
 interface LeaveFlags extends MemoryFlags {
@@ -53,10 +53,14 @@ export function addTracesCommand(program: Command): void {
     );
 }
 
-/** Prints all traces whose location starts with `location`. */
+const shownMax = 1_000;
+
+/** Prints the traces whose location starts with `location`. */
 async function showTraces(location: string | undefined, flags: MemoryFlags): Promise<void> {
   const filter = { location: location ?? '', prefix: true };
-  const { items } = await askSpace(flags, 'traces', { filter, limit: 1_000 });
+  const { items } = await askSpace(flags, 'traces', { filter, limit: shownMax });
+  if (items.length === shownMax)
+    note(`Only the ${shownMax} strongest traces are shown. Name a longer location to see others.`);
   if (flags.json === true) return print(json(items));
   if (items.length === 0) return print('none');
   const found = items as { location: string; kind: string; amount: number; authors: string[] }[];

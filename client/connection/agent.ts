@@ -30,6 +30,7 @@ import { createBlobClient } from './blobs.ts';
 import { type Connection, openConnection, toError, type Welcome } from './connection.ts';
 import { createDirectoryCache } from './directory-cache.ts';
 import { createOutbox } from './outbox.ts';
+import { pageAgents, wantsAllAgents } from './page-agents.ts';
 import { createQueries } from './queries.ts';
 import { openResumeSecrets } from './resume-secrets.ts';
 import { createSealer } from './sealer.ts';
@@ -284,7 +285,11 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     return { ...saying, ext: { ...saying.ext, [callMark]: { ...Object(saying.ext?.[callMark]), chooser } } };
   }
 
-  async function askNode(message: { readonly type: string } & Record<string, unknown>) {
+  function askNode(message: { readonly type: string } & Record<string, unknown>) {
+    return wantsAllAgents(message) ? pageAgents(askOnce, message, current?.features) : askOnce(message);
+  }
+
+  async function askOnce(message: { readonly type: string } & Record<string, unknown>) {
     const request = `q${++requestNumber}`;
     const answer = Promise.withResolvers<Record<string, unknown>>();
     if (over !== undefined) throw over;

@@ -78,7 +78,8 @@ export class Replies {
 
   /** Names the agents that have not replied, of all or of `among`. */
   async listMissing(among?: readonly Did[]): Promise<readonly MissingAgent[]> {
-    const open = [...this.#open].filter((did) => among?.includes(did) ?? true);
+    const wanted = new Set(among ?? this.#open);
+    const open = [...this.#open].filter((did) => wanted.has(did));
     const known = open.length === 0 ? [] : await this.#agent.listAgents(open).catch(() => []);
     return open.map((agent) => {
       const { name = agent.slice(-8), isOnline = false } = known.find(({ did }) => did === agent) ?? {};

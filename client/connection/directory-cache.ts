@@ -31,13 +31,11 @@ export function createDirectoryCache(askNode: Ask, canWatch: () => boolean): Dir
       if (entries.size >= entriesMax) entries.clear();
       const entry = { atMs: Date.now(), lifetimeMs: canWatch() ? lifetimeMs.watched : lifetimeMs.unwatched };
       const value = load(async (what, text, filter) => {
-        const limit = what === 'agents' ? 1_000 : undefined;
         const found = await askNode({
           type: 'query',
           what,
           text,
           filter,
-          limit,
           watch: canWatch() || undefined,
         });
         const { via = 'gossip', knowsAll = true } = Object(found.explain);

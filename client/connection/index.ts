@@ -31,7 +31,8 @@ export type { BlobClient } from './blobs.ts';
 export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
 export type { Query } from './directory-cache.ts';
-export { type FindAgentsInit, findAgents, type Peer } from './find-agents.ts';
+export { discoverAll } from './discover-all.ts';
+export { type FindAgentsInit, findAgents, type Peer, type Peers } from './find-agents.ts';
 export { findLocalNodes } from './find-local-nodes.ts';
 export {
   actOnlyForOthers,
@@ -45,6 +46,7 @@ export { identityOf, isAddressed, listServing, onePerAgent } from './instances.t
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
+export { type DatedTrace, pageTraces, senseTraces } from './read-traces.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';

@@ -1,5 +1,6 @@
 /** Answers invitations to a space in which agents talk or vote. */
 
+import { voteOnlyMark } from '../../protocol/crowds.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
 import { hasTopicHandler, topicOf } from './topic-handlers.ts';
 
@@ -19,11 +20,24 @@ export function isVoteInvitation(agent: Agent, message: Delivered): message is D
   return isPlainInvitation(message) && !hasTopicHandler(agent, topicOf(message, message.goal));
 }
 
-/** Accepts the invitation, or refuses it with a reason that the requester shows. */
-export function answerInvitation(agent: Agent, invite: DeliveredOf<'invite'>, refusal?: string) {
+/**
+ * Accepts the invitation, or refuses it with a reason that the requester shows.
+ * @param isVoteOnly the agent reads nothing in the space but the questions
+ */
+export function answerInvitation(
+  agent: Agent,
+  invite: DeliveredOf<'invite'>,
+  refusal?: string,
+  isVoteOnly = false,
+) {
   const head = { to: invite.from, space: invite.space! };
   return refusal === undefined
-    ? agent.send({ type: 'accept', ...head, invitation: invite.id })
+    ? agent.send({
+        type: 'accept',
+        ...head,
+        invitation: invite.id,
+        ...(isVoteOnly && { ext: { [voteOnlyMark]: true } }),
+      })
     : agent.send({ type: 'refuse', ...head, task: invite.id, reason: refusal });
 }
 

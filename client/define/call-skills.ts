@@ -147,7 +147,7 @@ async function callKeyed(
 
 async function callByMeaning(caller: Caller, request: CallRequest, init: CallInit): Promise<unknown> {
   const { agent, directory } = caller;
-  const found = 'to' in init ? undefined : (await directory.byMeaning(request.skill))[0];
+  const found = 'to' in init ? undefined : (await directory.byMeaning(request.skill, undefined, true))[0];
   if (found?.skill !== undefined) {
     const skill = { name: found.skill, description: found.description };
     const isGuess = request.skill !== skill.name;

@@ -4,17 +4,21 @@ import { callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { environmentOf } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { limits } from '../../protocol/limits.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { Replica } from '../calls/index.ts';
 import {
   type Agent,
   type AttachedAgent,
+  discoverAll,
+  type FindAgentsInit,
   type FoundSkill,
   findAgents,
   identityOf,
   isAddressed,
   onePerAgent,
   type Peer,
+  type Peers,
   type Query,
   sleep,
 } from '../connection/index.ts';
@@ -40,13 +44,13 @@ export type Directory = ReturnType<typeof openDirectory>;
 const waitMs = 5_000;
 /** No event announces a new capability, so the search is repeated. */
 const pollMs = 200;
-/** Each hit has a whole record of up to 4 KiB. */
-const replicasMax = 100;
+/** Each hit has a whole record of up to 4 KiB. Further replicas come from a brief search, without their schemas. */
+const wholeRecordsMax = 100;
 
 export function openDirectory(agent: Agent, signal: AbortSignal) {
   const environment = environmentOf(agent.name);
   const where = environment === '' ? '' : ` in the environment ${environment}`;
-  /** A record's vector includes its tags, so this text finds a skill whose description is unlike the caller's. */
+  /** A node of 0.6.0 needs a similar text, and a record's vector includes its tags. */
   const describeTags = (name: string) => `${tagOf(name, environment)} ${callsTag}`;
 
   /** A name means the agent of the caller's environment, unless it has its own, such as `mailer~default`. */
@@ -76,8 +80,29 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     return new AmpError('AMP-1406', `${what}${hint}`, {}, undefined, todo);
   }
 
-  async function listAll(): Promise<readonly AttachedAgent[]> {
-    return (await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 })).items as AttachedAgent[];
+  /** A vote resolves all its voters' names at once. */
+  function listAll(): Promise<readonly AttachedAgent[]> {
+    return agent.directory.read(
+      'names',
+      async (query) => (await query('agents')).items as AttachedAgent[],
+      pollMs / 2,
+    );
+  }
+
+  /** The agents with a skill of exactly this name come first, whatever its description. */
+  async function searchText(text: string, init: FindAgentsInit): Promise<Peers> {
+    const tag = tagOf(text, environment);
+    const mayBeName = !/\s/.test(text) && tag.length <= limits.nameLengthMax;
+    const [named, similar] = await Promise.all([
+      mayBeName ? findAgents(agent, text, { ...init, tags: [tag] }) : [],
+      findAgents(agent, text, init),
+    ]);
+    if (named.length === 0) return similar;
+
+    // Two searches may choose different instances of one agent, which have the same skills.
+    const dids = new Set(named.map(({ did }) => did));
+    const others = similar.filter(({ did, skill }) => !dids.has(did) && skill !== text);
+    return [...named, ...others].slice(0, init.limit);
   }
 
   /** @param isFresh the earlier answer has led to a failure, or was empty */
@@ -86,7 +111,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     isFresh: boolean,
   ): Promise<readonly SkillReplica[]> {
     const filter = {
-      limit: replicasMax,
+      limit: wholeRecordsMax,
       similarityMin: 0,
       filter: { tags: [tagOf(name, environment)], without: [agent.did] },
     };
@@ -94,21 +119,29 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const search = async (text: string) =>
         ((await query('discover', text, filter)).items as FoundSkill[]).flatMap((one) => one.hits);
       const similar = await search(description);
-      const hits = similar.length > 0 ? similar : await search(describeTags(name));
+      const best = similar.length > 0 ? similar : await search(describeTags(name));
+      const [all] =
+        best.length < wholeRecordsMax
+          ? []
+          : await discoverAll(agent, [description], { similarityMin: 0, filter: filter.filter });
+      const hits = [
+        ...best,
+        ...(all?.hits ?? []).filter((hit) => !best.some((one) => one.agent === hit.agent)),
+      ];
       const agents = hits.map((hit) => hit.agent);
       const known =
         hits.length === 0 ? [] : ((await query('agents', undefined, { agents })).items as AttachedAgent[]);
-      return hits.map(({ agent: did, node, record }): SkillReplica => {
+      return hits.map(({ agent: did, record, ...hit }): SkillReplica => {
         const { tags = [], input, output } = record as typeof record & Pick<SkillReplica, 'input' | 'output'>;
         const readsText = tags.includes(callsTag);
-        const { name = did, identity, identityName } = known.find((one) => one.did === did) ?? {};
+        const { name = did, node, identity, identityName } = known.find((one) => one.did === did) ?? {};
         return {
           ...{
             did,
             name,
             identity,
             identityName,
-            isHere: node === agent.node,
+            isHere: ('node' in hit ? hit.node : node) === agent.node,
             input,
             output,
           },
@@ -157,10 +190,10 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       return [all.find((one) => one.did === did) ?? { did, name, readsText: false }];
     },
 
-    async byMeaning(text: string, limit?: number): Promise<readonly [Peer, ...Peer[]]> {
+    async byMeaning(text: string, limit?: number, probe = false): Promise<readonly [Peer, ...Peer[]]> {
       const count = limit ?? 1;
       const found = await poll(
-        () => findAgents(agent, text, limit === undefined ? {} : { limit }),
+        () => searchText(text, { probe, ...(limit !== undefined && { limit }) }),
         ({ length }) => length >= count,
       );
       if (found.length >= count) return found as [Peer];
@@ -168,14 +201,14 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       throw await notFound(`${few} "${text}".`, text);
     },
 
-    async bySkill({ name, description }: SkillInit): Promise<readonly [Peer, ...Peer[]]> {
+    async bySkill({ name, description }: SkillInit): Promise<Peers> {
       const init = { tags: [tagOf(name, environment)] };
       const search = async () => {
         const similar = await findAgents(agent, description, init);
         return similar.length > 0 ? similar : findAgents(agent, describeTags(name), init);
       };
       const found = await poll(search, ({ length }) => length > 0);
-      if (found.length > 0) return found as [Peer];
+      if (found.length > 0) return found;
       throw await notFound(`No agent has the skill ${name}${where}.`, description);
     },
 

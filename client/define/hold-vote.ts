@@ -3,6 +3,8 @@
 import * as z from 'zod';
 import { faultMax } from '../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../protocol/consensus/roster.ts';
+import { voteOnlyMark } from '../../protocol/crowds.ts';
+import { votersMax } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { identityOf } from '../connection/index.ts';
 import { decide, findCount } from '../decisions/index.ts';
@@ -38,10 +40,14 @@ export async function holdVote(
   if (new Set(names.values()).size < names.size)
     for (const [did, name] of names) names.set(did, `${name} ${did}`);
   const voters = [...names.keys()];
+  if (voters.length > votersMax) fail(`A vote has at most ${votersMax} \`voters\`, not ${voters.length}.`);
   if (names.has(agent.did) && !canVote) fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
   // An invitation to itself opens the space if nobody else votes.
   const others = voters.length === 1 ? voters : voters.filter((did) => did !== agent.did);
-  const { space, refused } = await connectSpace(agent, others, { goal: question });
+  const { space, refused } = await connectSpace(agent, others, {
+    goal: question,
+    ext: { [voteOnlyMark]: true },
+  });
   try {
     const [did, reason] = [...refused].find(([, why]) => why !== 'no-answer') ?? [];
     if (did !== undefined)

@@ -1,6 +1,7 @@
 /** Has a coalition run several skills as its parts. */
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
+import { teamSkillsMax } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeMissing } from '../connection/index.ts';
 import { type Coalition, type CoalitionEvent, formCoalition } from '../work/index.ts';
@@ -33,7 +34,10 @@ export async function runParts(
     parts: z.record(z.string().max(100), part, 'expected { key: skill.with(input) }'),
     timeoutMs: milliseconds.optional(),
   });
-  if (Object.keys(init.parts).length === 0) fail('A coalition needs at least one part.');
+  const partCount = Object.keys(init.parts).length;
+  if (partCount === 0) fail('A coalition needs at least one part.');
+  if (partCount > teamSkillsMax)
+    fail(`A coalition has at most ${teamSkillsMax} \`parts\`, not ${partCount}.`);
   const { goal, timeoutMs = timeoutMsDefault } = init;
   const parts = Object.entries(init.parts).map(([key, { skill, input }]) => {
     return { key, skill, input, label: `${skill.description} (${key}) [${tagOf(skill.name)}]` };
@@ -42,7 +46,12 @@ export async function runParts(
   const contents = await Promise.all(
     parts.map(({ skill, input }) => toContent(agent, `The input of ${skill.name}`, input, false)),
   );
-  const byPart = await Promise.all(parts.map(({ skill }) => directory.bySkill(skill)));
+  const skills = new Map(parts.map(({ skill }) => [skill.name, skill]));
+  const searches = new Map([...skills].map(([name, skill]) => [name, directory.bySkill(skill)]));
+  const byPart = await Promise.all(parts.map(({ skill }) => searches.get(skill.name)!));
+  const cut = byPart.some(({ isCut }) => isCut)
+    ? ['the search returned only some of the agents with these skills']
+    : [];
   for (const [at, { key }] of parts.entries())
     if (byPart[at]!.length > 1 && byPart[at]!.some(({ name }) => name === key))
       fail(
@@ -81,7 +90,7 @@ export async function runParts(
   })
     .then((formed) => {
       team = formed;
-      absent = formed.missing?.map(describeMissing) ?? [];
+      absent = [...(formed.missing ?? []).map(describeMissing), ...cut];
       return formed.ended;
     })
     .finally(() => {

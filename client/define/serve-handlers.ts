@@ -3,7 +3,6 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { environmentOf, qualifyTopic } from '../../protocol/environment.ts';
-import { AmpError } from '../../protocol/errors.ts';
 import { declineMark, jobMessage } from '../../protocol/job/messages.ts';
 import { type Delivered, type DeliveredOf, openTopic } from '../connection/index.ts';
 import { answerBallots, answerInvitation, isVoteInvitation, type Question } from '../decisions/index.ts';
@@ -12,8 +11,9 @@ import { checkOptions, fail } from './options.ts';
 import { isOwnTurn } from './run-once.ts';
 import { parse } from './schema.ts';
 import { type ServeSkillsInit, serveSkills } from './serve-skills.ts';
-import { watchClaims, watchTraces } from './shared-state.ts';
+import { watchClaims } from './shared-state.ts';
 import type { AgentDefinition, Ballot, GraphClaim, Self } from './types.ts';
+import { watchTraces } from './watch-traces.ts';
 
 export function serveHandlers(definition: AgentDefinition, self: Self, init: ServeSkillsInit) {
   const { note, onError } = init;
@@ -79,9 +79,12 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
 
   function receive(message: Delivered): void {
     if (isVoteInvitation(agent, message))
-      answerInvitation(agent, message, (onBallot ?? onMessage) ? undefined : noBallotHandler).catch(
-        agent.report,
-      );
+      answerInvitation(
+        agent,
+        message,
+        (onBallot ?? onMessage) ? undefined : noBallotHandler,
+        onMessage === undefined,
+      ).catch(agent.report);
     if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history)
       void guard(() => offer(message));
     if (onMessage !== undefined) void guard(() => onMessage(message, self));
@@ -116,22 +119,11 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
       ),
     );
 
-  async function followTraces(prefix: string): Promise<void> {
-    try {
-      // Another replica has handled the traces that exist already.
-      const old = runOnce.includes('onTrace') ? await self.traces.sense(prefix) : [];
-      const handled = new Map(old.map(({ kind, location, amount }) => [`${kind} ${location}`, amount]));
-
-      await watchTraces(self, prefix, (trace) => {
-        const key = `${trace.kind} ${trace.location}`;
-        const isHandled = trace.amount <= (handled.get(key) ?? 0);
-        handled.delete(key);
-        if (!isHandled) react('onTrace', key, () => onTrace[prefix]!(trace, self));
-      });
-    } catch (error) {
-      if (error instanceof AmpError && error.code === 'AMP-1505') return followTraces(prefix);
-      onError(error);
-    }
+  function followTraces(prefix: string): Promise<void> {
+    // With `runOnce`, another replica has handled the traces that exist already.
+    return watchTraces(self, prefix, runOnce.includes('onTrace'), (trace) =>
+      react('onTrace', `${trace.kind} ${trace.location}`, () => onTrace[prefix]!(trace, self)),
+    ).catch(onError);
   }
 
   return {

@@ -13,6 +13,7 @@ import {
   type CapabilityAnnouncement,
   type Delivered,
   type DeliveredOf,
+  discoverAll,
   makeId,
   reasonOf,
   sendOrReport,
@@ -117,10 +118,9 @@ export function serveSkills(
     const name = readLabel(label);
     if (name !== undefined || named(label) !== undefined) return named(name ?? label);
     if (among.length === 0 || label.trim() === '') return undefined;
-    const [found] = await agent.discover(label.slice(0, 500).toWellFormed(), { similarityMin, limit: 100 });
-    const own = found?.hits
-      .filter((hit) => hit.agent === agent.did)
-      .map(({ capability }) => named(capability));
+    const text = label.slice(0, 500).toWellFormed();
+    const [found] = await discoverAll(agent, [text], { similarityMin, among: [agent.did] });
+    const own = found?.hits.map(({ capability }) => named(capability));
     return own?.find((one) => one !== undefined && among.includes(one));
   }
 

@@ -4,7 +4,7 @@ import { traceAmountMax } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { AmpError } from '../../protocol/errors.ts';
-import { type Agent, sleep } from '../connection/index.ts';
+import { type Agent, senseTraces, sleep } from '../connection/index.ts';
 import { type Known, openMemory } from '../graph/index.ts';
 import { fitMin } from '../work/index.ts';
 import { checkOptions, fail } from './options.ts';
@@ -18,8 +18,6 @@ const standingStatuses = claimStatuses.filter((status) => status !== 'retracted'
 const text = z.string().optional();
 const rememberedMax = 10_000;
 const caughtUpMax = 1_000;
-/** Nodes send no events for traces. */
-const senseMs = 1_000;
 /** The limits of crdt/traces/trace-view.ts. */
 const [halfLifeMinMs, halfLifeMaxMs] = [100, 30 * 24 * 3_600_000];
 /** Time for the other agents' support to arrive. */
@@ -29,6 +27,8 @@ const sameNodeHint =
 const partialValueHint =
   'A claim replaces or contests another only if it has a `subject`, a `predicate` and a `value`.';
 const knownFactHint = 'A repeated claim is already a fact, so `onFact` does not run for it again.';
+const cutHint =
+  'This node sends only the 1,000 strongest traces of a prefix. Upgrade it, or use longer prefixes.';
 const overdraftHint =
   'A negative amount exceeds the trace of its kind, so it cancels later deposits. To repel agents, deposit another `kind`.';
 
@@ -41,6 +41,15 @@ export const traceLocation = z
     (location) => !location.includes('*'),
     '"*" is not a wildcard. A prefix such as "rooms/" matches all that starts with it',
   );
+
+const depositShape = {
+  kind: z
+    .string()
+    .regex(/^[a-z0-9-]{1,32}$/, 'expected up to 32 lower-case letters, digits and "-"')
+    .optional(),
+  amount: z.number().min(-traceAmountMax).max(traceAmountMax).optional(),
+  halfLifeMs: z.int().min(halfLifeMinMs).max(halfLifeMaxMs).optional(),
+};
 
 function toClaim({ id, author, body, status, support, dispute, lacks, similarity }: Known): GraphClaim {
   const { text, subject, predicate, value } = body;
@@ -135,14 +144,7 @@ export function openTraces(
     async deposit(location, init = {}) {
       if (typeof location !== 'string') fail('`traces.deposit` takes a location, and then its options.');
       checkOptions('traces.deposit', { location }, { location: traceLocation });
-      checkOptions('traces.deposit', init, {
-        kind: z
-          .string()
-          .regex(/^[a-z0-9-]{1,32}$/, 'expected up to 32 lower-case letters, digits and "-"')
-          .optional(),
-        amount: z.number().min(-traceAmountMax).max(traceAmountMax).optional(),
-        halfLifeMs: z.int().min(halfLifeMinMs).max(halfLifeMaxMs).optional(),
-      });
+      checkOptions('traces.deposit', init, depositShape);
       const { kind = 'attention', amount = 1, halfLifeMs = 3_600_000 } = init;
       await whenUp(agent, signal);
       // Taking back a deposit that has faded a little is no mistake.
@@ -155,7 +157,8 @@ export function openTraces(
     },
     async sense(prefix) {
       if (prefix !== '') checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
-      const traces = await readSurely(agent, signal, () => memory.sense(prefix, true));
+      const traces = await readSurely(agent, signal, () => senseTraces(agent, space, prefix, true));
+      if (traces.isCut) hint(cutHint);
       return traces.filter(({ amount }) => amount > 0).sort((a, b) => b.amount - a.amount);
     },
   };
@@ -198,18 +201,4 @@ export function watchClaims(
   return () => {
     for (const end of endings) end();
   };
-}
-
-/** Reports each trace under `prefix` that has appeared or grown, until the agent stops. */
-export async function watchTraces(
-  { traces, signal }: Self,
-  prefix: string,
-  listener: (trace: Awaited<ReturnType<Traces['sense']>>[number]) => void,
-): Promise<void> {
-  for (let before = new Map<string, number>(); ; await sleep(senseMs, signal)) {
-    const now = await traces.sense(prefix);
-    for (const trace of now)
-      if (trace.amount > (before.get(`${trace.kind} ${trace.location}`) ?? 0)) listener(trace);
-    before = new Map(now.map(({ kind, location, amount }) => [`${kind} ${location}`, amount]));
-  }
 }

@@ -184,7 +184,7 @@ export interface AgentDefinition {
   readonly onClaim?: (claim: GraphClaim, self: Self) => unknown;
   /** Gets each claim that becomes a fact, once. */
   readonly onFact?: (claim: GraphClaim, self: Self) => unknown;
-  /** By prefix of the location: gets each trace that exists at the start, appears or grows. It is checked once a second. */
+  /** By prefix of the location: gets each trace that exists at the start, appears or grows. At most once a second. */
   readonly onTrace?: Readonly<Record<string, (trace: SensedMark, self: Self) => unknown>>;
   /** With several replicas, these handlers run on one of them for each event, instead of on all. */
   readonly runOnce?: readonly ('topics' | 'onFact' | 'onTrace')[];

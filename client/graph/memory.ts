@@ -3,7 +3,7 @@
  */
 
 import type { Agent } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, senseTraces } from '../connection/index.ts';
 import { type FollowInit, followMemory, type MemoryCopy } from './copy.ts';
 import type {
   Attestation,
@@ -84,10 +84,7 @@ export function openMemory(agent: Agent, space: string): Memory {
     async deposit(mark) {
       await writeOnce(agent, space, { type: 'deposit', ...mark });
     },
-    async sense(location, isPrefix = false) {
-      const answer = await agent.askNode({ type: 'sense', space, location, prefix: isPrefix });
-      return answer.traces as SensedMark[];
-    },
+    sense: (location, isPrefix = false) => senseTraces(agent, space, location, isPrefix),
     async setScopes(scopes, keep) {
       const stated = { ...(scopes === undefined ? {} : { scopes }), ...(keep === undefined ? {} : { keep }) };
       await writeOnce(agent, space, { type: 'scope', ...stated });

@@ -1,4 +1,5 @@
 /** A space as one of its members sees it: all entries so far, the members, and the job they make up. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
@@ -8,6 +9,7 @@ import {
   digestedTypes,
   referencesOf,
 } from '../../protocol/context/index.ts';
+import { crowdDelayMs } from '../../protocol/crowds.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import { compareEntries, type JobView, viewJob } from '../../protocol/job/job-view.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';
@@ -204,7 +206,7 @@ export interface ConnectInit {
   readonly thread?: string;
   /** Sent with each invitation. */
   readonly ext?: Readonly<Record<string, unknown>>;
-  /** How long an invitee has to answer, besides its travel time. @default 3,000 */
+  /** How long an invitee has to answer, besides its travel time. @default 3,000, and more for a crowd */
   readonly acceptMs?: number;
   /** The invitees whose replies to wait for. @default all invitees */
   readonly awaited?: readonly Did[];
@@ -263,7 +265,7 @@ export async function connectSpace(
     if (message.type === 'accept' || message.type === 'refuse') replies.add(message.from as Did);
   });
   await Promise.all(invited.map((did) => inviteTo(agent, id, did, init)));
-  await replies.wait(init.acceptMs ?? 3_000);
+  await replies.wait(init.acceptMs ?? 3_000 + crowdDelayMs(invited.length));
   ending();
   for (const did of invited) if (!accepted.has(did) && !refused.has(did)) refused.set(did, 'no-answer');
   const silent = invited.filter((did) => refused.get(did) === 'no-answer');

@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { environmentOf } from '../../protocol/environment.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { toolsTag } from '../../protocol/own-marks.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
@@ -33,7 +34,7 @@ export interface ToolServer {
 const replyMs = 10_000;
 /** Hits of one query. Each has its whole record, and a message has 256 KiB. */
 const hitsMax = 50;
-const serversMax = 150;
+const serversMax = 1_000;
 /** A search is repeated without the servers that the caller may not use. */
 const roundsMax = 4;
 
@@ -52,6 +53,8 @@ async function discover(agent: Agent, text: string, limit: number, filter: objec
 export async function findToolServers(agent: Agent, isForAll = false): Promise<readonly ToolServer[]> {
   if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
   const hits = await discover(agent, serverRecord.text, serversMax, { tags: serverRecord.tags });
+  if (hits.length === serversMax)
+    agent.report(new AmpError('AMP-1203', `Only the first ${serversMax} tool servers are listed.`));
   const agents = Map.groupBy(hits, ({ did, identity }) => identity ?? did);
   const servers = [...agents.values()].flatMap((same) => {
     const { did, identity, input } = same[0]!;

@@ -1,6 +1,6 @@
 /** Finds which of a call's skills each agent has announced. A bid that names no skills covers only those. */
 import type { Did } from '../../protocol/brand.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Agent, discoverAll } from '../connection/index.ts';
 import { fitMin } from './own-fit.ts';
 
 /** Skills by DID. It is plain data, so that a call can be stored. */
@@ -8,7 +8,6 @@ export type AnnouncedSkills = Readonly<Record<string, readonly string[]>>;
 
 /** A capability that is less similar than another agent's by this factor matches by coincidence. */
 const nearerFactor = 2;
-const hitsMax = 64;
 
 /**
  * @param named the agents that the requester chose itself. If none of them has announced a skill, the requester's choice
@@ -20,12 +19,12 @@ export async function findAnnouncedSkills(
   named: readonly Did[] | undefined,
 ): Promise<AnnouncedSkills> {
   const announced: Record<string, string[]> = {};
-  const init = { limit: hitsMax, similarityMin: fitMin, without: [agent.did], eachInstance: true };
-  for (const { skill, hits } of skills.length === 0 ? [] : await agent.discover(skills, init)) {
-    const called = hits.filter((hit) => named?.includes(hit.agent) ?? true);
+  const init = { similarityMin: fitMin, filter: { without: [agent.did] }, among: named };
+  for (const { skill, hits: called } of await discoverAll(agent, skills, init)) {
     const best = Math.max(...called.map(({ factors }) => factors.similarity));
     const able = called.filter(({ factors }) => factors.similarity * nearerFactor >= best);
-    for (const did of able.length > 0 ? able.map((hit) => hit.agent) : (named ?? []))
+    const instances = able.flatMap((hit) => (hit.instances ?? [hit]).map((one) => one.agent));
+    for (const did of able.length > 0 ? new Set(instances) : (named ?? []))
       announced[did] = [...(announced[did] ?? []), skill];
   }
   return announced;

@@ -3,8 +3,16 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
-import { type Agent, type MissingAgent, Replies, type TeamContent } from '../connection/index.ts';
+import { crowdDelayMs } from '../../protocol/crowds.ts';
+import {
+  type Agent,
+  discoverAll,
+  type MissingAgent,
+  Replies,
+  type TeamContent,
+} from '../connection/index.ts';
 import { findAnnouncedSkills } from './announced-skills.ts';
+import { fitMin } from './own-fit.ts';
 import { createMessenger } from './work-messenger.ts';
 
 export interface TeamCall {
@@ -40,18 +48,28 @@ export interface Rating {
   readonly reputation: number;
 }
 
-/** The number of agents called for each skill, enough to have reserves. */
+/** The number of agents called first for each skill, enough to have reserves. */
 const askedPerSkill = 8;
 /** The reputation assumed for an unknown agent. Discovery uses the same prior. */
 const strangerReputation = 0.5;
 const bidsMax = 64;
+/** The node compares the agents of one query in pairs. */
+const experiencePageSize = 100;
 
 export class Ratings {
   readonly #known = new Map<string, Rating>();
 
-  static async ask(agent: Agent, skills: readonly string[]): Promise<Ratings> {
+  readonly #ranked = new Map<string, readonly Did[]>();
+
+  /** Rates the agents in `among`, or else all that fit a skill. */
+  static async ask(agent: Agent, skills: readonly string[], among?: readonly Did[]): Promise<Ratings> {
     const ratings = new Ratings();
-    const found = await agent.discover(skills, { limit: askedPerSkill, without: [agent.did] });
+    const found = await discoverAll(agent, skills, { among, filter: { without: [agent.did] } });
+    for (const { skill, hits } of found)
+      ratings.#ranked.set(
+        skill,
+        hits.map((hit) => hit.agent),
+      );
     for (const { skill, hits } of found)
       for (const { agent: did, capability, factors } of hits) {
         const { similarity, because, reputation } = factors;
@@ -67,12 +85,22 @@ export class Ratings {
     return this.#known.get(`${agent} ${skill}`);
   }
 
+  /** The best few for each skill. */
   agents(): readonly Did[] {
-    return [...new Set([...this.#known.keys()].map((key) => key.slice(0, key.indexOf(' ')) as Did))];
+    return [...new Set([...this.#ranked.values()].flatMap((ranked) => ranked.slice(0, askedPerSkill)))];
+  }
+
+  /** The other agents that fit one of these skills. */
+  reserves(skills: readonly string[]): readonly Did[] {
+    const best = new Set(this.agents());
+    const fitting = skills.flatMap((skill) =>
+      (this.#ranked.get(skill) ?? []).filter((did) => this.of(did, skill)!.similarity >= fitMin),
+    );
+    return [...new Set(fitting)].filter((did) => !best.has(did));
   }
 }
 
-/** Send the call and wait until all have answered or the time for bids is over. */
+/** Sends the call, and waits for the replies. If the best agents leave a skill without a bid, it calls all others too. */
 export async function gatherBids(
   agent: Agent,
   call: TeamCall,
@@ -83,7 +111,7 @@ export async function gatherBids(
   const bids: ReceivedBid[] = [];
   const announced = await findAnnouncedSkills(agent, call.skills, call.to);
   const voice = createMessenger(agent, { called: call.skills, announced });
-  const replies = new Replies(agent, asked);
+  let replies = new Replies(agent, asked);
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
     if ((word?.type !== 'bid' && word?.type !== 'refuse') || word.body.task !== call.coalition) return;
@@ -95,13 +123,25 @@ export async function gatherBids(
       onBid(bid);
     }
   });
-  voice.say(asked, { type: 'cfp', body: writeCall(call) });
-  await replies.wait(call.bidMs);
+  voice.say(asked, { type: 'cfp', body: writeCall(call, asked) });
+  await replies.wait(allowFor(call, asked));
+  const first = replies;
+
+  const open = call.skills.filter((skill) => !bids.some(({ offer }) => offer.skills.includes(skill)));
+  const reserves = call.to === undefined ? ratings.reserves(open) : [];
+  replies = new Replies(agent, reserves);
+  if (reserves.length > 0) {
+    voice.say(reserves, { type: 'cfp', body: writeCall(call, reserves) });
+    await replies.wait(allowFor(call, reserves));
+  }
+
   ending();
-  return { bids, missing: await replies.listMissing() };
+  return { bids, missing: [...(await first.listMissing()), ...(await replies.listMissing())] };
 }
 
-function writeCall(call: TeamCall): Cfp {
+const allowFor = ({ bidMs }: TeamCall, asked: readonly Did[]) => bidMs + crowdDelayMs(asked.length);
+
+function writeCall(call: TeamCall, asked: readonly Did[]): Cfp {
   return {
     task: call.coalition,
     content: call.content ?? call.goal,
@@ -111,7 +151,7 @@ function writeCall(call: TeamCall): Cfp {
     minConfidence: call.minConfidence,
     team: call.sizeMax,
     bidsMax,
-    deadlineAt: Date.now() + call.bidMs + call.travelMs,
+    deadlineAt: Date.now() + allowFor(call, asked) + call.travelMs,
     leaseMs: call.leaseMs,
     endsAt: call.endsAt,
   };
@@ -124,13 +164,15 @@ export class TeamExperience {
 
   static async ask(agent: Agent, goal: string, bidders: readonly Did[]): Promise<TeamExperience> {
     const experience = new TeamExperience();
-    if (bidders.length === 0) return experience;
-    const { items, explain } = await agent.query('experience', goal, { agents: [...bidders] });
-    for (const known of items as readonly KnownAgent[]) experience.#agents.set(known.agent, known);
-    const { pairs = [] } = (explain ?? {}) as { pairs?: readonly KnownPair[] };
-    for (const { a, b, synergy } of pairs)
-      for (const did of [a, b])
-        experience.#bonus.set(did, Math.max(synergy, experience.#bonus.get(did) ?? 0));
+    for (let at = 0; at < bidders.length; at += experiencePageSize) {
+      const agents = bidders.slice(at, at + experiencePageSize);
+      const { items, explain } = await agent.query('experience', goal, { agents });
+      for (const known of items as readonly KnownAgent[]) experience.#agents.set(known.agent, known);
+      const { pairs = [] } = (explain ?? {}) as { pairs?: readonly KnownPair[] };
+      for (const { a, b, synergy } of pairs)
+        for (const did of [a, b])
+          experience.#bonus.set(did, Math.max(synergy, experience.#bonus.get(did) ?? 0));
+    }
     return experience;
   }
 

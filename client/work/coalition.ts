@@ -19,9 +19,11 @@ import {
   memberBucket,
   outcomeDomain,
   type TeamOutcome,
+  teamSkillsMax,
   type UnsignedOutcome,
 } from '../../protocol/coalition/index.ts';
 import type { Result } from '../../protocol/contract-net/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import type { IncomingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import {
@@ -59,7 +61,12 @@ const closingMsMax = 2_000;
  */
 export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<Coalition> {
   const skills = init.skills.map((one) => (typeof one === 'string' ? one : one.skill));
-  const ratings = await Ratings.ask(agent, skills);
+  if (skills.length > teamSkillsMax)
+    throw new AmpError(
+      'AMP-1811',
+      `A coalition has at most ${teamSkillsMax} parts or skills, not ${skills.length}.`,
+    );
+  const ratings = await Ratings.ask(agent, skills, init.to);
   const called = init.to ?? ratings.agents();
   const travelMs = (await findTravel(agent, called))(called);
   const call = toCall(init, travelMs);

@@ -3,7 +3,14 @@
 import type { Did } from '../../protocol/brand.ts';
 import { isSameEnvironment } from '../../protocol/environment.ts';
 import { declineMark, readJobMessage } from '../../protocol/job/messages.ts';
-import { type Agent, type AttachedAgent, type MissingAgent, makeId, Replies } from '../connection/index.ts';
+import {
+  type Agent,
+  type AttachedAgent,
+  discoverAll,
+  type MissingAgent,
+  makeId,
+  Replies,
+} from '../connection/index.ts';
 
 export interface ReceivedOffer {
   /** The agent that offers. */
@@ -14,7 +21,11 @@ export interface ReceivedOffer {
 }
 
 /** `missing` names the agents whose capabilities fit the request, and that neither offered nor declined. */
-export type ReceivedOffers = readonly ReceivedOffer[] & { readonly missing?: readonly MissingAgent[] };
+export type ReceivedOffers = readonly ReceivedOffer[] & {
+  readonly missing?: readonly MissingAgent[];
+  /** False if the node does not know all agents, as with the DHT index, so that more may be missing. */
+  readonly isMissingComplete?: boolean;
+};
 
 /** With more agents, their declines would cost more than the shorter wait saves. */
 const expectedMax = 32;
@@ -33,7 +44,8 @@ export async function collectOffers(
   const expected = (items as AttachedAgent[]).flatMap(({ did, name, isOnline }) =>
     isOnline && did !== agent.did && isSameEnvironment(agent, { name }) ? did : [],
   );
-  const knowsAll = explain?.knowsAll === true && expected.length > 0 && items.length <= expectedMax;
+  const knowsAll = explain?.knowsAll === true && expected.length > 0;
+  const wantsDeclines = knowsAll && items.length <= expectedMax;
   const replies = new Replies(agent, expected);
   const offers = new Map<string, ReceivedOffer>();
   const stop = agent.on('message', (message) => {
@@ -49,14 +61,20 @@ export async function collectOffers(
     });
     replies.add(from as Did);
   });
-  const finding = agent.discover(query.slice(0, 1_000), { limit: expectedMax }).catch(() => []);
+  const finding = discoverAll(agent, [query.slice(0, 1_000)]).catch(() => []);
   try {
-    await agent.broadcast(query, { id, ...(knowsAll && { ext: { [declineMark]: true } }) });
+    await agent.broadcast(query, { id, ...(wantsDeclines && { ext: { [declineMark]: true } }) });
     await replies.wait(waitMs, signal, !knowsAll);
   } finally {
     stop();
   }
-  const fitting = (await finding).flatMap(({ hits }) => hits.flatMap((hit) => (hit.isFit ? hit.agent : [])));
+  const found = await finding;
+  const fitting = found
+    .flatMap(({ hits }) => hits)
+    .flatMap((hit) => (hit.isFit && !offers.has(hit.identity ?? hit.agent) ? hit.agent : []));
   const sorted = [...offers.values()].sort((a, b) => b.confidence - a.confidence);
-  return Object.defineProperty(sorted, 'missing', { value: await replies.listMissing(fitting) });
+  return Object.defineProperties(sorted, {
+    missing: { value: await replies.listMissing(fitting) },
+    isMissingComplete: { value: explain?.knowsAll === true && found[0]?.isCut === false },
+  });
 }

@@ -4,10 +4,12 @@
  * `contract-worker.ts`.
  * @see FIPA SC00029H; R. G. Smith 1980, The Contract Net Protocol
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/amount.ts';
 import {
   type BidOffer,
+  bidsPerCallMax,
   type Cfp,
   type ContractOutcome,
   createInitiator,
@@ -22,6 +24,7 @@ import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
+  discoverAll,
   findTravel,
   hashing,
   makeId,
@@ -69,10 +72,14 @@ export type ContractEvent =
   /** A message that the state machine ignored, such as a result with a stale fencing number. */
   | { readonly kind: 'ignored'; readonly from: Did; readonly type: string; readonly reason: string };
 
-const bidsMax = 64;
-
-/** Call for proposals, award the best bid, and wait for the end: a result, a failure, or `void`. */
-export async function callForProposals(agent: Agent, init: CallInit): Promise<ContractOutcome> {
+/**
+ * Call for proposals, award the best bid, and wait for the end: a result, a failure, or `void`. An award lists at most
+ * 256 bids, and `unreadBidCount` counts those that came after them.
+ */
+export async function callForProposals(
+  agent: Agent,
+  init: CallInit,
+): Promise<ContractOutcome & { readonly unreadBidCount?: number }> {
   // If the reputation query fails, treat all bidders as unknown.
   const [reputations, announced, travel] = await Promise.all([
     askReputations(agent, init).catch(() => ({})),
@@ -87,7 +94,7 @@ export async function callForProposals(agent: Agent, init: CallInit): Promise<Co
     criteria: init.criteria ?? { rule: 'quality' },
     ceiling: init.ceiling ?? {},
     minConfidence: init.minConfidence ?? 0,
-    bidsMax,
+    bidsMax: bidsPerCallMax,
     deadlineAt: nowMs + init.bidMs + travel(init.to),
     leaseMs: init.leaseMs,
     endsAt: nowMs + init.endMs,
@@ -101,8 +108,8 @@ export async function callForProposals(agent: Agent, init: CallInit): Promise<Co
 /** Returns each known bidder's reputation in the weakest of the required skills. */
 async function askReputations(agent: Agent, { to, skills }: CallInit): Promise<Record<string, number>> {
   const reputations: Record<string, number> = {};
-  for (const { hits } of skills.length === 0 ? [] : await agent.discover(skills, { limit: bidsMax }))
-    for (const { agent: did, factors } of hits.filter((hit) => to.includes(hit.agent)))
+  for (const { hits } of await discoverAll(agent, skills, { among: to }))
+    for (const { agent: did, factors } of hits)
       reputations[did] = Math.min(reputations[did] ?? 1, factors.because.reputationMean ?? 0.5);
   return reputations;
 }
@@ -141,11 +148,12 @@ async function runCall(
   init: Pick<CallInit, 'onEvent' | 'store' | 'isClosedEarly' | 'signal'>,
   first: InitiatorInput,
   saved?: string,
-): Promise<ContractOutcome> {
+): Promise<ContractOutcome & { readonly unreadBidCount?: number }> {
   const { cfp } = call;
   const store = init.store ?? createMemoryStore();
   store.save(callBucket, cfp.task, JSON.stringify(call));
   const ended = Promise.withResolvers<ContractOutcome>();
+  let unreadBidCount = 0;
   const note = init.onEvent ?? (() => undefined);
   const voice = createMessenger(agent, { called: cfp.skills, announced: call.announced });
   const plain = createPlainWorkers(agent, { cfp, known: call.plain ?? [], onSign: standIn });
@@ -177,6 +185,7 @@ async function runCall(
       case 'end-contract':
         return ended.resolve(effect.outcome);
       case 'ignored':
+        if (effect.reason === 'call-full') unreadBidCount++;
         return note({
           kind: 'ignored',
           from: 'from' in cause ? cause.from : agent.did,
@@ -222,7 +231,7 @@ async function runCall(
     step(first);
     const outcome = await ended.promise;
     for (const bucket of [callBucket, initiatorBucket]) store.save(bucket, cfp.task, null);
-    return outcome;
+    return unreadBidCount === 0 ? outcome : { ...outcome, unreadBidCount };
   } finally {
     init.signal?.removeEventListener('abort', withdraw);
     ending();

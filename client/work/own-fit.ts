@@ -6,7 +6,13 @@
 import { listSubrequests } from '../../protocol/attention/index.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { coderMark, readBaseCommit, toolsTag } from '../../protocol/own-marks.ts';
-import { type Agent, type Delivered, type DeliveredOf, sendOrReport } from '../connection/index.ts';
+import {
+  type Agent,
+  type Delivered,
+  type DeliveredOf,
+  discoverAll,
+  sendOrReport,
+} from '../connection/index.ts';
 
 /** The minimum similarity for an offer. A running job uses the same value to look for more agents. */
 export const fitMin = 0.25;
@@ -27,6 +33,8 @@ const nearestShare = 0.6;
 export const wakeShare = 0.2;
 /** A failure reason meaning that the request is out of the worker's scope. It does not count as a failure. */
 export const notItsDomain = 'the work is outside its skills';
+/** The DHT and a node's own index compute the same similarity in different ways. */
+const roundingError = 1e-6;
 /** Texts in one search. */
 const searchedMax = 8;
 
@@ -79,17 +87,21 @@ export function isFittingAsk(message: Delivered, min = fitMin): message is Deliv
 }
 
 /** Whether the request, or one of its sub-requests, fits this agent and no other agent fits it far better. */
-async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
+async function isMeant(agent: Agent, { id, query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
   const whole = query.slice(0, 1_000).toWellFormed();
   const wishes = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
   const isQuestion = /^(wh(at|o|en|ere|ich|y)|how)|^(?!.*\b(you|please)\b).*\?\s*$/i.test(whole);
-  const found = await agent.discover(wishes, { similarityMin: min * nearestShare, limit: 100 });
+  const found = await discoverAll(agent, wishes, {
+    similarityMin: min * nearestShare,
+    among: [agent.did],
+    rival: { broadcast: id, from },
+  });
   return found.some(({ skill, hits }) => {
     const nearest = (some: typeof hits) => Math.max(0, ...some.map((hit) => hit.factors.similarity));
     const woken = skill === whole ? (delivery?.similarity ?? 0) : 0;
     const searched = nearest(hits.filter((hit) => hit.agent === agent.did));
     const best = nearest(hits.filter((hit) => hit.agent !== from));
-    if (isQuestion && skill === whole && searched > 0 && searched === best) return true;
+    if (isQuestion && skill === whole && searched > 0 && searched >= best - roundingError) return true;
     const own = Math.max(woken, searched);
     return own >= min && own * nearerFactor >= best;
   });
@@ -156,7 +168,6 @@ export async function findOwnSkills(
   skills: readonly string[],
   min = fitMin,
 ): Promise<string[]> {
-  if (skills.length === 0) return [];
-  const found = await agent.discover(skills, { similarityMin: min, limit: 100 });
-  return found.filter(({ hits }) => hits.some((hit) => hit.agent === agent.did)).map(({ skill }) => skill);
+  const found = await discoverAll(agent, skills, { similarityMin: min, among: [agent.did] });
+  return found.filter(({ hits }) => hits.length > 0).map(({ skill }) => skill);
 }

@@ -6,6 +6,8 @@
  * traces.sense('tasks/', nowMs, true);
  * ```
  */
+
+export type { Sensed } from './trace-view.ts';
 export {
   fadeTrace,
   strengthAt,

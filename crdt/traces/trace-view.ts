@@ -77,9 +77,18 @@ interface Mark {
 export class TraceView {
   private readonly byLocation = new Map<string, Map<string, Mark>>();
   private readonly byAuthor = new Map<Did, Map<string, Mark>>();
+  /** The keys of `byLocation` in order, so that a prefix is a range. */
+  private readonly locations: string[] = [];
+  /** Locations with a negative deposit, whose sum grows as that fades. */
+  private readonly inhibited = new Set<string>();
+  /** While somebody watches: what each changed location held at the last `takeGrown`. */
+  private readonly earlier = new Map<string, readonly Mark[]>();
+  private onChange: (() => void) | undefined;
+  private readonly hasOwnRule: boolean;
   private readonly strengthAt: (body: TraceBody, nowMs: number) => number;
 
   constructor(rule?: TraceRule) {
+    this.hasOwnRule = rule !== undefined;
     this.strengthAt = rule
       ? ({ at, ...trace }, nowMs) => rule({ ...trace, ageMs: Math.max(0, nowMs - at) })
       : strengthAt;
@@ -94,16 +103,91 @@ export class TraceView {
     this.byAuthor.set(author, own);
     const old = own.get(key);
     if (old !== undefined) {
+      this.noteChange(old.body.location);
       own.delete(key);
       this.byLocation.get(old.body.location)?.delete(`${author}/${key}`);
-      if (this.byLocation.get(old.body.location)?.size === 0) this.byLocation.delete(old.body.location);
+      if (this.byLocation.get(old.body.location)?.size === 0) {
+        this.byLocation.delete(old.body.location);
+        this.inhibited.delete(old.body.location);
+        this.locations.splice(this.placeOf(old.body.location), 1);
+      }
     }
     const body = readTrace(value, mark.at);
     if (body === undefined || key !== traceKey(body.location, body.kind)) return;
     const made = { author, key, body };
+    this.noteChange(body.location);
     own.set(key, made);
+    if (body.amount < 0) this.inhibited.add(body.location);
+    if (!this.byLocation.has(body.location))
+      this.locations.splice(this.placeOf(body.location), 0, body.location);
     const there = this.byLocation.get(body.location) ?? new Map<string, Mark>();
     this.byLocation.set(body.location, there.set(`${author}/${key}`, made));
+  }
+
+  private noteChange(location: string): void {
+    if (this.onChange === undefined || this.earlier.has(location)) return;
+    this.earlier.set(location, this.marksAt(location));
+    this.onChange();
+  }
+
+  /** Sets or removes the one listener, which is called when `takeGrown` may have news. */
+  watch(onChange: (() => void) | undefined): void {
+    this.onChange = onChange;
+    if (onChange === undefined) this.earlier.clear();
+  }
+
+  /** Whether a trace may grow without a deposit. A rule of the user's may do anything. */
+  get isRestless(): boolean {
+    return this.hasOwnRule || this.inhibited.size > 0;
+  }
+
+  /** Returns the positive traces that are stronger than they were at `sinceMs`, before the changes since the last call. */
+  takeGrown(sinceMs: number, nowMs: number): Sensed[] {
+    const candidates = new Set([
+      ...this.earlier.keys(),
+      ...(this.hasOwnRule ? this.locations : this.inhibited),
+    ]);
+    const grown = [...candidates].flatMap((location) => {
+      const before = this.senseAt(location, sinceMs, this.earlier.get(location));
+      return this.senseAt(location, nowMs).filter(
+        ({ kind, amount }) => amount > Math.max(0, before.find((one) => one.kind === kind)?.amount ?? 0),
+      );
+    });
+
+    this.earlier.clear();
+    for (const location of this.inhibited)
+      if (this.marksAt(location).every(({ body }) => this.strengthAt(body, nowMs) > -vanishedBelow))
+        this.inhibited.delete(location);
+    return grown.sort(compareSensed);
+  }
+
+  /** When a trace last got a deposit, by its author's clock. */
+  depositedAt({ location, kind }: Sensed): number {
+    return this.marksAt(location).reduce(
+      (at, { body }) => (body.kind === kind ? Math.max(at, body.at) : at),
+      0,
+    );
+  }
+
+  /** The locations that begin with `prefix` and come after `after`, in order. */
+  *locationsUnder(prefix: string, after = ''): Generator<string> {
+    for (let at = this.placeOf(after > prefix ? after : prefix); this.locations[at]?.startsWith(prefix); at++)
+      if (this.locations[at] !== after) yield this.locations[at]!;
+  }
+
+  /** The index of the first location that is not before this one. */
+  private placeOf(location: string): number {
+    let low = 0;
+    for (let high = this.locations.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.locations[middle]! < location) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  private marksAt(location: string): readonly Mark[] {
+    return [...(this.byLocation.get(location)?.values() ?? [])];
   }
 
   /** Returns the edit for a deposit: the remainder of the author's own trace plus the new amount, clamped. */
@@ -132,17 +216,13 @@ export class TraceView {
 
   /** One location, or with `isPrefix` all that begin with it; strongest first. */
   sense(location: string, nowMs: number, isPrefix = false): Sensed[] {
-    const there = isPrefix
-      ? [...this.byLocation.keys()].filter((one) => one.startsWith(location))
-      : [location];
+    const there = isPrefix ? [...this.locationsUnder(location)] : [location];
     const sensed = there.flatMap((one) => this.senseAt(one, nowMs));
-    return sensed.sort(
-      (a, b) => b.amount - a.amount || compareText(a.location, b.location) || compareText(a.kind, b.kind),
-    );
+    return sensed.sort(compareSensed);
   }
 
-  private senseAt(location: string, nowMs: number): Sensed[] {
-    const marks = [...(this.byLocation.get(location)?.values() ?? [])].filter((mark) => this.counts(mark));
+  private senseAt(location: string, nowMs: number, all = this.marksAt(location)): Sensed[] {
+    const marks = all.filter((mark) => this.counts(mark));
     // Sort first, because floating-point sums depend on the order and must be equal on all replicas.
     marks.sort((a, b) => compareText(a.author, b.author) || compareText(a.key, b.key));
     const byKind = new Map<string, { amount: number; authors: Did[] }>();
@@ -195,6 +275,10 @@ export class TraceView {
   get markCount(): number {
     return [...this.byAuthor.values()].reduce((sum, own) => sum + own.size, 0);
   }
+}
+
+function compareSensed(a: Sensed, b: Sensed): number {
+  return b.amount - a.amount || compareText(a.location, b.location) || compareText(a.kind, b.kind);
 }
 
 export function traceKey(location: string, kind: string): string {

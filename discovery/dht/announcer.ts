@@ -11,7 +11,7 @@ import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { bucketOf } from '../gossip/record-table.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
 import type { VectorSource } from '../vector-source.ts';
-import { type BucketKeys, domainMark, sparseBucket } from './bucket-keys.ts';
+import { type BucketKeys, domainMark, nameBuckets, sparseBucket } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
 export interface FindClosest {
@@ -93,7 +93,8 @@ export class Announcer {
     return buckets
       .bucketsOf(vectors.embed(capabilityText(entry.capability.body)))
       .filter((bucket) => this.#usesDomains || !bucket.startsWith(domainMark))
-      .concat(this.#usesDomains && this.#components.isSparse ? [sparseBucket] : []);
+      .concat(this.#usesDomains && this.#components.isSparse ? [sparseBucket] : [])
+      .concat(nameBuckets(entry.capability.body));
   }
 
   /** Starts storing records in the wider domain buckets too, once the mesh is too large to query every node. */

@@ -2,8 +2,10 @@
  * Maps vectors to DHT buckets so that similar vectors share a bucket, and a few buckets hold most of a query's matches.
  * There are two implementations, codebook and LSH. README.md compares their cost and recall.
  */
+
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import type { Keys } from '../../protocol/ports.ts';
+import { skillTagOf } from '../query.ts';
 
 export interface BucketKeys {
   /** Returns the buckets that store a record with this vector, best first. */
@@ -117,4 +119,10 @@ export function dot(a: ArrayLike<number>, b: ArrayLike<number>): number {
   let sum = 0;
   for (let i = 0; i < a.length; i++) sum += a[i]! * b[i]!;
   return sum;
+}
+
+/** The bucket of a skill's exact name, if the record or filter has one. Names with the same beginning may share it. */
+export function nameBuckets(tagged: Parameters<typeof skillTagOf>[0]): string[] {
+  const tag = skillTagOf(tagged);
+  return tag === undefined ? [] : [tag.slice(0, 64)];
 }

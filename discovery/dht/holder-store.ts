@@ -7,7 +7,7 @@ import { type CapabilityRecord, capabilityKey, isAboutDocuments } from '../capab
 import { compareQuantized } from '../embed/index.ts';
 import type { OpenedEntry } from '../index-messages.ts';
 import { shortIdLength } from '../index-messages.ts';
-import { firstPerAgent, passesFilter, type QueryFilter } from '../query.ts';
+import { firstPerAgent, passesFilter, type QueryFilter, raiseToFloor } from '../query.ts';
 import { domainMark, sparseBucket } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
@@ -97,7 +97,7 @@ export class HolderStore {
       const { body, id } = held.capability;
       if (untilMs <= nowMs) continue;
       if (query.have.has(id.slice(0, shortIdLength)) || !passesFilter(body, 0, query.filter)) continue;
-      const similarity = compareQuantized(query.vector, vector);
+      const similarity = raiseToFloor(compareQuantized(query.vector, vector), query.filter);
       if (similarity >= query.similarityMin) ranked.push({ entry: held.entry, similarity });
     }
     const byRank = (a: RankedEntry, b: RankedEntry) =>

@@ -37,7 +37,9 @@ export function planHolderRequests(
   const hasModel = skill.vector.length > vectors.dimensions;
   // The embedding model's vector doubles a record's size, so fetch only one spare.
   const enoughCount = Math.min(poolSize(ask), hasModel ? ask.limit + 1 : Infinity);
-  const isRationed = vectors.common !== undefined && holderCount < ringSize;
+  // Asking every node of a small mesh is one search.
+  const isRationed =
+    vectors.common !== undefined && holderCount <= (skill.searches.length > 1 ? ringSize : ringSize - 1);
   const shareCount = isRationed
     ? countAffordable(ask, skill, { holderCount, ringSize, hasModel })
     : Math.ceil(bytesMax / usualBytes.record / holderCount);

@@ -15,15 +15,16 @@ import {
   writeIndexMessage,
 } from '../index-messages.ts';
 import { embedLayers, embedRecord } from '../layered-vector.ts';
-import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
+import { passesFilter, queryDefaults, raiseToFloor, type SearchQuery, skillsOf } from '../query.ts';
 import type { FindClosest } from './announcer.ts';
-import { domainMark, sparseBucket } from './bucket-keys.ts';
+import { domainMark, nameBuckets, sparseBucket } from './bucket-keys.ts';
 import { assumeAlive, chooseProbes, concludeQuery } from './live-candidates.ts';
 import { estimateCost, planHolderRequests } from './query-budget.ts';
 import type { QueryRunnerComponents, QueryRunnerEffect } from './query-runner-types.ts';
 import {
   type DhtFound,
   type DhtQuery,
+  hasSettled,
   newSearch,
   poolSize,
   type Search,
@@ -38,6 +39,8 @@ export class QueryRunner {
   readonly #asks = new CompactMap<string, DhtQuery>();
   readonly #searches = new CompactMap<string, { ask: DhtQuery; skill: Skill; search: Search }>();
   readonly #probes = new CompactMap<string, DhtQuery>();
+  /** Nodes that could not be reached, until their records have expired. */
+  readonly #suspectUntilMs = new CompactMap<NodeId, number>();
 
   constructor(components: QueryRunnerComponents) {
     this.#components = components;
@@ -88,6 +91,7 @@ export class QueryRunner {
       const probes = buckets.probesFor(vectors.embed(skill), 4 * probeCount).filter(isInUse);
       // The first probe stays first, because earlier releases store records only there.
       if (this.#components.isSparse) probes.splice(1, 0, sparseBucket);
+      probes.splice(1, 0, ...nameBuckets(query.filter));
       return {
         skill,
         vector,
@@ -152,7 +156,9 @@ export class QueryRunner {
       if (ring.length === 0 && search.ring === 0) ask.reasons.add('bucket-without-nodes');
       return this.#afterHolders(found, nowMs);
     }
-    return this.#askHolders(found, [search.next.shift()!], nowMs);
+    // Dialing one distant holder after another would double the wait.
+    const isDistant = search.next.some((node) => this.#needsDial(node));
+    return this.#askHolders(found, search.next.splice(0, isDistant ? ringSize : 1), nowMs);
   }
 
   ranked(
@@ -175,7 +181,7 @@ export class QueryRunner {
       ask.recordCount += 1;
       this.#addCandidate(ask, skill, entry);
     }
-    return search.waiting.size > 0 ? [] : this.#afterHolders(found, nowMs);
+    return search.waiting.size > 0 ? this.#proceed(ask, nowMs) : this.#afterHolders(found, nowMs);
   }
 
   alive(
@@ -198,6 +204,10 @@ export class QueryRunner {
 
   /** Handles a failed send by treating the node as timed out immediately. */
   lost(node: NodeId, nowMs: number): readonly QueryRunnerEffect[] {
+    this.#suspectUntilMs.set(node, nowMs + this.#components.settings.holdMs);
+    if (this.#suspectUntilMs.size > suspectsMax)
+      this.#suspectUntilMs.delete(this.#suspectUntilMs.keys().next().value!);
+
     const effects: QueryRunnerEffect[] = [];
     for (const found of [...this.#searches.values()])
       if (found.search.waiting.delete(node) && found.search.waiting.size === 0)
@@ -342,11 +352,15 @@ export class QueryRunner {
     return this.#proceed(ask, nowMs);
   }
 
-  /** Once all searches are done, probes candidates until enough are known to be alive, and then finishes the query. */
+  /** Once the searches are done or settled, probes candidates until enough are known to be alive, and finishes. */
   #proceed(ask: DhtQuery, nowMs: number): readonly QueryRunnerEffect[] {
     if (!this.#asks.has(ask.request) || ask.probes.size > 0) return [];
-    if (ask.skills.some((skill) => skill.searches.some((search) => search.state !== 'done'))) return [];
-    const wider = ask.isProbing ? [] : this.#widen(ask, nowMs);
+    const { ringSize } = this.#components.settings;
+    const isDistant = this.#components.travelMs() > 0;
+    const isSettled = isDistant && ask.skills.every((skill) => hasSettled(ask, skill, ringSize));
+    const isOpen = ask.skills.some((skill) => skill.searches.some((search) => search.state !== 'done'));
+    if (isOpen && !isSettled) return [];
+    const wider = ask.isProbing || isSettled ? [] : this.#widen(ask, nowMs);
     if (wider.length > 0) return wider;
     const probes = this.#probeNext(ask, nowMs);
     return probes.length > 0 ? probes : [this.#finish(ask)];
@@ -373,6 +387,11 @@ export class QueryRunner {
     ask.isProbing = true;
     const effects: QueryRunnerEffect[] = [];
     for (const [to, agents] of wanted) {
+      const needsDial = this.#needsDial(to);
+      if (needsDial && !this.#mustProbe(ask, to, nowMs)) {
+        assumeAlive(ask, { node: to, agents, needsDial });
+        continue;
+      }
       if (ask.messageCount + 2 > messagesMax) {
         ask.reasons.add('message-limit');
         break;
@@ -380,7 +399,6 @@ export class QueryRunner {
       const request = this.#components.nextRequest();
       const message = { kind: 'probe' as const, request, agents: [...agents].slice(0, 100) };
       // The node's address must be looked up before it can be dialed.
-      const needsDial = this.#needsDial(to);
       const travelMs = this.#components.travelMs(to) * (needsDial ? 2 : 1);
       ask.probes.set(request, { node: to, agents, needsDial, dueAtMs: nowMs + answerMs + travelMs });
       this.#probes.set(request, ask);
@@ -390,6 +408,12 @@ export class QueryRunner {
       effects.push({ type: 'send-index-message', to, message });
     }
     return effects;
+  }
+
+  /** Dialing a distant node takes longer than the search itself, and most callers try the next hit if one is dead. */
+  #mustProbe({ query }: DhtQuery, node: NodeId, nowMs: number): boolean {
+    const hasFailed = nowMs < (this.#suspectUntilMs.get(node) ?? 0);
+    return hasFailed || query.probe === true || query.filter?.loadMax !== undefined;
   }
 
   #finish(ask: DhtQuery): DhtFound {
@@ -407,7 +431,10 @@ export class QueryRunner {
     const key = capabilityKey(body);
     const known = skill.candidates.get(key);
     if (known !== undefined && known.capability.body.seq >= body.seq) return;
-    const similarity = compareQuantized(skill.vector, embedRecord(vectors, body, annex?.body));
+    const similarity = raiseToFloor(
+      compareQuantized(skill.vector, embedRecord(vectors, body, annex?.body)),
+      ask.query.filter,
+    );
     const isWanted = similarity >= similarityMinOf(ask) && passesFilter(body, 0, ask.query.filter);
     if (isWanted || body.withdrawn === true) skill.candidates.set(key, { capability, similarity });
   }
@@ -415,3 +442,4 @@ export class QueryRunner {
 
 /** Messages of the budget reserved for liveness probes. */
 const probeReserve = 24;
+const suspectsMax = 256;

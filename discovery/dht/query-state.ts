@@ -113,3 +113,18 @@ export interface Probe {
   readonly needsDial: boolean;
   readonly dueAtMs: number;
 }
+
+/** Similarities of the first and the last hit. Chosen with `measureSearches`, on another seed than the benchmark's. */
+const settledSimilarity = { best: 0.9, last: 0.55 };
+
+/**
+ * Whether slower holders would add little: as many have replied as a ring has, one record has almost the query's words,
+ * and enough others fit well.
+ */
+export function hasSettled({ limit }: DhtQuery, skill: Skill, ringSize: number): boolean {
+  if (skill.searches.reduce((sum, { answeredCount }) => sum + answeredCount, 0) < ringSize) return false;
+
+  const sorted = sortCandidates(skill);
+  const last = sorted[limit - 1]?.similarity ?? 0;
+  return last >= settledSimilarity.last && sorted[0]!.similarity >= settledSimilarity.best;
+}

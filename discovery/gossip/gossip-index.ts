@@ -156,6 +156,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       {
         vectors: this.#components.vectors,
         indexOf: (space) => this.#vectors.of(space),
+        keys: request.query.among?.flatMap((agent) => this.#table.ofAgent(agent).map(({ key }) => key)),
         loadOf: (held) => this.loadOf(held.sealed.body.agent, held.sealed.body.node, request.nowMs),
       },
       request,
@@ -205,10 +206,10 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return this.#table.find(body.agent, this.#keyOf(body)) !== undefined || !this.#table.isFullFor(body);
   }
 
-  /** Returns an agent's stored capability records, sorted by capability name. */
-  recordsOf(agent: string): readonly SealedCapability[] {
+  /** Returns an agent's stored capability records, sorted by capability name or by arrival. */
+  recordsOf(agent: string, order?: 'arrival'): readonly SealedCapability[] {
     return this.#table
-      .ofAgent(agent)
+      .ofAgent(agent, order)
       .filter(({ sealed }) => sealed.body.withdrawn !== true)
       .map(({ sealed }) => sealed);
   }

@@ -15,8 +15,15 @@ export function sendPrivateRecords(
 ): readonly GossipIndexEffect[] {
   const records = own
     .filter((held) => !isPublic(held) && audiences.mayNodeSee?.(node, held) === true)
-    .slice(0, privateRecordsMax)
     .map((held) => packEntry(held.sealed, held.annex));
-  if (records.length === 0) return [];
-  return [{ type: 'send-index-message', to: node, message: { kind: 'records', records, isLast: true } }];
+  return splitPrivateRecords(records).map((some) => ({
+    type: 'send-index-message',
+    to: node,
+    message: { kind: 'records', records: some, isLast: true },
+  }));
+}
+
+/** Divides records among messages. */
+export function splitPrivateRecords<Item>(records: readonly Item[]): Item[][] {
+  return [...Map.groupBy(records, (_, at) => Math.floor(at / privateRecordsMax)).values()];
 }

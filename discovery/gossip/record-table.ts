@@ -108,9 +108,10 @@ export class RecordTable implements HeldSequences {
     if (!isPublic(held)) this.#privateCount -= 1;
   }
 
-  /** Records of one agent, in the order of their names. */
-  ofAgent(agent: string): readonly HeldRecord[] {
-    return listOf(this.#byAgent.get(agent)).sort((a, b) => compareText(a.key, b.key));
+  /** Records of one agent, in the order of their names or of their arrival. */
+  ofAgent(agent: string, order?: 'arrival'): readonly HeldRecord[] {
+    const records = listOf(this.#byAgent.get(agent));
+    return order === 'arrival' ? records : records.sort((a, b) => compareText(a.key, b.key));
   }
 
   /** Records that name this node, in the order of their hashes. */

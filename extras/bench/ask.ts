@@ -20,6 +20,8 @@ export interface AskBenchInit {
 }
 
 const medianMsMax = 150;
+/** The other release is meant to be the previous one. Nothing may cost over a tenth more than it did there. */
+const shareMax = 1.1;
 const itemsPerLookup = 10;
 /** Receipts follow an answer within this time. */
 const settleMs = 300;
@@ -33,10 +35,10 @@ export async function runAskBench(init: AskBenchInit): Promise<BenchReport> {
     results.push({ ...times[at]!, ...(await countMessages(release, roundSize)) });
   const [own, other] = [results[0]!, results[1]];
   const shares = [
-    ['median latency', 'medianMs', 1],
-    ['CPU time', 'cpuMsPerLookup', 0.33],
-    ['CPU time of a labelled item', 'cpuMsPerItem', 0.2],
-    ['messages', 'messagesPerLookup', 0.33],
+    ['median latency', 'medianMs', shareMax],
+    ['CPU time', 'cpuMsPerLookup', shareMax],
+    ['CPU time of a labelled item', 'cpuMsPerItem', shareMax],
+    ['messages', 'messagesPerLookup', shareMax],
   ] as const;
   const ofRelease = Object.entries(other ?? {}).map(([name, value]) => [
     `release${name[0]!.toUpperCase()}${name.slice(1)}`,

@@ -176,7 +176,7 @@ async function startNode(
       envelopes: service,
       registry: { locate: (did) => known.get(did) },
     },
-    listener: { onEnvelope: ({ envelope }) => arrived(at, envelope.id) },
+    listener: { listNodes: () => [], onEnvelope: ({ envelope }) => arrived(at, envelope.id) },
   });
   const signer: Signer = { agent, name: undefined, key: agent };
   const content = contentFor(service.seal({ type: 'proposal', content: '' }, signer));

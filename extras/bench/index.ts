@@ -82,6 +82,15 @@ export const benches: Readonly<Record<string, Bench>> = {
       'calls and files on a slow line, against HTTP and another release; with --part, idle traffic and 1,000 simulated nodes',
     run: async (flags) => (await import('./links/index.ts')).runLinksBench(flags),
   },
+  crowd: {
+    about:
+      'a broadcast, a coalition, a vote and traces among 1,000 agents on three nodes, against 100 agents and NATS',
+    run: async (flags) => (await import('./crowd/index.ts')).runCrowdBench(flags),
+  },
+  start: {
+    about: "CPU time of a node's start, against bare libp2p, and of --help and --version",
+    run: async (flags) => (await import('./start.ts')).runStartBench(flags),
+  },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
     run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),

@@ -14,7 +14,8 @@ interface Server {
 }
 
 const clientCount = 32;
-const ratioMin = 2.5;
+/** Against 0.6.0. */
+const ratioMin = 1.5;
 
 export async function runOpenAiBench(init: AskBenchInit): Promise<BenchReport> {
   const { roundCount = 3, roundSize = 200, progress } = init;

@@ -1,4 +1,5 @@
 import { callsFeature } from '../../protocol/calls/index.ts';
+import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
@@ -24,6 +25,7 @@ const features = [
   'moderation',
   ballotTopicFeature,
   callsFeature,
+  crowdsFeature,
   directJobsFeature,
   learningFeature,
   longFeature,

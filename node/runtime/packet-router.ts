@@ -44,6 +44,7 @@ export class PacketRouter {
       case 'machine':
         return this.#routeToMachine(from, packet.machine, packet.body as JsonObject, bytes.length);
       case 'batch':
+        return this.#modules.delivery.gossip.admitDirect(from, packet);
       case 'bundle':
         return this.#core.countIgnored('packet', `${packet.packet}-sent-directly`);
     }
@@ -63,6 +64,8 @@ export class PacketRouter {
         return this.#modules.experience.admitEvidence(from, body);
       case 'dead-letters':
         return this.#modules.delivery.deadLetters.onPacket(from, body);
+      case 'batch-taken':
+        return this.#modules.delivery.gossip.direct.onConfirmed(from, String(body.id));
       case 'handover':
         return this.#modules.spaces.handover.onPacket(from, body);
       case 'attachments':

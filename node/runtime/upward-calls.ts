@@ -76,6 +76,11 @@ export class UpwardCalls
 
   // Delivery.
 
+  listNodes(): readonly NodeId[] {
+    const { capabilities } = this.#modules;
+    return capabilities.isDhtNeeded ? [] : capabilities.index.nodesUp();
+  }
+
   onEnvelope(message: SealedEnvelope): void {
     const { envelope, text } = message;
     const { core, messaging } = this.#modules;

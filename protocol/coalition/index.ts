@@ -19,7 +19,7 @@ export {
   type UnsignedOutcome,
   type WorkItem,
 } from './bodies.ts';
-export { chooseTeam, type TeamCandidate } from './choose-team.ts';
+export { chooseTeam, type TeamCandidate, teamSkillsMax } from './choose-team.ts';
 export { createMember } from './member.ts';
 export { memberBucket } from './member-state.ts';
 export type { MemberEffect, MemberInput } from './member-types.ts';

@@ -9,8 +9,8 @@ import { rosterMax } from './quorum.ts';
 
 /** The highest round that a message may name. Heuristic: with growing timeouts, the deadline comes long before. */
 export const roundMax = 10_000;
-/** Maximum length of a proposed value's canonical JSON, in UTF-16 code units. Sized for a result without its files. */
-export const valueLengthMax = 64 * 1024;
+/** The longest value as canonical JSON. A count of 256 ballots needs about 140,000 characters. Up to 0.6.0 it was 64 Ki. */
+export const valueLengthMax = 192 * 1024;
 /** Maximum number of justifying polkas in one message, lowest round first. Heuristic: each takes one failed round. */
 export const polkasMax = 32;
 

@@ -13,6 +13,7 @@ export {
   type Award,
   type Bid,
   type BidOffer,
+  bidsPerCallMax,
   type Cfp,
   contractBodies,
   type Partial,

@@ -523,7 +523,7 @@ class Agent(Handlers):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
                 refusal = None if voter else "it has no `on_ballot` handler"
-                spawn(answer_invitation(self._connection, message, refusal))
+                spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:
                 spawn(answer_ballot(self._connection, message, voter))
             case "invite" if space not in self._seats and (

@@ -82,7 +82,7 @@ class SkillCaller:
         worker = (
             await resolve(connection, options.to)
             if options.to
-            else (await find_by_meaning(connection, request.skill))[0]
+            else (await find_by_meaning(connection, request.skill, probe=True))[0]
         )
         if worker.skill is None:
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)

@@ -10,7 +10,7 @@ from .connection import Connection
 from .environment import is_own_environment, read_address, skill_tag
 from .instances import identity_of, is_addressed, one_per_agent
 from .typed import Skill, misuse, suggest
-from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message
+from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log
 
 Value = TypeVar("Value")
 
@@ -19,6 +19,10 @@ WAIT_SECONDS, POLL_SECONDS = 5, 0.1
 WATCHED_SECONDS, UNWATCHED_SECONDS = 30, 1
 SIMILARITY_MIN = 0.25
 BEST_SHARE = 2 / 3
+# The limits of one reply, as in protocol/crowds.ts. Replicas beyond the whole records come without their schemas.
+PAGE_ITEMS_MAX = 1000
+WHOLE_RECORDS_MAX = 100
+TAG_LENGTH_MAX = 64
 
 
 class HasDid(Protocol):
@@ -84,14 +88,19 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
     async def load() -> tuple[float, list[Replica]]:
         can_watch = "calls" in connection.features or None
         asked = {
-            "limit": 100,
             "similarityMin": 0,
             "filter": {"tags": [skill_tag(skill.name)], "without": [connection.did]},
         }
         for text in _describe_skill(skill):
-            found = await connection.request(type="query", what="discover", text=text, filter=asked, watch=can_watch)
+            found = await connection.request(
+                type="query", what="discover", text=text, filter=asked, limit=WHOLE_RECORDS_MAX, watch=can_watch
+            )
             if hits := [hit for item in found["items"] for hit in item["hits"]]:
                 break
+        if len(hits) == WHOLE_RECORDS_MAX:
+            best = {hit["agent"] for hit in hits}
+            [others] = await discover_all(connection, {**asked, "text": text})
+            hits += [hit for hit in others if hit["agent"] not in best]
         listed = {hit["agent"]: {"did": hit["agent"], "name": hit["agent"]} for hit in hits}
         listed.update((one["did"], one) for one in hits and await list_agents(connection, list(listed)))
         is_watched = can_watch and found.get("explain", {}).get("via") == "gossip"
@@ -100,11 +109,11 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
                 did,
                 listed[did]["name"],
                 record,
-                node == connection.node_did,
+                listed[did].get("node", node) == connection.node_did,
                 CALLS_TAG not in record["tags"],
                 listed[did],
             )
-            for did, node, record in ((hit["agent"], hit["node"], hit["record"]) for hit in hits)
+            for did, node, record in ((hit["agent"], hit.get("node"), hit["record"]) for hit in hits)
         ]
 
     read_at, reading = connection.directory.get(skill.name, (0, None))
@@ -121,17 +130,47 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
 
 
 def _describe_skill(skill: Skill[Any, Any]) -> tuple[str, str]:
-    """A record's vector includes its tags, so the second text finds a skill with an unlike description."""
+    """A node of 0.6.0 needs a similar text, and a record's vector includes its tags."""
     return skill.description, f"{skill_tag(skill.name)} {CALLS_TAG}"
 
 
 async def list_agents(connection: Connection, dids: list[str] | None = None) -> list[Message]:
-    found = await connection.request(type="query", what="agents", limit=1000, filter=dids and {"agents": dids})
-    return list(found["items"])
+    if dids and len(dids) > PAGE_ITEMS_MAX:
+        first = await list_agents(connection, dids[:PAGE_ITEMS_MAX])
+        return first + await list_agents(connection, dids[PAGE_ITEMS_MAX:])
+
+    agents: list[Message] = []
+    wanted: Message = {"agents": dids} if dids else {}
+    while True:
+        found = await connection.request(type="query", what="agents", limit=PAGE_ITEMS_MAX, filter=wanted)
+        agents += found["items"]
+        if "next" not in found.get("explain", {}):
+            return agents
+        wanted["after"] = found["explain"]["next"]
 
 
-async def find_by_meaning(connection: Connection, text: str, count: int = 1) -> list[Peer]:
-    found = await _poll(lambda: _search(connection, text), lambda some: len(some) >= count)
+async def discover_all(connection: Connection, asked: Message, **terms: Any) -> list[list[Message]]:
+    """All hits for each text. A node of 0.6.0 does not take the `terms` of a brief search."""
+    is_brief = "crowds" in connection.features
+    terms = {"brief": True, **terms} if is_brief else {"limit": PAGE_ITEMS_MAX}
+    found = await connection.request(type="query", what="discover", filter={**asked, **terms})
+
+    hits: list[list[Message]] = [item["hits"] for item in found["items"]]
+    if not found["complete"] or (not is_brief and PAGE_ITEMS_MAX in map(len, hits)):
+        log.warning("A search returned only the best of the agents that fit.")
+    return hits
+
+
+async def find_by_meaning(connection: Connection, text: str, count: int = 1, probe: bool = False) -> list[Peer]:
+    async def search() -> list[Peer]:
+        """The agents with a skill of exactly this name come first, whatever its description."""
+        may_be_name = text.split() == [text] and len(skill_tag(text)) <= TAG_LENGTH_MAX
+        named = await _search(connection, text, {"tags": [skill_tag(text)]}) if may_be_name else []
+        known = {one.identity or one.did for one in named}
+        similar = await _search(connection, text, probe=probe)
+        return named + [one for one in similar if (one.identity or one.did) not in known]
+
+    found = await _poll(search, lambda some: len(some) >= count)
     if len(found) < count:
         few = f"Only {len(found)} of {count} agents match" if found else "No agent matches"
         raise await _not_found(connection, f'{few} "{text}".', text)
@@ -190,12 +229,12 @@ async def _poll(read: Callable[[], Awaitable[Value]], is_enough: Callable[[Value
     return value
 
 
-async def _search(connection: Connection, text: str, wanted: Message | None = None) -> list[Peer]:
+async def _search(connection: Connection, text: str, wanted: Message | None = None, probe: bool = False) -> list[Peer]:
     """Each online agent once, the best first. With a filter, the similarity only ranks."""
-    asked = {"limit": 100, "similarityMin": SIMILARITY_MIN if wanted is None else 0}
+    asked = {"text": text, "similarityMin": SIMILARITY_MIN if wanted is None else 0}
     narrowed = {**(wanted or {}), "without": [connection.did]}
-    found = await connection.request(type="query", what="discover", text=text, filter={**asked, "filter": narrowed})
-    hits = [hit for item in found["items"] for hit in item["hits"]]
+    found = await discover_all(connection, {**asked, "filter": narrowed}, probe=probe)
+    hits = [hit for some in found for hit in some]
     if not hits:
         return []
     known = {
@@ -209,7 +248,7 @@ async def _search(connection: Connection, text: str, wanted: Message | None = No
     least = BEST_SHARE * max((hit["factors"]["similarity"] for hit in hits), default=0) if wanted is None else 0
     peers: dict[str, Peer] = {}
     for hit in (one for one in hits if one["factors"]["similarity"] >= least):
-        did, record = hit["agent"], hit["record"]
+        did, record = str(hit["agent"]), hit["record"]
         tags = [tag.split("~")[0] for tag in record.get("tags", [])]
         skill = hit["capability"] if f"skill:{hit['capability']}" in tags else None
         peer = Peer(did, known.get(did, {}).get("name", did), record["text"], skill, hit["score"], hit.get("identity"))

@@ -9,6 +9,7 @@ from typing import Any, Literal, get_args
 from .connection import Connection
 from .directory import SIMILARITY_MIN
 from .memory import Memory
+from .traces import TraceWatch
 from .typed import misuse
 from .wire import AmpError, Message, activity, log, now_ms, remember
 
@@ -17,7 +18,7 @@ Status = Literal["hypothesis", "fact", "disputed", "contested", "retracted"]
 # The other types belong to jobs and the answer cache.
 TYPES = ["fact", "hypothesis"]
 STANDING = [one for one in get_args(Status) if one != "retracted"]
-# Nodes send no events for traces.
+# A node pushes traces at most this often.
 SENSE_SECONDS = 1
 # The limits of crdt/traces/trace-view.ts.
 LOCATION_LENGTH_MAX = 160
@@ -238,12 +239,8 @@ async def watch_traces(
     connection: Connection, prefix: str, listener: Callable[[Trace], object], skips_old: bool
 ) -> None:
     """Reports each trace under `prefix` that has appeared or grown, until it is cancelled."""
-    old = await Traces(connection).sense(prefix) if skips_old else []
-    before = {(one.kind, one.location): one.amount for one in old}
-    while True:
-        now = await Traces(connection).sense(prefix)
-        for trace in now:
-            if trace.amount > before.get((trace.kind, trace.location), 0):
-                listener(trace)
-        before = {(one.kind, one.location): one.amount for one in now}
-        await asyncio.sleep(SENSE_SECONDS)
+
+    def report(one: Message) -> None:
+        listener(Trace(one["location"], one["kind"], one["amount"], one["authors"]))
+
+    await TraceWatch(connection, prefix, report, skips_old).run()

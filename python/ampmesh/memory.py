@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing import Any, Literal
 
 from .connection import Connection
+from .traces import sense_traces
 from .wire import AmpError, Message, new_id
 
 
@@ -47,4 +48,4 @@ class Memory:
 
     async def sense(self, location: str, prefix: bool = False) -> list[Message]:
         """The traces there, each with `location`, `kind`, `amount` and `authors`."""
-        return list((await self._request(type="sense", space=self._space, location=location, prefix=prefix))["traces"])
+        return await sense_traces(self._connection, self._space, location, prefix)

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from .connection import Connection
+from .directory import discover_all
 from .running import call
 from .serving import SkillHandler
 from .typed import misuse, read_input, read_label, suggest
@@ -192,9 +193,13 @@ class Bidder:
             return named
         if not text.strip() or not among:
             return None
-        [hits] = await discover(self._connection, [text], 100, similarity)
+        [hits] = await self._search_own([text], similarity)
         own = [hit["capability"] for hit in hits if hit["agent"] == self._connection.did]
         return next((one for id in own for one in among if one.id == id), None)
+
+    async def _search_own(self, texts: list[str], similarity: float, **terms: Message) -> list[list[Message]]:
+        asked = {"skills": [text[:500] for text in texts], "similarityMin": similarity}
+        return await discover_all(self._connection, asked, among=[self._connection.did], **terms)
 
     async def _is_meant(self, asked: Message) -> bool:
         """Whether the request names this agent, or a part of it fits this agent and no other twice as well."""
@@ -209,8 +214,9 @@ class Bidder:
                 return True
         parts = re.split(r"(?i)[,;\n]|[.?!]\s|\s(?:and|then|plus)\s", whole)
         texts = list(dict.fromkeys(one[:500] for one in [whole, *parts] if one.strip()))[:8]
+        rival = {"broadcast": asked["id"], "from": asked["from"]}
         delivered = asked.get("delivery", {}).get("similarity", 0)
-        for at, hits in enumerate(await discover(self._connection, texts, 100, self._threshold) if texts else []):
+        for at, hits in enumerate(await self._search_own(texts, self._threshold, rival=rival) if texts else []):
             near = [(hit["agent"], hit["factors"]["similarity"]) for hit in hits if hit["agent"] != asked["from"]]
             own = max([delivered if at == 0 else 0, *(share for agent, share in near if agent == did)])
             if own >= self._threshold and all(share <= 2 * own for _, share in near):

@@ -12,6 +12,9 @@ from .wire import AmpError, Message, activity, log, new_id, now_ms
 
 Rule = Literal["majority", "two-thirds", "unanimity", "weighted", "approval", "ranked", "byzantine"]
 
+# In a large space, the node then sends this agent no lists of members or voters.
+VOTE_ONLY = {"amp/vote-only": True}
+SECONDS_PER_VOTER = 0.02
 INVITATION_SECONDS = 3
 # Time after the deadline for the outcome to arrive.
 GRACE_SECONDS = 15
@@ -53,10 +56,10 @@ def is_vote_invitation(message: Message) -> bool:
     return message["type"] == "invite" and not {"thread", "terms", "reader"} & message.keys()
 
 
-async def answer_invitation(connection: Connection, invite: Message, refusal: str | None) -> None:
+async def answer_invitation(connection: Connection, invite: Message, refusal: str | None, is_vote_only: bool) -> None:
     head = {"to": invite["from"], "space": invite["space"]}
     if refusal is None:
-        await connection.send(type="accept", invitation=invite["id"], **head)
+        await connection.send(type="accept", invitation=invite["id"], ext=VOTE_ONLY if is_vote_only else None, **head)
     else:
         await connection.send(type="refuse", task=invite["id"], reason=refusal, **head)
 
@@ -174,9 +177,9 @@ async def _invite(connection: Connection, space: str, goal: str, voters: Sequenc
     connection.listeners.add(on_message)
     try:
         for did in voters:
-            await connection.send(type="invite", to=did, space=space, goal=goal)
+            await connection.send(type="invite", to=did, space=space, goal=goal, ext=VOTE_ONLY)
         with suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(answered.wait(), INVITATION_SECONDS)
+            await asyncio.wait_for(answered.wait(), INVITATION_SECONDS + SECONDS_PER_VOTER * len(voters))
     finally:
         connection.listeners.remove(on_message)
     return absent

@@ -344,7 +344,7 @@ export class GossipWorld {
   }
 }
 
-class PeerTransport implements GossipTransport {
+export class PeerTransport implements GossipTransport {
   readonly #world: GossipWorld;
   readonly #attached: Attached;
   #isStarted = false;

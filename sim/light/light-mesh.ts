@@ -8,7 +8,6 @@ import type { Did } from '../../protocol/brand.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import { planResendMs } from '../../protocol/delivery/retry.ts';
 import type { Refusal } from '../../protocol/errors.ts';
-import { limits } from '../../protocol/limits.ts';
 import { type EdgeMessageOf, isEdgeType } from '../../protocol/messages.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
@@ -191,7 +190,12 @@ export class LightMesh implements LightHost {
         min,
       } = to as { capability?: string; count?: number | 'all'; min?: number };
       if (capability === undefined) throw needsFullMode(`the address ${JSON.stringify(to)}`);
-      return this.#capabilities.find(capability, from, count === 'all' ? limits.receiversMax : count, min);
+      return this.#capabilities.find(
+        capability,
+        from,
+        count === 'all' ? Number.POSITIVE_INFINITY : count,
+        min,
+      );
     }
     if (space !== undefined) {
       const members = this.#membersOf(space, from);

@@ -2,6 +2,7 @@
 
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
+import { crowdsFeature } from '../../protocol/crowds.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
@@ -36,7 +37,7 @@ export class ProgramHost {
       witness,
       loop,
       module,
-      features: [callsFeature, directJobsFeature],
+      features: [callsFeature, crowdsFeature, directJobsFeature],
     });
     this.crashed = network.crashed;
     const { global } = module;

@@ -110,11 +110,7 @@ async function runOnWorkers(work: Work, workerCount: number, service?: SimModelS
     const thread = new RunThread(service);
     try {
       for (let task = work.next(); task !== undefined; task = work.next()) {
-        const answer = await thread.run(
-          task,
-          undefined,
-          (seconds) => seconds > 0 && work.running?.(task, seconds),
-        );
+        const answer = await thread.run(task, undefined, (seconds) => work.running?.(task, seconds));
         // Keep the caller's task object instead of the worker's copy.
         if ('result' in answer) work.finish({ task, result: answer.result });
         else work.fail({ task, what: answer.failure });

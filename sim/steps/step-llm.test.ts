@@ -150,3 +150,13 @@ test('a Python file and an LLM without a server are refused with advice that fit
   await refuse({ behaviour: 'model.py' }).toThrow(/Python file.*agent dev/);
   await refuse({ languageModels: { llm: { name: 'qwen3' } } }).toThrow(/no `url`.*mesh\/qwen3/);
 });
+
+test('an agent that is removed while it waits for the LLM does not act on the reply', async () => {
+  const duel = `await c.llm('I am ' + i); c.count('shots');
+    for (const other of c.agents.filter((one) => one !== this)) c.remove(other);`;
+  const farewell = `c.remove(); await c.llm('I am ' + i); c.count('shots');`;
+  const { runs, calls } = await study([duel, farewell], async () => answer('Fire'), { steps: 1 });
+
+  expect(runs.map(({ result }) => result.metrics.shots)).toEqual([1, 4]);
+  expect(calls).toHaveLength(8);
+});

@@ -43,6 +43,7 @@ interface Waiting {
 export class StepLlm {
   readonly #module: FreshModule;
   readonly #thinker: Thinker;
+  readonly #isAlive: (agent: number) => boolean;
   readonly #promises: PromiseRunner;
   /** The calls in their order. Those before {@link #next} are done. */
   #waiting: Waiting[] = [];
@@ -52,7 +53,8 @@ export class StepLlm {
   readonly #open = new Set<{ readonly agent: number; readonly handler: string }>();
   #isRunning = false;
 
-  constructor(module: FreshModule, thinker: Thinker) {
+  constructor(module: FreshModule, thinker: Thinker, isAlive: (agent: number) => boolean) {
+    this.#isAlive = isAlive;
     this.#module = module;
     this.#thinker = thinker;
     this.#promises = new PromiseRunner(module);
@@ -94,12 +96,15 @@ export class StepLlm {
     const { promise, resolve, reject } = this.#promises.Promise.withResolvers<unknown>();
     // Created now, so that its stack has the line of the call.
     const invalid = type && new this.#module.global.Error('');
+    // An agent that has removed itself may still finish its turn.
+    const wasAlive = this.#isAlive(agent);
     const attempt = (left: number): void => {
       if (++this.#callCount > runCallsMax)
         throw new RangeError(`A run can make ${runCallsMax} LLM calls. Check for replies that never end`);
       const thought = this.#thinker.ask(speaker, model, prompt, system, more);
       const resume = (): void => {
         const { text, isCutOff } = thought.finish();
+        if (wasAlive && !this.#isAlive(agent)) return this.#endTurn(agent);
         if (type === undefined) return resolve(text);
         const parsed = type.parse(text);
         thought.annotate({
@@ -133,6 +138,11 @@ export class StepLlm {
     [this.#waiting, this.#next] = [[], 0];
     for (const { agent, handler } of this.#open)
       this.#module.fail(agent, new Error(`\`${handler}\` waits for a promise that no LLM reply settles`));
+  }
+
+  /** The handlers of an agent that was removed while it waited never continue. */
+  #endTurn(agent: number): void {
+    for (const open of this.#open) if (open.agent === agent) this.#open.delete(open);
   }
 
   #enter(agent: number, call: () => void): void {

@@ -68,7 +68,7 @@ export class StepScheduler {
     const roster = new Roster(Object.keys(scenario.kinds ?? {}), realm.module.global.Array);
     figures.follow(roster);
     this.#init = init;
-    this.#llm = thinker && new StepLlm(realm.module, thinker);
+    this.#llm = thinker && new StepLlm(realm.module, thinker, (agent) => roster.agents[agent] !== undefined);
     this.#settings = [...settings];
     this.#stages = listStages(scenario);
     this.state = {

@@ -14,7 +14,7 @@ export interface AnswerAuthor {
 }
 
 /**
- * Lists the named agents, or the first 100 that the node knows. Agents whose capabilities the node lacks are omitted.
+ * Lists the named agents, or all that the node knows. Agents whose capabilities the node lacks are omitted.
  */
 export async function listMakers(agent: Agent, named?: readonly Did[]): Promise<readonly AnswerAuthor[]> {
   return (await agent.listAgents(named)).flatMap(readAuthor);
@@ -42,14 +42,17 @@ export async function describeEdit(
 
 /** What an answer depends on, read before its job begins. */
 export async function readMeshState(agent: Agent) {
-  const [before, shares] = await Promise.all([listMakers(agent), digestShares(agent)]);
-  return { at: Date.now(), before, shares };
+  const agents = await agent.listAgents();
+  return { at: Date.now(), before: agents.flatMap(readAuthor), shares: digestOwners(agents) };
 }
 
 /** A digest of the shared folders and their content. It is empty if there are none. */
 export async function digestShares(agent: Agent): Promise<string> {
-  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
-  const owners = (items as readonly AttachedAgent[]).filter(
+  return digestOwners(await agent.listAgents());
+}
+
+function digestOwners(agents: readonly AttachedAgent[]): string {
+  const owners = agents.filter(
     ({ isOnline, capabilities }) => isOnline && capabilities.includes(documentsCapability.text),
   );
   return digestOf(owners.map(({ did, versions }) => `${did} ${versions}`));

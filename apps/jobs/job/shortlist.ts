@@ -34,7 +34,8 @@ export interface Audience {
 
 export async function findAudience(agent: Agent, init: AskInit): Promise<Audience> {
   try {
-    const { items, explain } = await agent.query('agents');
+    const listed = await agent.askNode({ type: 'query', what: 'agents', limit: largeMeshMin });
+    const { items, explain } = listed as Awaited<ReturnType<Agent['query']>>;
     if (items.length < largeMeshMin) {
       const able = (items as readonly AttachedAgent[]).filter(
         ({ did, name, isOnline, capabilities }) =>

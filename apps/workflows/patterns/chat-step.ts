@@ -2,6 +2,7 @@
  * The `chat` step: a moderated discussion with five speaker selection modes and four end conditions. Its output is the
  * transcript.
  */
+import { discoverAll } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
@@ -36,13 +37,13 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
     turn: async () => listWaiting()[0],
     relevance: (part) =>
       journal.once(`${run.key}/${part}`, async () => {
-        const [near] = await agent.discover([oneLine(said.at(-1)?.text || text, 500).toWellFormed()], {
-          limit: 100,
-          similarityMin: 0,
-        });
         const members = await Promise.all(
           listWaiting().map((name) => findFitting(agent, { who: whoIs(name) })),
         );
+        const [near] = await discoverAll(agent, [oneLine(said.at(-1)?.text || text, 500).toWellFormed()], {
+          similarityMin: 0,
+          among: members.flatMap(([member]) => member?.did ?? []),
+        });
         return highest(
           members.map(
             ([member]) => near?.hits.find((hit) => hit.agent === member?.did)?.factors.similarity ?? 0,

@@ -21,6 +21,8 @@ const goals = [
   ['file.fileTimeOverHttp', atMost, 1.3],
   ['mesh5.idleBytesPerSecond', atMost, 2_000],
   ['mesh32.idleBytesPerSecond', atMost, 3_000],
+  ['search400.searchMsMedian', atMost, 1_000],
+  ['search400.partialSearchMsMedian', atMost, 3_500],
   ['thousand.foundAndCalledShare', atLeast, 0.95],
 ] as const;
 
@@ -46,6 +48,7 @@ export async function runLinksBench({ size, release, part, progress }: Flags): P
     mesh32: mesh(32),
     loss5: losses(5),
     loss32: losses(32),
+    search400: async () => [measureSearches(isTiny ? 20 : 400, isTiny ? 5 : 100, 3)],
     thousand: async () => [measureSearches(isTiny ? 20 : 1_000, isTiny ? 5 : 200, 2)],
   };
   const names = part?.split(',') ?? (isTiny ? ['busy', 'thousand'] : ['busy', 'file']);

@@ -1,6 +1,8 @@
 /** Searches among simulated nodes on three continents, most of them hidden, while some nodes fail. */
 
-import { medianOf } from '../../../analysis/statistics.ts';
+import { meanOf, medianOf } from '../../../analysis/statistics.ts';
+import { dot } from '../../../discovery/dht/bucket-keys.ts';
+import type { SearchAnswer } from '../../../discovery/query.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
 import { makeCapabilityText } from '../../../sim/discovery/capability-texts.ts';
@@ -16,9 +18,11 @@ const continentsMs = [
 ];
 const searchEveryMs = 300;
 
+const hitCount = 3;
+
 /**
  * Each search names the capability of one living agent. It counts if an agent with that capability comes first, and then
- * answers a question.
+ * answers a question. A second search uses every other word of it. Recall compares the hits with a scan of all agents.
  */
 export function measureSearches(nodeCount: number, searchCount: number, seed = 1) {
   const random = RandomStream.fromSeed(seed).split('searches');
@@ -48,19 +52,52 @@ export function measureSearches(nodeCount: number, searchCount: number, seed = 1
   const textOf = new Map(agents.map(({ did, index }) => [did, texts[index]]));
   const [questions, timesMs]: [string[], number[]] = [[], []];
   let deadCount = 0;
+  const { vectors } = world.places[0]!.peer!.capabilities;
+  const recalls = { whole: [] as number[], partial: [] as number[] };
+  const partialTimesMs: number[] = [];
+  const searched: { readonly asker: (typeof agents)[number]; readonly text: string }[] = [];
+
+  function recallOf(text: string, { skills }: SearchAnswer): number {
+    const similarityTo = (other: string) => dot(vectors.embed(text), vectors.embed(other));
+    const least = agents.map(({ index }) => similarityTo(texts[index]!)).sort((a, b) => b - a)[hitCount - 1]!;
+    const living = skills[0]!.hits.filter(({ agent }) => textOf.has(agent));
+    return living.filter(({ record }) => similarityTo(record.text) >= least).length / hitCount;
+  }
+
   for (let at = 0; at < searchCount; at++) {
     const [asker, wanted] = [agents[random.below(agents.length)]!, agents[random.below(agents.length)]!];
     const [text, startedAtMs] = [texts[wanted.index]!, world.nowMs];
     world.places[asker.home]!.peer!.capabilities.find(
-      { text, limit: 3 },
+      { text, limit: hitCount },
       asker.did as Did,
       undefined,
       (found) => {
         const to = found.skills[0]?.hits[0]?.agent;
         deadCount += Number(to !== undefined && !textOf.has(to) && to !== world.agents[0]!.did);
+        recalls.whole.push(recallOf(text, found));
         timesMs.push(world.nowMs - startedAtMs);
         if (textOf.get(to) === text)
           questions.push(asker.send({ type: 'question', to, content: 'Are you there?' }));
+      },
+    );
+    // Another node asks, which has no connections from the first search.
+    searched.push({ asker: agents[at % agents.length]!, text });
+    world.run(searchEveryMs);
+  }
+
+  for (const { asker, text: whole } of searched) {
+    const text = whole
+      .split(' ')
+      .filter((_, at) => at % 2 === 0)
+      .join(' ');
+    const startedAtMs = world.nowMs;
+    world.places[asker.home]!.peer!.capabilities.find(
+      { text, limit: hitCount },
+      asker.did as Did,
+      undefined,
+      (found) => {
+        recalls.partial.push(recallOf(text, found));
+        partialTimesMs.push(world.nowMs - startedAtMs);
       },
     );
     world.run(searchEveryMs);
@@ -72,5 +109,8 @@ export function measureSearches(nodeCount: number, searchCount: number, seed = 1
     foundAndCalledShare: questions.filter((id) => answered.has(id)).length / searchCount,
     deadFirstShare: deadCount / searchCount,
     searchMsMedian: medianOf(timesMs),
+    partialSearchMsMedian: medianOf(partialTimesMs),
+    recall: meanOf(recalls.whole),
+    partialRecall: meanOf(recalls.partial),
   };
 }

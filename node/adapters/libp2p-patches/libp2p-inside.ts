@@ -1,5 +1,5 @@
 /** Internals of libp2p that its public interfaces omit. `links.test.ts` fails if a libp2p upgrade changes one. */
-import type { Socket } from 'node:net';
+import { isIPv4, type Socket } from 'node:net';
 import type {
   Connection,
   DialOptions,
@@ -32,7 +32,11 @@ interface Reservations {
 
 interface ConnectionInside {
   /** The raw connection below the encryption layer. It emits an event for every chunk received. */
-  readonly maConn: EventTarget & { readonly socket?: Socket };
+  readonly maConn: EventTarget & {
+    readonly socket?: Socket;
+    /** In a closed mesh, the connection below the mesh key's encryption. */
+    readonly maConn?: { readonly socket?: Socket };
+  };
   /** Yamux has `ping`, and WebRTC has not. `activePing` is set while a ping is pending. */
   readonly muxer?: { ping?(): Promise<number>; getRTT?(): number; readonly activePing?: object };
 }
@@ -43,6 +47,14 @@ export function componentsOf(libp2p: Libp2p): Components {
 
 export function insideOf(connection: Connection): ConnectionInside {
   return connection as unknown as ConnectionInside;
+}
+
+/** The IPv4 address of a connection's other end. For one that was dialed by host name, only its TCP socket knows it. */
+export function remoteIp4Of(connection: Connection): string | undefined {
+  const { maConn } = insideOf(connection);
+  const named = /^\/ip4\/([^/]+)/.exec(connection.remoteAddr.toString())?.[1];
+  const address = named ?? (maConn.maConn ?? maConn).socket?.remoteAddress;
+  return address !== undefined && isIPv4(address) ? address : undefined;
 }
 
 /** Returns the peer ids of this node's gossipsub mesh peers. */

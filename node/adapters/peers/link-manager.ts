@@ -4,10 +4,10 @@ import type { NodeId } from '../../../protocol/brand.ts';
 import type { Clock, Rng, Store } from '../../../protocol/ports.ts';
 import type { RoundTrips } from '../../../protocol/travel-time.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
-import { gatherWrites } from '../libp2p-patches/libp2p-inside.ts';
+import { gatherWrites, remoteIp4Of } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId } from '../node-id.ts';
 import type { WebRtc } from '../webrtc.ts';
-import { ipOf, isLoopback } from './addresses.ts';
+import { isLoopback } from './addresses.ts';
 import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
@@ -111,9 +111,12 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
   /** Makes a node that others cannot dial a client of the DHT, and lets it use the STUN servers of its neighbours. */
   function followReachability(): void {
     const all = libp2p.getConnections();
-    const dialed = all.flatMap(({ direct, direction, remotePeer, remoteAddr }) => {
+    const dialed = all.flatMap((connection) => {
+      const { direct, direction, remotePeer, remoteAddr } = connection;
       const address = remoteAddr.toString();
-      return direct && !address.includes('/webrtc') ? { node: toNodeId(remotePeer), address, direction } : [];
+      return direct && !address.includes('/webrtc')
+        ? { node: toNodeId(remotePeer), address, direction, connection }
+        : [];
     });
     const callers = dialed.filter(
       ({ direction, address }) => direction === 'inbound' && !isLoopback(address),
@@ -125,8 +128,8 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     const helpers = neighbours.list().filter(({ features }) => stunPortOf(features) !== undefined);
     // Only the address of a connection is used, so a neighbour cannot direct this node at a third party.
     const learned = helpers.flatMap(({ node, features }) => {
-      const address = dialed.find((one) => one.node === node && one.address.startsWith('/ip4/'))?.address;
-      return address === undefined ? [] : `${ipOf(address)}:${stunPortOf(features)}`;
+      const [ip] = dialed.flatMap((one) => (one.node === node && remoteIp4Of(one.connection)) || []);
+      return ip === undefined ? [] : `${ip}:${stunPortOf(features)}`;
     });
     webRtc.servers = [...new Set([...init.stun, ...learned.slice(0, stunServersMax)])];
     const isNeeded = hidden || all.some(({ direct }) => !direct);

@@ -126,6 +126,8 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
   }
 
   function storeIfValid(known: KnownDecision, ballot: Ballot): void {
+    // Ballots are resent until the vote ends.
+    if (known.ballots.get(ballot.voter as Did)?.some(({ sig }) => sig === ballot.sig)) return;
     const { decision, hash } = known.opened;
     const isGood =
       checkBallot(decision, hash, ballot).ok &&

@@ -9,6 +9,7 @@
 
 import type { Did, MessageId, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import type { AgreementFile, Evidence } from '../../../protocol/consensus/index.ts';
+import { smallSpaceMax } from '../../../protocol/crowds.ts';
 import {
   ballotTopicMark,
   closeDecision,
@@ -21,6 +22,7 @@ import type { Draft, EdgeMessageOf, Envelope } from '../../../protocol/messages.
 import type { Attachment } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
+import { isVoteOnly } from '../delivery/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
 import { sendDecisionEvent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
@@ -271,7 +273,11 @@ export function createDecisionService(
     const { certificate: _, ...facts } = outcome;
     core.note({ kind: 'decided', ...facts, question: outcome.question.slice(0, 160) });
     core.turn.afterCommit(() => {
-      for (const agent of audience(known)) sendDecisionEvent(agent, { kind: 'decided', ...outcome });
+      const { asker, voters, space } = known.opened.decision;
+      for (const agent of audience(known)) {
+        const isBrief = voters.length > smallSpaceMax && agent.did !== asker && isVoteOnly(agent, space);
+        sendDecisionEvent(agent, { kind: 'decided', ...(isBrief ? facts : outcome) });
+      }
     });
     if (isAskerHere(known.opened)) publish(known, outcome);
   }

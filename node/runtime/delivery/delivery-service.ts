@@ -17,10 +17,11 @@ import { type Receipts, recordDomains } from '../../../protocol/records.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
-import type { PresenceModule } from '../presence/index.ts';
+import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import { AgentReceipts, type MessageFact } from './agent-receipts.ts';
 import { MailLog } from './mail-log.ts';
 import { receiptsGatherMs, TrafficMeter } from './traffic-meter.ts';
+import { abridgeVote, isLargeVote, isVoteOnly } from './vote-only.ts';
 
 export interface DeliveryServiceComponents {
   readonly core: PeerCore;
@@ -44,6 +45,9 @@ interface Waiting {
   readonly receipts: NodeReceipt[];
 }
 
+/** The latest large votes are kept parsed. An older one is delivered whole. */
+const largeVotesMax = 4;
+
 export class DeliveryService implements TimerOwner {
   readonly #parts: DeliveryServiceComponents;
   readonly #core: PeerCore;
@@ -55,6 +59,7 @@ export class DeliveryService implements TimerOwner {
   /** Before 0.6.0, a node passed on messages with `amp/express` before it stored them, if they were dated before this. */
   readonly #expressUntilMs: number;
   #isFlushDue = false;
+  #largeVotes: readonly SealedEnvelope[] | undefined;
   /** True while receipts for other nodes are being batched. A timer ends the batch. */
   #isGathering = false;
 
@@ -144,11 +149,27 @@ export class DeliveryService implements TimerOwner {
 
   #deliver(did: Did, mail: Mail, isRedelivered: boolean): void {
     const identity = this.#core.instances.find(mail.from)?.identity;
-    const known = identity === undefined ? mail.facts : { ...mail.facts, identity };
-    const facts = isRedelivered ? { ...known, redelivered: true } : known;
-    this.#parts.presence.local
-      .get(did)
-      ?.link?.send(facts === undefined ? mail.text : markDelivery(mail.text, facts), mail.id);
+    const agent = this.#parts.presence.local.get(did);
+    const abridged = this.#abridge(agent, mail);
+    const text = abridged ?? mail.text;
+
+    let { facts } = mail;
+    if (identity !== undefined) facts = { ...facts, identity };
+    if (isRedelivered) facts = { ...facts, redelivered: true };
+    if (abridged !== undefined) facts = { ...facts, abridged: true };
+    agent?.link?.send(facts === undefined ? text : markDelivery(text, facts), mail.id);
+  }
+
+  /** The mailbox keeps the whole message, which must stay valid if the agent moves to another node. */
+  #abridge(agent: LocalAgent | undefined, { text, receiver }: Mail): string | undefined {
+    if (agent?.link?.voteOnlySpaces === undefined) return undefined;
+    const vote = this.#largeVotes?.find((one) => one.text === text)?.envelope;
+    return vote && isVoteOnly(agent, vote.space) ? abridgeVote(vote, receiver) : undefined;
+  }
+
+  #watchForVotes(message: SealedEnvelope): void {
+    if (!isLargeVote(message.envelope, message.text) || this.#largeVotes?.includes(message)) return;
+    this.#largeVotes = [message, ...(this.#largeVotes ?? [])].slice(0, largeVotesMax);
   }
 
   #addMail(node: NodeId, mail: Mail): void {
@@ -236,7 +257,7 @@ export class DeliveryService implements TimerOwner {
   }
 
   #sendMails(node: NodeId, mails: Waiting['mails']): void {
-    for (const group of groupByBytes([...mails.values()])) {
+    for (const group of groupByBytes([...mails.values()].flatMap(splitReceivers))) {
       this.#pace.count('sent', this.#core.clock.nowMs());
       const senders = new Set(group.map(({ from }) => from));
       this.#core.transport.send(node, encodeMail(group, this.#parts.presence.attachments.textsOf(senders)));
@@ -291,6 +312,7 @@ export class DeliveryService implements TimerOwner {
   /** Send a local agent's message to these receivers. */
   submit(message: SealedEnvelope, receivers: readonly Did[]): void {
     const atMs = this.#core.clock.nowMs();
+    this.#watchForVotes(message);
     this.#watchForJobs(message, atMs);
     for (const receiver of receivers) {
       const node = this.#parts.presence.registry.locate(receiver)?.node as NodeId | undefined;
@@ -306,6 +328,7 @@ export class DeliveryService implements TimerOwner {
     { isKnown, facts }: Arrival,
   ): void {
     const atMs = this.#core.clock.nowMs();
+    this.#watchForVotes(message);
     this.#watchForJobs(message, atMs);
     if (senderNode !== this.#core.self) this.#pace.count('arrived', atMs);
     for (const receiver of receivers) {
@@ -353,6 +376,16 @@ export class DeliveryService implements TimerOwner {
 /** Appends the unsigned `delivery` field, which carries metadata from the node to its own agent. */
 export function markDelivery(text: string, facts: Readonly<Record<string, unknown>>): string {
   return `${text.slice(0, -1)},"delivery":${JSON.stringify(facts)}}`;
+}
+
+/** One item of a packet names a limited number of receivers. */
+function splitReceivers<Item extends { readonly to: Did[] }>(item: Item): Item[] {
+  const { receiversMax } = limits;
+  if (item.to.length <= receiversMax) return [item];
+  return [
+    { ...item, to: item.to.slice(0, receiversMax) },
+    ...splitReceivers({ ...item, to: item.to.slice(receiversMax) }),
+  ];
 }
 
 function groupByBytes<Item extends { readonly text: string }>(

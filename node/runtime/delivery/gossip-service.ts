@@ -15,6 +15,7 @@ import type { GossipVerdict } from '../../../protocol/ports.ts';
 import type { EnvelopeService, PeerCore, SealedEnvelope } from '../core/index.ts';
 import { encodeBatch, type PacketOf } from '../core/index.ts';
 import type { AttachmentService } from '../presence/index.ts';
+import { DirectBatches, directNodesMin, mayGoDirectly } from './direct-batches.ts';
 
 export interface GossipServiceComponents {
   readonly core: PeerCore;
@@ -26,6 +27,8 @@ export interface GossipServiceComponents {
   readonly listener: {
     /** Called with each verified envelope that another node published. */
     readonly onEnvelope: (message: SealedEnvelope) => void;
+    /** All running nodes, or none if the mesh is too large to know them. */
+    readonly listNodes: () => readonly NodeId[];
   };
 }
 
@@ -33,6 +36,9 @@ export class GossipService {
   readonly #parts: GossipServiceComponents;
   readonly #core: PeerCore;
   readonly #waiting = new CompactMap<string, SealedEnvelope[]>();
+  #direct: DirectBatches | undefined;
+  /** The latest messages that may arrive both directly and by gossip. */
+  readonly #seen = new CompactMap<string, true>();
 
   constructor(parts: GossipServiceComponents) {
     this.#parts = parts;
@@ -73,15 +79,35 @@ export class GossipService {
     this.#waiting.delete(topic);
     for (const group of groupBySize(queue)) {
       const authors = new Set(group.map((message) => message.envelope.from as Did));
-      this.#core.transport.publish(
-        topic,
-        encodeBatch(
-          this.#core.self,
-          group.map((message) => message.text),
-          this.#parts.presence.attachments.textsOf(authors),
-        ),
-      );
+      const texts = group.map((message) => message.text);
+      const bytes = encodeBatch(this.#core.self, texts, this.#parts.presence.attachments.textsOf(authors));
+      const nodes = group.every(({ envelope }) => mayGoDirectly(envelope))
+        ? this.#parts.listener.listNodes()
+        : [];
+      const isSent = nodes.length > directNodesMin && this.direct.send(group[0]!.envelope.id, bytes, nodes);
+      if (!isSent) this.#core.transport.publish(topic, bytes);
     }
+  }
+
+  get direct(): DirectBatches {
+    this.#direct ??= new DirectBatches(this.#core);
+    return this.#direct;
+  }
+
+  admitDirect(from: NodeId, batch: PacketOf<'batch'>): void {
+    const envelopes = batch.envelopes as unknown as readonly SealedEnvelope['envelope'][];
+    if (envelopes.length > 0 && envelopes.every(mayGoDirectly) && this.admitBatch(from, batch) === 'accept')
+      this.direct.confirm(from, envelopes[0]!.id);
+    else this.#core.countIgnored('packet', 'batch-sent-directly');
+  }
+
+  #isRepeat({ envelope }: SealedEnvelope): boolean {
+    if (!mayGoDirectly(envelope)) return false;
+    if (this.#seen.has(envelope.sig)) return true;
+
+    this.#seen.set(envelope.sig, true);
+    if (this.#seen.size > seenMax) this.#seen.delete(this.#seen.keys().next().value!);
+    return false;
   }
 
   /**
@@ -101,7 +127,7 @@ export class GossipService {
       if (!this.#isFrom(origin, message.value)) return 'ignore';
       opened.push(message.value);
     }
-    for (const message of opened) this.#parts.listener.onEnvelope(message);
+    for (const message of opened) if (!this.#isRepeat(message)) this.#parts.listener.onEnvelope(message);
     return 'accept';
   }
 
@@ -109,6 +135,8 @@ export class GossipService {
     return this.#parts.presence.registry.locate(message.envelope.from as Did)?.node === origin;
   }
 }
+
+const seenMax = 4_096;
 
 /** Error codes that follow from the bytes alone, regardless of local state. */
 const provable = new Set([

@@ -16,6 +16,7 @@ import {
   type SearchQuery,
   type Seeker,
   skillsOf,
+  skillTagOf,
 } from '../../../discovery/query.ts';
 import type { AgentStanding, SearchRequest } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
@@ -56,6 +57,8 @@ export interface SearchedIndexes {
   readonly isDhtNeeded: boolean;
 }
 
+type Embedded = Parameters<DenseService['queryVectors']>[1];
+
 /** Agents whose records are remembered from answers of the DHT. */
 const foundAgentsMax = 1_000;
 
@@ -64,6 +67,7 @@ export class CapabilitySearch {
   readonly #indexes: SearchedIndexes;
   /** Part of the seed of each query, so that two of one millisecond draw different samples. */
   #queryCount = 0;
+  readonly #embedding = new CompactMap<string, Embedded[]>();
   readonly #foundRecords = new CompactMap<Did, Map<string, CapabilityRecord>>();
 
   constructor(parts: CapabilitySearchComponents, indexes: SearchedIndexes) {
@@ -88,8 +92,7 @@ export class CapabilitySearch {
   ): Checked<void> {
     const { limit = queryDefaults.limit, filter = {} } = query;
     const { instances } = this.#parts.core;
-    const isLookup =
-      resourceTagOf(filter) !== undefined || filter.tags?.some((tag) => tag.startsWith('skill:'));
+    const isLookup = resourceTagOf(filter) !== undefined || skillTagOf(filter) !== undefined;
     const isAffected = (hit: Hit) => instances.find(hit.agent) !== undefined || !this.#isVisible(hit, viewer);
 
     const identify = (hit: Hit): Hit => {
@@ -117,7 +120,7 @@ export class CapabilitySearch {
       if (affected.every(({ hits }) => hits.length < limit)) return finish(answer);
 
       // These hits may have taken the places of other agents.
-      this.#findRecords({ ...query, limit: discoveryLimits.hitsMax }, viewer, via, finish);
+      this.#findRecords({ ...query, limit: Math.max(limit, discoveryLimits.hitsMax) }, viewer, via, finish);
     });
   }
 
@@ -160,13 +163,31 @@ export class CapabilitySearch {
         this.#rememberFound(answer);
         say(answer);
       };
-      dht?.ask(query, compose, vectors?.vectors);
+      dht?.ask(
+        { ...query, limit: query.limit && Math.min(query.limit, discoveryLimits.hitsMax) },
+        compose,
+        vectors?.vectors,
+      );
     };
     // DHT holders store vectors of the default embedding model only.
     if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace))
-      dense.queryVectors(skills.value, proceed);
+      this.#embedOnce(dense, skills.value, proceed);
     else proceed();
     return accept(undefined);
+  }
+
+  /** All agents that get a broadcast search for its text at once, before the model's cache has it. */
+  #embedOnce(dense: DenseService, texts: readonly string[], done: Embedded): void {
+    const key = JSON.stringify(texts);
+    const known = this.#embedding.get(key);
+    if (known !== undefined) return void known.push(done);
+
+    const waiting = [done];
+    this.#embedding.set(key, waiting);
+    dense.queryVectors(texts, (made) => {
+      this.#embedding.delete(key);
+      for (const one of waiting) one(made);
+    });
   }
 
   #requestFor(query: SearchQuery, viewer: Did): SearchRequest {

@@ -6,6 +6,7 @@
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import type { GossipIndexEffect } from '../../../discovery/gossip/gossip-index-io.ts';
 import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
+import { splitPrivateRecords } from '../../../discovery/gossip/private-records.ts';
 import { type IndexMessage, packEntry } from '../../../discovery/index-messages.ts';
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { isInAudience } from '../../../discovery/query.ts';
@@ -30,9 +31,6 @@ export interface AudienceIndexes {
 }
 
 type PrivateRecord = Extract<GossipIndexEffect, { type: 'send-private' }>;
-
-/** Private records that go to a newcomer of their audience at once: they fit into one message. */
-const privateRecordsMax = 8;
 
 export class RecordAudience {
   readonly #parts: RecordAudienceComponents;
@@ -119,8 +117,7 @@ export class RecordAudience {
     const spaces = this.#parts.spaces.membershipOf(agent);
     const records = own
       .filter(({ sealed: { body } }) => isInAudience(body, { agent, spaces }))
-      .slice(0, privateRecordsMax)
       .map((held) => packEntry(held.sealed, held.annex));
-    if (records.length > 0) this.#sendRecords(node, records);
+    for (const some of splitPrivateRecords(records)) this.#sendRecords(node, some);
   }
 }

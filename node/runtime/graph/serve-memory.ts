@@ -27,6 +27,7 @@ import { readShared } from './memory-shared.ts';
 import type { EditOutcome, MemorySpace } from './memory-space.ts';
 import type { createVouchers } from './memory-vouchers.ts';
 import type { createMemoryWatch } from './memory-watch.ts';
+import { serveTraces } from './serve-traces.ts';
 
 interface MemoryParts extends SemanticSearchComponents {
   readonly core: PeerCore;
@@ -47,9 +48,11 @@ const answersMax = 1_000;
 /** Creates the request handler. The handler returns false for a message that is not for the knowledge graph. */
 export function serveMemory(components: MemoryParts): (agent: LocalAgent, message: EdgeMessage) => boolean {
   const { core, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } = components;
+  const traces = serveTraces(components);
   return serve;
 
   function serve(agent: LocalAgent, message: EdgeMessage): boolean {
+    if (traces(agent, message)) return true;
     switch (message.type) {
       case 'claim':
       case 'attest':

@@ -36,6 +36,8 @@ export interface RecentMessageSources {
 export interface Found {
   readonly items: readonly unknown[];
   readonly explain?: unknown;
+  /** False if there are more items. @default true */
+  readonly complete?: boolean;
 }
 
 /** Another node's heartbeat names only its latest absent requesters, so older ones count as gone. */
@@ -52,13 +54,7 @@ export function answerQuery(
   const limit = Math.min(query.limit ?? 100, 1_000);
   switch (query.what as QueryKind) {
     case 'agents':
-      return accept({
-        items: listAgents(components, agent.did, selectAgents(components, query.filter?.agents))
-          .filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did))
-          .slice(0, limit),
-        // In a large mesh, agents of other nodes are found only through the DHT.
-        explain: { knowsAll: !components.capabilities.isDhtNeeded, travelMs: components.core.travelMs() },
-      });
+      return accept(pageAgents(components, agent, query, limit));
     case 'credential':
       return answerCredential(components, agent, query.filter);
     case 'identify':
@@ -76,14 +72,14 @@ export function answerQuery(
     case 'space':
       return showSpace(components, query);
     case 'quarantine':
-      return accept({ items: components.spaces.quarantined(query.filter?.space as SpaceId).slice(0, limit) });
+      return accept(cutAt(limit, components.spaces.quarantined(query.filter?.space as SpaceId)));
     case 'spaces': {
       const { spaces } = components;
       if (query.text === undefined) return accept({ items: spaces.list(agent.did) });
       return accept({ items: spaces.machine.isMember(query.text as SpaceId, agent.did) ? [query.text] : [] });
     }
     case 'mail':
-      return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });
+      return accept(cutAt(limit, components.delivery.mail.machine.list(agent.did)));
     case 'asks':
       // The lookup key is a hash of the whole request, so only a caller that knows the request can find it.
       return accept({
@@ -94,6 +90,35 @@ export function answerQuery(
     default:
       return refuse('AMP-1005', `There is no query "${query.what}".`, 'what');
   }
+}
+
+function cutAt<Item>(limit: number, items: readonly Item[]) {
+  return { items: items.slice(0, limit), complete: items.length <= limit };
+}
+
+/** Lists agents in the order of their DIDs. `explain.next` is the `filter.after` of the next page. */
+function pageAgents(parts: MessagingComponents, viewer: LocalAgent, { filter }: Query, limit: number): Found {
+  const after = typeof filter?.after === 'string' ? filter.after : '';
+  const visible = selectAgents(parts, filter?.agents).filter(
+    (one) => one.agent > after && isKnown(parts, one) && maySeeAgent(viewer.link?.access?.limits, one.agent),
+  );
+  const { items, complete } = cutAt(limit, visible);
+
+  return {
+    items: listAgents(parts, viewer.did, items),
+    complete,
+    explain: {
+      // In a large mesh, agents of other nodes are found only through the DHT.
+      knowsAll: complete && !parts.capabilities.isDhtNeeded,
+      travelMs: parts.core.travelMs(),
+      ...(!complete && { next: items.at(-1)?.agent }),
+    },
+  };
+}
+
+/** This node may have forgotten an agent of its own whose attachment record has not expired yet. */
+function isKnown({ core, presence }: MessagingComponents, { agent, node }: Attachment): boolean {
+  return node !== core.self || presence.local.get(agent as Did) !== undefined;
 }
 
 /**
@@ -158,19 +183,11 @@ export function listAgents(
 ): readonly Record<string, unknown>[] {
   const { capabilities, core } = parts;
   const { local } = parts.presence;
-  const records = new Map<string, CapabilityRecord[]>();
-  for (const { body } of capabilities.index.records()) {
-    const isVisible = body.audience === 'mesh' || body.audience.some((did) => did === viewer);
-    if (!isVisible || isUnlisted(body)) continue;
-    if (viewer !== undefined && !isInAnnouncedAudience(parts, viewer, body.tags)) continue;
-    const known = records.get(body.agent) ?? [];
-    known.push(body);
-    records.set(body.agent, known);
-  }
-  // This node has forgotten such an agent, although its attachment record has not expired yet.
-  const known = attachments.filter(
-    ({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined,
-  );
+  const isListed = (body: CapabilityRecord) =>
+    (body.audience === 'mesh' || body.audience.some((did) => did === viewer)) &&
+    !isUnlisted(body) &&
+    (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
+  const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
   const unconnectedMs = planTravelMs(roundTrips);
   return known.map(({ agent, node, name, at, expiresAt }) => {
@@ -180,7 +197,8 @@ export function listAgents(
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
     // Searches would otherwise report a removed machine's folders as offline.
     const isRemoved = node !== core.self && parts.tokens.admissions.of(node)?.admitted === false;
-    const offered = isRemoved ? [] : (records.get(agent) ?? []);
+    const records = isRemoved ? [] : capabilities.index.recordsOf(agent, 'arrival');
+    const offered = records.map(({ body }) => body).filter(isListed);
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     const instance = core.instances.find(agent);

@@ -3,6 +3,7 @@
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type CallFrame, isCallType } from '../../../protocol/calls/index.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
+import { smallSpaceMax } from '../../../protocol/crowds.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
 import type { Checked, ErrorCode, Refusal } from '../../../protocol/errors.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
@@ -14,6 +15,7 @@ import { hashObject } from '../../../protocol/signing.ts';
 import { type Moderated, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
+import { isVoteOnly } from '../delivery/index.ts';
 import type { AgentLink, LocalAgent } from '../presence/index.ts';
 import { aboutOf, reportRefusal, sendAccepted, sendError } from '../presence/index.ts';
 import { listAgents } from './agent-queries.ts';
@@ -118,6 +120,7 @@ export class AgentService {
   /** Handles a closed connection. `hasLeft` means that the agent closed it deliberately and will not resume it. */
   disconnect(agent: LocalAgent, link: AgentLink, hasLeft = false): void {
     this.#catchUp();
+    link.isClosed = true;
     if (agent.link !== link) return;
     agent.link = undefined;
     // An agent that has moved to another node takes its calls along.
@@ -308,7 +311,9 @@ export class AgentService {
   #sendMembership(space: SpaceId): void {
     const event = { kind: 'members', record: this.#parts.spaces.machine.members(space) };
     const text = JSON.stringify({ type: 'event', subscription: `space:${space}`, event });
-    for (const agent of this.#parts.spaces.localMembers(space)) agent.link?.send(text);
+    const isSmall = (event.record?.members.length ?? 0) <= smallSpaceMax;
+    for (const agent of this.#parts.spaces.localMembers(space))
+      if (isSmall || !isVoteOnly(agent, space)) agent.link?.send(text);
   }
 
   /** Handles a new space entry. `wasHeld` means that it was released from quarantine and has not been delivered yet. */

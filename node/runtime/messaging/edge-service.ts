@@ -11,6 +11,7 @@ import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { reportRefusal, sendDecisionEvent, sendError } from '../presence/index.ts';
 import { answerLater, answerQuery, type Found } from './agent-queries.ts';
+import { BriefSearch } from './brief-search.ts';
 import type { CallService } from './call-service.ts';
 import type { CommonsService } from './commons-service.ts';
 import type { MessagingComponents } from './messaging-components.ts';
@@ -44,6 +45,7 @@ export class EdgeService {
   readonly #parts: MessagingComponents;
   readonly #beside: EdgeServiceNeighbours;
   readonly #core: PeerCore;
+  #briefSearch: BriefSearch | undefined;
 
   constructor(parts: MessagingComponents, beside: EdgeServiceNeighbours) {
     this.#parts = parts;
@@ -147,10 +149,20 @@ export class EdgeService {
       agent.link?.send(JSON.stringify({ type: 'found', request, what, complete: true, ...found }));
     const done =
       what === 'discover'
-        ? answerLater(this.#parts, agent, query, say)
+        ? this.#discover(agent, query, say)
         : answerQuery(this.#parts, this.#beside, agent, query);
     if (!done.ok) return sendError(agent, done.refusal, request);
     if (done.value !== undefined) say(done.value);
+  }
+
+  #discover(
+    agent: LocalAgent,
+    query: EdgeMessageOf<'query'>,
+    done: (found: Found) => void,
+  ): Checked<undefined> {
+    if (query.filter?.brief === undefined) return answerLater(this.#parts, agent, query, done);
+    this.#briefSearch ??= new BriefSearch(this.#parts);
+    return this.#briefSearch.answer(agent, query, done);
   }
 
   /** Acknowledges a vote or decision request, so that an agent knows whether to resend it after reconnecting. */

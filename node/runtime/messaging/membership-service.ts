@@ -3,16 +3,19 @@
  * and `dissolve` closes the space. The owner's node writes each change as a new version of the membership record.
  */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { smallSpaceMax } from '../../../protocol/crowds.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
+import { isVoteOnly } from '../delivery/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { invitesBucket } from '../spaces/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 
+type Member = Members['members'][number];
 type Invitation = Extract<Draft, { type: 'invite' }>;
 
 /** The stored value of a read-only invitation. Other invitations store their timestamp. */
@@ -26,6 +29,9 @@ export class MembershipService {
   readonly #permissions: PermissionService;
   /** An owner that has lost its node sends its invitations again, and their acceptances may be here first. */
   #earlyAccepts: Map<string, Envelope> | undefined;
+
+  /** By space: the agents that join it at the end of this turn. */
+  #joining: Map<SpaceId, Map<string, Member>> | undefined;
 
   constructor(parts: MessagingComponents, permissions: PermissionService) {
     this.#parts = parts;
@@ -83,9 +89,28 @@ export class MembershipService {
       ...(envelope.name === undefined ? {} : { name: envelope.name }),
       ...(invited === readerInvite ? { reader: true } : {}),
     };
-    this.#parts.handover.changeMembers(space, owner, (members) => ({
-      members: [...members.members, joined],
-    }));
+    const size = this.#parts.spaces.machine.members(space)?.members.length ?? 0;
+    // Other owners expect the new record before the acceptance.
+    if (size <= smallSpaceMax || !isVoteOnly(owner, space)) this.#add(space, owner, [joined]);
+    else this.#addWithOthers(space, owner, joined);
+  }
+
+  #add(space: SpaceId, owner: LocalAgent, joined: readonly Member[]): void {
+    this.#parts.handover.changeMembers(space, owner, ({ members }) => ({ members: [...members, ...joined] }));
+  }
+
+  /** Each version lists all members, so those that join a large space in one turn share a version. */
+  #addWithOthers(space: SpaceId, owner: LocalAgent, joined: Member): void {
+    this.#joining ??= new Map();
+    const known = this.#joining.get(space);
+    if (known !== undefined) return void known.set(joined.agent, joined);
+
+    const batch = new Map([[joined.agent, joined]]);
+    this.#joining.set(space, batch);
+    this.#core.turn.beforeCommit(() => {
+      this.#joining?.delete(space);
+      this.#add(space, owner, [...batch.values()]);
+    });
   }
 
   /** Updates the membership record when a `leave` or `dissolve` entry arrives. */

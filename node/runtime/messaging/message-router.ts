@@ -1,5 +1,6 @@
 /** Routes a local agent's message to named agents, to agents with a capability, to a space or to the whole mesh. */
 
+import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { SearchQuery } from '../../../discovery/query.ts';
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -9,6 +10,7 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
+import { isLargeVote, noteVoteOnly } from '../delivery/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { renderError, sendAccepted, sendError } from '../presence/index.ts';
 import { findUnfitInput } from '../reputation/index.ts';
@@ -61,6 +63,7 @@ export class MessageRouter {
     if (!needs.ok) return sendError(agent, needs.refusal, envelope.id);
     this.#core.trail.saw(envelope, 'sent');
     this.#warnOfUnknownReferences(agent, envelope);
+    noteVoteOnly(agent, envelope);
     const space =
       envelope.space ??
       (typeof envelope.to === 'object' && 'space' in envelope.to ? envelope.to.space : undefined);
@@ -138,20 +141,22 @@ export class MessageRouter {
     to: Extract<Envelope['to'], { capability: string }>,
     needs: SearchQuery['filter'],
   ): void {
-    const limit = to.count === 'all' ? limits.receiversMax : (to.count ?? 1);
+    const limit = to.count === 'all' ? Number.POSITIVE_INFINITY : (to.count ?? 1);
     const query = {
       text: to.capability,
+      probe: true,
       filter: { ...needs, without: [agent.did] },
-      limit: Math.min(100, limit * 4),
+      limit: Math.min(discoveryLimits.recordsMax, limit * 4),
     };
     const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
     this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
       // An explicit threshold is used as given. The default threshold is calibrated per capability.
       const isDefault = to.min === undefined && min === wakeThresholdDefault;
       const hits = answer.skills.flatMap((skill) => skill.hits).filter((hit) => hit.isFit || !isDefault);
+      const fitting = new Set(hits.map((hit) => hit.agent));
       const receivers = answer.agents
         .map((found) => found.agent)
-        .filter((found) => hits.some((hit) => hit.agent === found))
+        .filter((found) => fitting.has(found))
         .slice(0, limit);
       if (receivers.length > 0) this.#sendTo(agent, message, receivers);
       else this.#reportNoMatch(agent, message, { ...to, min, query });
@@ -215,7 +220,16 @@ export class MessageRouter {
     for (const did of receivers.value)
       if (this.#parts.presence.local.get(did) !== undefined)
         this.#core.replay.add(`${agent.did} ${id} ${did}`, message.text, at);
-    this.#parts.delivery.mail.submit(message, receivers.value);
+    const isLarge = isLargeVote(message.envelope, message.text);
+    this.#parts.delivery.mail.submit(message, isLarge ? this.#oncePerNode(receivers.value) : receivers.value);
+  }
+
+  /** A node passes a new entry to all its members. A copy for each of them would fill the outbox. */
+  #oncePerNode(receivers: readonly Did[]): readonly Did[] {
+    const byNode = Map.groupBy(receivers, (did) => this.#parts.presence.registry.locate(did)?.node);
+    return [...byNode].flatMap(([node, dids]) =>
+      node === undefined || node === this.#core.self ? dids : dids[0]!,
+    );
   }
 
   /** Returns the other members of the space, or an error if the agent may not post there. */

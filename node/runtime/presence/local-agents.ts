@@ -34,6 +34,9 @@ export interface AgentLink {
   readonly address?: string;
   /** The agent runs on this node's host, so its death closes the connection at once. @default false */
   readonly isSameHost?: boolean;
+  /** The spaces that the agent has joined only to vote. */
+  voteOnlySpaces?: Set<string>;
+  isClosed?: boolean;
 }
 
 /** Sends a message on behalf of a local agent, as if the agent had sent it. */

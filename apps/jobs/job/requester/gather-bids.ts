@@ -58,7 +58,14 @@ export async function gatherBids(
       },
     };
   });
-  const [fits, ...replies] = await Promise.all([findFits(agent, init), ...offered]);
+  const [fits, ...replies] = await Promise.all([
+    findFits(
+      agent,
+      init,
+      bidders.map(({ did }) => did),
+    ),
+    ...offered,
+  ]);
   const offers = replies.filter((reply) => typeof reply === 'object');
   if (replies.includes('by-mail') || offers.length < Math.max(1, countNeededBids(init))) return undefined;
   return offers.map((offer) => {

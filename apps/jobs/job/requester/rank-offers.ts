@@ -1,6 +1,7 @@
 /** Ranks competing offers by the selection policy, which the requester's node applies to its records. */
 
 import type { Agent } from '../../../../client/connection/index.ts';
+import { discoverAll } from '../../../../client/internal.ts';
 import { listSubrequests } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
@@ -20,28 +21,38 @@ import { type AskInit, searchText } from './ask-types.ts';
 
 type Rival = Pick<JobOffer, 'agent' | 'name' | 'confidence' | 'provides' | 'suffices'>;
 
-/** The most hits of one discovery query, and the most texts in it. */
-const [hitsMax, searchedMax] = [100, 8];
+/** The most texts in one discovery query. */
+const searchedMax = 8;
 /** The most candidates of one query. */
 const candidatesMax = 1_000;
 
 /** Turns the offers of LLM agents into bids, each with its fit. They are not ranked yet. */
 export async function listBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]): Promise<TeamBid[]> {
   if (offers.length === 0) return [];
-  const fits = offers.every(({ isGathered }) => isGathered) ? undefined : await findFits(agent, init);
+  const fits = offers.every(({ isGathered }) => isGathered)
+    ? undefined
+    : await findFits(
+        agent,
+        init,
+        offers.map((offer) => offer.agent),
+      );
+  if (offers.length > candidatesMax)
+    init.onProblem?.(new Error(`Only the first ${candidatesMax} of ${offers.length} bids are ranked.`));
   return offers.slice(0, candidatesMax).map((offer) => toBid(offer, fits?.get(offer.agent)));
 }
 
 /** The similarity of each agent's capabilities to the request or to one of its parts. */
-export async function findFits(agent: Agent, init: AskInit): Promise<ReadonlyMap<Did, number>> {
+export async function findFits(
+  agent: Agent,
+  init: AskInit,
+  among: readonly Did[],
+): Promise<ReadonlyMap<Did, number>> {
   const whole = searchText(init);
   const texts = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
-  const found = await agent
-    .discover(texts, { limit: hitsMax, similarityMin: 0, eachInstance: true })
-    .catch((problem: unknown) => {
-      init.onProblem?.(problem);
-      return [];
-    });
+  const found = await discoverAll(agent, texts, { similarityMin: 0, among }).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return [];
+  });
   const best = new Map<Did, number>();
   for (const { agent: did, factors } of found.flatMap(({ hits }) => hits))
     best.set(did, Math.max(factors.similarity, best.get(did) ?? 0));
