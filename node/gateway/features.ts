@@ -1,4 +1,4 @@
-import { callsFeature } from '../../protocol/calls/index.ts';
+import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
@@ -26,6 +26,7 @@ const features = [
   ballotTopicFeature,
   callsFeature,
   crowdsFeature,
+  stepsFeature,
   directJobsFeature,
   learningFeature,
   longFeature,
