@@ -23,7 +23,8 @@ function selectByPairs(history: TeamHistory, weight: number): SelectionPolicy {
     const alone = selectAgents(candidates);
     const lead = alone.indexOf(Math.max(...alone));
     const paired = candidates.map(
-      ({ name }, at) => alone[at]! * (1 + weight * history.synergy(kind, candidates[lead]!.name as Did, name as Did, 0)),
+      ({ name }, at) =>
+        alone[at]! * (1 + weight * history.synergy(kind, candidates[lead]!.name as Did, name as Did, 0)),
     );
     return paired.with(lead, Math.max(...paired) * 1.001);
   };
