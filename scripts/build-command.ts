@@ -1,6 +1,6 @@
 /**
  * Builds the programs into few JavaScript files, so that a command starts quickly. The published package leaves out the
- * libraries that face the network or parse files, which users must be able to audit and update.
+ * libraries that accept connections or parse files, which users must be able to audit and update.
  */
 
 import {
@@ -57,7 +57,8 @@ const programs = [
 
 /** Loaded only when chosen, from the user's own installation. */
 const external = [
-  'quickjs-emscripten',
+  'quickjs-emscripten-core',
+  '@jitl/quickjs-wasmfile-release-sync',
   '@duckdb/node-api',
   'node-datachannel',
   '@huggingface/transformers',
@@ -78,8 +79,11 @@ const leaveOutDependencies: Plugin = {
     const { dependencies = {} } = readPackageInfo();
     hooks.onResolve({ filter: /^[@a-z]/ }, ({ path, importer }) => {
       const name = /^(@[^/]+\/)?[^/]+/.exec(path)![0];
-      // The bundled WebRTC transport must share its libp2p classes with the installed node.
-      const isShared = !importer.includes('node_modules') || /^@(libp2p|multiformats)\//.test(name);
+      // The bundled WebRTC transport must share its libp2p classes with the installed node, and the bundled SDKs
+      // their sockets and the OpenTelemetry API.
+      const isShared =
+        !importer.includes('node_modules') ||
+        /^(@(libp2p|multiformats|opentelemetry)\/|undici$|ws$)/.test(name);
       const isLeftOut = name in dependencies && !alsoBundled.test(name) && isShared;
       // Without side effects, an import that a program does not use is dropped.
       return isLeftOut ? { path, external: true, sideEffects: false } : undefined;

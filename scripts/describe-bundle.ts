@@ -47,7 +47,9 @@ function readLibrary(folder: string): Library {
   const own = files.map(read).join('\n\n').trim();
   // A file this short only links to its licence.
   const isMit = own.length < 300 && /\bMIT\b/.test(license);
-  const text = isMit ? `${own}\n\n${writeMitLicence(name)}`.trim() : own;
+  const isApache = own.length < 300 && license === 'Apache-2.0';
+  const terms = isMit ? writeMitLicence(name) : isApache ? writeApacheLicence(name) : '';
+  const text = `${own}\n\n${terms}`.trim();
   return { name, version, license: license ?? licenses?.[0]?.type, text };
 }
 
@@ -55,4 +57,10 @@ function readLibrary(folder: string): Library {
 function writeMitLicence(name: string): string {
   const copy = readFileSync(new URL('../node_modules/commander/LICENSE', import.meta.url), 'utf8');
   return `Copyright (c) the authors of ${name}\n\n${copy.slice(copy.indexOf('Permission is hereby granted')).trim()}`;
+}
+
+/** The same for the licence that this project has too. */
+function writeApacheLicence(name: string): string {
+  const [terms] = readFileSync(new URL('../LICENSE', import.meta.url), 'utf8').split('END OF TERMS');
+  return `Copyright (c) the authors of ${name}\n\n${terms!.trim()}`;
 }

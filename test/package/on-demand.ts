@@ -105,7 +105,7 @@ async function expectImportsLoad(installed: string): Promise<void> {
   const optional = Object.keys(peerDependencies);
   const names = [...new Set(imports.map(([, name]) => name!))].filter((name) => !optional.includes(name));
   expect(names).toEqual(
-    expect.arrayContaining(['libp2p', 'express', 'ws', '@ai-sdk/anthropic', 'htmlparser2']),
+    expect.arrayContaining(['libp2p', 'express', 'ws', '@modelcontextprotocol/server', 'htmlparser2']),
   );
   const webRtc = globSync('dist/chunks/*.js', { cwd: installed })
     .filter((file) => readFileSync(join(installed, file), 'utf8').includes('/webrtc-signaling/'))
@@ -116,7 +116,9 @@ async function expectImportsLoad(installed: string): Promise<void> {
 
   const { components } = JSON.parse(readFileSync(join(installed, 'dist/sbom.cdx.json'), 'utf8'));
   const bundled = components.map(({ name }: { name: string }) => name);
-  expect(bundled).toEqual(expect.arrayContaining(['preact', '@fontsource-variable/inter', 'commander']));
+  expect(bundled).toEqual(
+    expect.arrayContaining(['preact', '@fontsource-variable/inter', 'commander', '@ai-sdk/anthropic']),
+  );
   // Installed, the WebRTC transport would bring React Native along.
   const isOfWebRtc = (name: string) => /^@libp2p\/(webrtc|keychain|noise)$/.test(name);
   expect(

@@ -3,7 +3,13 @@
  * with the program, so no handle is freed.
  */
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import { newQuickJSWASMModule, newVariant, type QuickJSHandle, RELEASE_SYNC } from 'quickjs-emscripten';
+import releaseSync from '@jitl/quickjs-wasmfile-release-sync';
+import {
+  newQuickJSWASMModuleFromVariant,
+  newVariant,
+  type QuickJSHandle,
+  type QuickJSSyncVariant,
+} from 'quickjs-emscripten-core';
 
 export interface SandboxStart {
   readonly code: string;
@@ -25,7 +31,9 @@ const pageBytes = 65_536;
 
 // The limit is that of the WebAssembly memory, which holds whatever the engine counts or not.
 const wasmMemory = new WebAssembly.Memory({ initial: 256, maximum: memoryBytes / pageBytes });
-const engine = await newQuickJSWASMModule(newVariant(RELEASE_SYNC, { wasmMemory }));
+// The package's types describe its CommonJS build.
+const variant = releaseSync as unknown as QuickJSSyncVariant;
+const engine = await newQuickJSWASMModuleFromVariant(newVariant(variant, { wasmMemory }));
 const runtime = engine.newRuntime({ maxStackSizeBytes: 256 * 1024 });
 const context = runtime.newContext();
 let sinceMs = performance.now();
