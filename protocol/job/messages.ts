@@ -8,6 +8,7 @@
 import * as z from 'zod';
 import { toCanonicalJson } from '../canonical.ts';
 import { didField } from '../contract-net/bodies.ts';
+import { compileIfHot } from '../decode.ts';
 
 import {
   briefSchema,
@@ -316,7 +317,9 @@ export function readJobMessage({
 /** Parses each field alone, so that one invalid field does not hide the others. */
 export function readFields<Schema extends z.ZodObject>(schema: Schema, value: object = {}): z.infer<Schema> {
   const fields = Object.entries(value).flatMap(([key, field]) => {
-    const read = Object.hasOwn(schema.shape, key) ? schema.shape[key].safeParse(field) : undefined;
+    const read = Object.hasOwn(schema.shape, key)
+      ? compileIfHot(schema.shape[key]).safeParse(field)
+      : undefined;
     return read?.success ? [[key, read.data]] : [];
   });
   return Object.fromEntries(fields);

@@ -63,6 +63,13 @@ export function findByWords(
   limit = candidatesMax,
 ): readonly number[] {
   if (match === '') return [];
+  // The search for amendments repeats its queries for every question about a document.
+  if (scope === undefined)
+    return db.remember(`words ${limit} ${match}`, () => rankMatches(db, match, scope, limit));
+  return rankMatches(db, match, scope, limit);
+}
+
+function rankMatches(db: PassageIndex['db'], match: string, scope: Scope, limit: number): readonly number[] {
   const rows = db.iterate<{ id: number; wording: number }>(
     `SELECT id, wording FROM words CROSS JOIN passages ON id = words.rowid
      WHERE words MATCH ?1 AND ${inScope} ORDER BY bm25(words) LIMIT ${rankedMatchesMax}`,
