@@ -3,6 +3,7 @@
  * (`protocol/travel-time.ts`). The wait ends as soon as all have replied, and names those that have not.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { crowdDelayMs } from '../../protocol/crowds.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from './agent-types.ts';
 import type { AttachedAgent } from './queries.ts';
@@ -39,17 +40,21 @@ export class Replies {
   readonly #agent: Agent;
   readonly #open: Set<Did>;
   readonly #startedAtMs = Date.now();
+  readonly #expectedCount: number;
+  #repliedAtMs = 0;
   #wake: (() => void) | undefined;
 
   /** The time counts from now. Create it before sending the request. */
   constructor(agent: Agent, expected: readonly Did[]) {
     this.#agent = agent;
     this.#open = new Set(expected);
+    this.#expectedCount = expected.length;
   }
 
   /** Records a reply. Returns false if the agent was not expected, or has replied before. */
   add(from: Did): boolean {
     if (!this.#open.delete(from)) return false;
+    this.#repliedAtMs = Date.now();
     this.#wake?.();
     return true;
   }
@@ -74,6 +79,14 @@ export class Replies {
     // The node is asked only if somebody is slow.
     await until(() => 0);
     if (hasOthers || this.#open.size > 0) await until(await findTravel(this.#agent, [...this.#open]));
+  }
+
+  /** Like {@link wait}. A crowd gets longer, and is waited for as long as its replies keep arriving. */
+  async waitForCrowd(workMs: number): Promise<void> {
+    const delayMs = crowdDelayMs(this.#expectedCount);
+    await this.wait(workMs + delayMs);
+    while (delayMs > 0 && this.#open.size > 0 && Date.now() < this.#repliedAtMs + workMs)
+      await this.wait(this.#repliedAtMs + workMs - this.#startedAtMs);
   }
 
   /** Names the agents that have not replied, of all or of `among`. */

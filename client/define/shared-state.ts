@@ -42,14 +42,14 @@ export const traceLocation = z
     '"*" is not a wildcard. A prefix such as "rooms/" matches all that starts with it',
   );
 
-const depositShape = {
+const depositOptions = z.strictObject({
   kind: z
     .string()
     .regex(/^[a-z0-9-]{1,32}$/, 'expected up to 32 lower-case letters, digits and "-"')
     .optional(),
   amount: z.number().min(-traceAmountMax).max(traceAmountMax).optional(),
   halfLifeMs: z.int().min(halfLifeMinMs).max(halfLifeMaxMs).optional(),
-};
+});
 
 function toClaim({ id, author, body, status, support, dispute, lacks, similarity }: Known): GraphClaim {
   const { text, subject, predicate, value } = body;
@@ -143,8 +143,10 @@ export function openTraces(
   return {
     async deposit(location, init = {}) {
       if (typeof location !== 'string') fail('`traces.deposit` takes a location, and then its options.');
-      checkOptions('traces.deposit', { location }, { location: traceLocation });
-      checkOptions('traces.deposit', init, depositShape);
+      // `checkOptions` builds a schema, which costs more than the deposit, so it only words the error.
+      if (!traceLocation.safeParse(location).success)
+        checkOptions('traces.deposit', { location }, { location: traceLocation });
+      if (!depositOptions.safeParse(init).success) checkOptions('traces.deposit', init, depositOptions.shape);
       const { kind = 'attention', amount = 1, halfLifeMs = 3_600_000 } = init;
       await whenUp(agent, signal);
       // Taking back a deposit that has faded a little is no mistake.
@@ -156,7 +158,8 @@ export function openTraces(
       note(`leaves a trace at ${location}: ${kind} ${amount}`);
     },
     async sense(prefix) {
-      if (prefix !== '') checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
+      if (prefix !== '' && !traceLocation.safeParse(prefix).success)
+        checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
       const traces = await readSurely(agent, signal, () => senseTraces(agent, space, prefix, true));
       if (traces.isCut) hint(cutHint);
       return traces.filter(({ amount }) => amount > 0).sort((a, b) => b.amount - a.amount);

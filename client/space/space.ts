@@ -9,7 +9,6 @@ import {
   digestedTypes,
   referencesOf,
 } from '../../protocol/context/index.ts';
-import { crowdDelayMs } from '../../protocol/crowds.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import { compareEntries, type JobView, viewJob } from '../../protocol/job/job-view.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';
@@ -265,7 +264,7 @@ export async function connectSpace(
     if (message.type === 'accept' || message.type === 'refuse') replies.add(message.from as Did);
   });
   await Promise.all(invited.map((did) => inviteTo(agent, id, did, init)));
-  await replies.wait(init.acceptMs ?? 3_000 + crowdDelayMs(invited.length));
+  await (init.acceptMs === undefined ? replies.waitForCrowd(3_000) : replies.wait(init.acceptMs));
   ending();
   for (const did of invited) if (!accepted.has(did) && !refused.has(did)) refused.set(did, 'no-answer');
   const silent = invited.filter((did) => refused.get(did) === 'no-answer');

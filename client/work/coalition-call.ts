@@ -124,7 +124,7 @@ export async function gatherBids(
     }
   });
   voice.say(asked, { type: 'cfp', body: writeCall(call, asked) });
-  await replies.wait(allowFor(call, asked));
+  await replies.waitForCrowd(call.bidMs);
   const first = replies;
 
   const open = call.skills.filter((skill) => !bids.some(({ offer }) => offer.skills.includes(skill)));
@@ -132,14 +132,12 @@ export async function gatherBids(
   replies = new Replies(agent, reserves);
   if (reserves.length > 0) {
     voice.say(reserves, { type: 'cfp', body: writeCall(call, reserves) });
-    await replies.wait(allowFor(call, reserves));
+    await replies.waitForCrowd(call.bidMs);
   }
 
   ending();
   return { bids, missing: [...(await first.listMissing()), ...(await replies.listMissing())] };
 }
-
-const allowFor = ({ bidMs }: TeamCall, asked: readonly Did[]) => bidMs + crowdDelayMs(asked.length);
 
 function writeCall(call: TeamCall, asked: readonly Did[]): Cfp {
   return {
@@ -151,7 +149,7 @@ function writeCall(call: TeamCall, asked: readonly Did[]): Cfp {
     minConfidence: call.minConfidence,
     team: call.sizeMax,
     bidsMax,
-    deadlineAt: Date.now() + allowFor(call, asked) + call.travelMs,
+    deadlineAt: Date.now() + call.bidMs + crowdDelayMs(asked.length) + call.travelMs,
     leaseMs: call.leaseMs,
     endsAt: call.endsAt,
   };

@@ -96,7 +96,10 @@ async function measureCrowd(
 
   add('join', await measure(pids, joinAll));
   for (const step of stepNames) add(step, await measure(pids, () => crowd.steps[step](running[0]!)));
-  add('traces', { visitsPerItem: crowd.counts.visits / (count * itemsPerAgent) });
+  add('traces', {
+    visitsPerItem: crowd.counts.visits / (count * itemsPerAgent),
+    timeouts: crowd.counts.timeouts,
+  });
 }
 
 /** Scatter and gather on three servers, with one connection for each responder. NATS neither matches, signs nor stores. */

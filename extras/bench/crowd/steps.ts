@@ -2,6 +2,7 @@
 import { sleep } from '../../../client/connection/index.ts';
 import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../../client/index.ts';
 import { votersMax } from '../../../protocol/decisions/index.ts';
+import type { AmpError } from '../../../protocol/errors.ts';
 
 export const request = 'Survey a field for weeds';
 export const survey = defineSkill({ name: 'survey', description: 'Surveys a field for weeds' });
@@ -16,26 +17,35 @@ export interface Crowd {
   readonly agents: readonly AgentDefinition[];
   readonly steps: Readonly<Record<(typeof stepNames)[number], (user: Self) => Promise<void>>>;
   /** `visits` exceeds the number of items if two drones chose one before either saw the other's trace. */
-  readonly counts: { readonly visits: number };
+  readonly counts: { readonly visits: number; readonly timeouts: number };
 }
 
 /** @param count a multiple of five */
 export function createCrowd(count: number): Crowd {
   const names = Array.from({ length: count }, (_, at) => `drone${at}`);
   const best = [0, count >> 1, count - 1].map((at) => names[at]!);
-  const bidders = new Set<string>();
-  const counts = { visits: 0, finished: 0 };
+  const counts = { visits: 0, finished: 0, timeouts: 0 };
 
-  async function visitItems(field: string, { traces }: Self): Promise<void> {
+  /** Marks an item that has no trace yet. Returns false if there is none. */
+  async function visitItem(field: string, { traces }: Self): Promise<boolean> {
     const items = Array.from({ length: agentsPerField * itemsPerAgent }, (_, at) => `${field}${at}`);
-    for (;;) {
-      const marked = new Set((await traces.sense(field)).map(({ location }) => location));
-      const open = items.filter((item) => !marked.has(item));
-      if (open.length === 0) break;
+    const marked = new Set((await traces.sense(field)).map(({ location }) => location));
+    const open = items.filter((item) => !marked.has(item));
+    if (open.length === 0) return false;
 
-      await traces.deposit(open[Math.floor(Math.random() * open.length)]!);
-      counts.visits++;
-    }
+    counts.visits++;
+    await traces.deposit(open[Math.floor(Math.random() * open.length)]!);
+    return true;
+  }
+
+  async function visitItems(field: string, self: Self): Promise<void> {
+    for (let hasMore = true; hasMore; )
+      hasMore = await visitItem(field, self).catch((error: AmpError) => {
+        // All drones share one process, which a busy machine can stall for longer than a request may take.
+        if (error.code !== 'AMP-1505') throw error;
+        counts.timeouts++;
+        return true;
+      });
     counts.finished++;
   }
 
@@ -43,10 +53,7 @@ export function createCrowd(count: number): Crowd {
     defineAgent({
       name,
       skills: [survey.handle(() => 'no weeds')],
-      onBid() {
-        bidders.add(name);
-        return best.includes(name) ? 0.9 : 0.3;
-      },
+      onBid: () => (best.includes(name) ? 0.9 : 0.3),
       onBallot: () => (at % 4 === 0 ? 'south' : 'north'),
       onTrace: { start: (_, self) => visitItems(`field/${Math.floor(at / agentsPerField)}/`, self) },
     }),
@@ -57,6 +64,11 @@ export function createCrowd(count: number): Crowd {
       expectEqual('offers', (await user.broadcast(request, { waitMs })).length, count);
     },
     async coalition(user) {
+      const bidders = new Set<string>();
+      const stopCounting = user.agent.on('message', ({ type, from }) => type === 'bid' && bidders.add(from));
+      // A bid after the first invitation came too late.
+      user.agent.on('sent', ({ type }) => type === 'invite' && stopCounting());
+
       const parts = { a: survey.with('a'), b: survey.with('b'), c: survey.with('c') };
       const { workers } = await user.formCoalition({ goal: request, parts, timeoutMs: waitMs });
       expectEqual('bidders', bidders.size, count);
