@@ -2,7 +2,7 @@
 
 /**
  * A node with this feature takes `brief`, `among` and `rival` in a search, pages its lists of agents and traces, pushes
- * traces, and takes broadcasts directly from other nodes.
+ * traces, takes broadcasts directly from other nodes, and passes on a call's `tracestate`.
  */
 export const crowdsFeature = 'crowds';
 

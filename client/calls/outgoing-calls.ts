@@ -17,7 +17,7 @@ import type { CallLink } from './link.ts';
 import { unpackValue } from './values.ts';
 
 export interface CallRequest
-  extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'step'> {
+  extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'tracestate' | 'step'> {
   readonly value: unknown;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -202,6 +202,7 @@ export function openOutgoingCalls(link: CallLink) {
       step: request.step,
       trace,
       parentSpan,
+      tracestate: request.tracestate,
     });
   }
 

@@ -8,6 +8,7 @@ import {
   isCallType,
 } from '../../protocol/calls/index.ts';
 import { type ChannelEnvelope, isChannelType } from '../../protocol/channel/index.ts';
+import { crowdsFeature } from '../../protocol/crowds.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import {
@@ -111,7 +112,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
   const work = new WorkTracker(init.name);
   const endpoint = openCallEndpoint(
     {
-      send: (frame) => hasCalls() && connection.send(frame, true),
+      send: (frame) => hasCalls() && connection.send(fitFrame(frame), true),
       isUp: () => connection.isUp,
       hasCalls,
       blobs: blobPort,
@@ -120,6 +121,14 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     () => askNode({ type: 'call_drain' }),
     work,
   );
+
+  /** A node of 0.6.0 refuses a call with `tracestate`. */
+  function fitFrame(frame: CallFrame): CallFrame {
+    const hasState = frame.type === 'call' && frame.tracestate !== undefined;
+    return hasState && !current?.features?.includes(crowdsFeature)
+      ? { ...frame, tracestate: undefined }
+      : frame;
+  }
 
   /** Reject every pending send and query. */
   function end(error: AmpError): void {

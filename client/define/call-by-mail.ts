@@ -79,7 +79,7 @@ export async function callByMail(
   const result = await requestTask(agent, worker.did, content, {
     ...{ skill: label, deadlineMs, ...(signal && { signal }) },
     ...(request.step && { task: request.step.id as MessageId, isRepeatable: true }),
-    callFacts: { checked, chooser, credential, trace },
+    callFacts: { checked, chooser, credential, trace, tracestate: request.tracestate },
   }).catch((error: unknown) => {
     if (!(error instanceof AmpError)) throw error;
     const todo = error.code === 'AMP-1505' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;

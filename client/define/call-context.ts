@@ -7,6 +7,7 @@ export interface CallContext {
   readonly signal: AbortSignal;
   readonly deadlineAt: number;
   readonly traceparent: string | undefined;
+  readonly tracestate?: string | undefined;
   readonly place: Pick<Place, 'freeDuring'>;
   /** The keys, as `state/key`, that this handler and those that wait for it hold. */
   readonly held?: readonly string[] | undefined;

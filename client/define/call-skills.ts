@@ -1,5 +1,7 @@
 /** The caller's side of skills: finds the replicas, passes the context on, and checks what comes back. */
+
 import * as z from 'zod';
+import { readTraceContext } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { CallRequest } from '../calls/index.ts';
@@ -39,10 +41,8 @@ const callShape = {
   onRestart: aFunction.optional(),
   onWaiting: aFunction.optional(),
   durable: z.boolean().optional(),
-  traceparent: z
-    .string()
-    .regex(/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/, 'expected a W3C traceparent')
-    .optional(),
+  traceparent: z.string().optional(),
+  tracestate: z.string().optional(),
 };
 
 export interface Extras
@@ -69,14 +69,18 @@ export async function callSkill(
 
   const context = readContext(caller.context);
   const usualMs = isSubmitted ? submittedMsDefault : (extras.timeoutMsDefault ?? timeoutMsDefault);
-  const { timeoutMs = usualMs, signal, traceparent = context?.traceparent } = init ?? {};
+  const { timeoutMs = usualMs, signal } = init ?? {};
   const awaiting = isSubmitted ? undefined : context;
   const request: CallRequest = {
     skill: typeof skill === 'string' ? skill : skill.name,
     value: input,
     onItem: extras.onItem,
     chooser: extras.chooser ?? caller.agent.calls.chooser,
-    traceparent,
+    ...readTraceContext(
+      init?.traceparent === undefined
+        ? { traceparent: context?.traceparent, tracestate: init?.tracestate ?? context?.tracestate }
+        : init,
+    ),
     timeoutMs: Math.min(timeoutMs, (awaiting?.deadlineAt ?? Infinity) - Date.now()),
     signal: signal && context ? AbortSignal.any([signal, context.signal]) : (signal ?? context?.signal),
   };

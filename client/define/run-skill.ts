@@ -163,7 +163,7 @@ export function createSkillRunner(
   }
 
   async function run(request: SkillRequest): Promise<unknown> {
-    const { from: did, name, signal, deadlineAt, trace: traceparent, keyed } = request;
+    const { from: did, name, signal, deadlineAt, trace: traceparent, tracestate, keyed } = request;
     if (skill.state !== undefined && keyed === undefined)
       throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
     const whileWaiting: Place['freeDuring'] = keyed?.freeDuring ?? ((wait) => wait());
@@ -180,6 +180,7 @@ export function createSkillRunner(
       signal,
       deadlineAt,
       traceparent,
+      tracestate,
       place: { freeDuring },
       held: keyed?.held,
       journal: keyed?.journal,
@@ -189,6 +190,7 @@ export function createSkillRunner(
       id: request.step?.id ?? request.work.id,
       caller: { did: did as Did, name, person, groups, isLlm },
       traceparent,
+      tracestate,
     });
     let isSuspended = false;
     try {

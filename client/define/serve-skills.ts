@@ -193,8 +193,19 @@ export function serveSkills(
     const { from, content, signal, deadlineAt = Infinity } = work;
     const [label] = work.skills;
     const { name = from, ext } = assignments.get(`${from} ${work.id}`) ?? {};
-    const { checked, chooser, credential, trace } = Object(ext?.[callMark]);
-    const head = { from, name, signal, deadlineAt, work, chooser, credential, trace, emit: undefined };
+    const { checked, chooser, credential, trace, tracestate } = Object(ext?.[callMark]);
+    const head = {
+      from,
+      name,
+      signal,
+      deadlineAt,
+      work,
+      chooser,
+      credential,
+      trace,
+      tracestate,
+      emit: undefined,
+    };
     const toolRequest = typeof content === 'string' ? undefined : content[toolRequestMark];
     if (typeof toolRequest === 'string')
       return JSON.stringify(

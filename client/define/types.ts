@@ -80,6 +80,8 @@ export interface SkillWork extends Work {
   };
   /** The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans. */
   readonly traceparent: string | undefined;
+  /** The W3C `tracestate` that came with it. */
+  readonly tracestate?: string | undefined;
 }
 
 /** The work of a skill with state. Its `id` stays the same if the handler runs again after a crash. */
@@ -300,6 +302,8 @@ export interface CallInit {
   readonly durable?: boolean;
   /** The W3C `traceparent` of a span of your own. @default that of the running handler, or a new OpenTelemetry trace */
   readonly traceparent?: string;
+  /** The W3C `tracestate` of that span. */
+  readonly tracestate?: string;
 }
 
 export interface VoteInit<Option extends string> {

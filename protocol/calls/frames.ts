@@ -1,6 +1,8 @@
 /** The frames of a call, and the names and limits that both ends and their nodes share. */
+
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
+import { tracestateLengthMax } from './trace-context.ts';
 
 /** A feature of a node's `welcome`, and of the `join` of an agent that takes calls. */
 export const callsFeature = 'calls';
@@ -96,6 +98,7 @@ export const callFields = {
       .string()
       .regex(/^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/)
       .optional(),
+    tracestate: z.string().max(tracestateLengthMax).optional(),
     parentSpan: z
       .string()
       .regex(/^[0-9a-f]{16}$/)

@@ -24,3 +24,4 @@ export {
   type WorkerState,
 } from './frames.ts';
 export { cutKeyedHead, type KeyedHead, type KeyedReply, readKeyedHead, singleUseMark } from './keyed.ts';
+export { readTraceContext } from './trace-context.ts';

@@ -6,6 +6,7 @@ import type { CallError, FrameOf } from './frames.ts';
 export interface KeyedHead extends Pick<FrameOf<'call'>, 'skill' | 'chooser' | 'credential'> {
   readonly name: string;
   readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
   /** The parent of the span that `traceparent` names. It is empty if there is none. */
   readonly parentSpan?: string | undefined;
   /** The caller has set no deadline, so the default one pauses while the call is suspended. */

@@ -427,7 +427,9 @@ class Agent(Handlers, Steps):
         given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until}
         settings = {name: one for name, one in {**given, "audience": audience}.items() if one is not None}
         if settings and to is not None:
-            raise AmpError("AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`.")
+            raise AmpError(
+                "AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`."
+            )
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(

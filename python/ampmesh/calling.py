@@ -2,7 +2,6 @@
 
 import dataclasses
 import inspect
-import re
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Annotated, Any, TypedDict
@@ -18,6 +17,7 @@ from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, 
 from .outgoing import OutgoingCalls, Request
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
+from .trace_context import read_trace_context
 from .typed import Skill, misuse
 from .values import show
 from .waits import NEEDS_APPROVAL, ask_durably, describe_denial
@@ -50,6 +50,7 @@ class CallInit(TypedDict, total=False):
     """Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower."""
     traceparent: str | None
     """The W3C `traceparent` of a span of your own."""
+    tracestate: str | None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,6 +61,7 @@ class CallOptions(KeyOptions):
     durable: bool = False
     traceparent: str | None = None
     chooser: str | None = None
+    tracestate: str | None = None
     on_item: Callable[[Any], Awaitable[object]] | None = None
 
 
@@ -75,8 +77,6 @@ class SkillCaller:
         if isinstance(skill, Skill) and not options.is_submitted and skill.is_stream != (options.on_item is not None):
             form = "a stream, so use `agent.stream`" if skill.is_stream else "no stream, so use `agent.call`"
             raise misuse(f"The skill {skill.name} is {form}.")
-        if not re.fullmatch(r"(00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2})?", options.traceparent or ""):
-            raise misuse("`traceparent` must be a W3C traceparent.")
         if options.needs_state and (isinstance(skill, str) or options.to is not None):
             raise misuse("A call with `key` takes a Skill, and goes to any replica, so it takes no `to`.")
         name, context = skill if isinstance(skill, str) else skill.name, read_context()
@@ -89,8 +89,9 @@ class SkillCaller:
             seconds = min(seconds, context.ends_at - time.monotonic())
         if seconds <= 0:
             raise AmpError("AMP-1505", f"{name} was not called, because its time is up.", {"outcome": "not-started"})
-        traceparent = options.traceparent or (context.traceparent if context else None)
-        request = Request(name, input, seconds, {"chooser": options.chooser}, traceparent)
+        parent = options if options.traceparent or not context else context
+        traceparent, tracestate = read_trace_context(parent.traceparent, options.tracestate or parent.tracestate)
+        request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
         async with freeing_place():
             if isinstance(skill, str):
                 return (await self._send(skill, request, options))["value"]

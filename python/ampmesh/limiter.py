@@ -99,6 +99,7 @@ class Context:
     """The keys, as `state/key`, that this handler and those that wait for it hold."""
     on_wait: Callable[[int], object] | None = None
     """Gets 1 when the handler begins to wait for other work, and -1 afterwards."""
+    tracestate: str | None = None
     limiter: Limiter | None = None
     held_since: float | None = None
     held: float = 0

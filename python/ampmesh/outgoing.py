@@ -171,6 +171,7 @@ class OutgoingCalls:
             "window": request.on_item and WINDOW,
             "trace": trace,
             "parentSpan": parent or None,
+            "tracestate": request.head.get("tracestate") if "crowds" in self._connection.features else None,
         }
         self._post(
             worker, {"type": "call", "id": one.id, "skill": request.skill, **one.payload, **request.head, **terms}

@@ -122,7 +122,7 @@ class SkillHandler:
             with waiting(request.on_wait):
                 await self._await_approval(request, task.caller)
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
-        context = Context(ends_at, task.traceparent, request.held, request.on_wait)
+        context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate)
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
             try:
                 return await self._produce(request, given)

@@ -183,7 +183,10 @@ def _open_task(connection: Connection, claimed: Message, call: Message) -> Task:
     left_ms = claimed.get("leftMs")
     terms = {"type": "call", "id": claimed["id"], "task": claimed["id"], "fencing": claimed["fencing"]}
     caller = {"from": claimed["owner"], "name": str(call["name"]), "content": call["value"]}
-    facts = {"deadlineAt": left_ms and now_ms() + left_ms, "ext": {CALL_MARK: {"trace": call.get("traceparent")}}}
+    facts = {
+        "deadlineAt": left_ms and now_ms() + left_ms,
+        "ext": {CALL_MARK: {"trace": call.get("traceparent"), "tracestate": call.get("tracestate")}},
+    }
 
     task = Task(connection, {**terms, **caller, **facts})
     task.key = claimed["key"]

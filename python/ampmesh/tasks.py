@@ -94,6 +94,7 @@ class Task(Request):
         self._call: Message | None = facts if isinstance(facts, dict) else None
         self.traceparent: str | None = (self._call or {}).get("trace")
         """The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans."""
+        self.tracestate: str | None = (self._call or {}).get("tracestate")
         self.key: str | None = None
         """For a skill with state. `id` then stays the same if the handler runs again after a crash."""
         self.state: Any = None
@@ -159,7 +160,8 @@ class Tasks:
     async def _run(self, award: Message) -> None:
         task = Task(self._connection, award)
         ends_at = time.monotonic() + (award.get("deadlineAt", math.inf) - now_ms()) / 1000
-        async with self._limiter.run(Context(ends_at, task.traceparent)), self._connection.workload.hold():
+        context = Context(ends_at, task.traceparent, tracestate=task.tracestate)
+        async with self._limiter.run(context), self._connection.workload.hold():
             try:
                 log.info("works on %r", task.text[:80])
                 task.progress(0)

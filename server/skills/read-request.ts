@@ -33,6 +33,7 @@ export function readOptions(request: Request) {
     ...query,
     idempotencyKey: request.get('idempotency-key'),
     traceparent: request.get('traceparent'),
+    tracestate: request.get('tracestate'),
   };
 
   return {

@@ -191,6 +191,7 @@ function writeHead({ agent }: Caller, request: CallRequest, options: CallOptions
     chooser,
     credential,
     traceparent: trace,
+    tracestate: request.tracestate,
     parentSpan,
     held: options.isSubmitted ? [] : (options.held ?? []),
     name: agent.name,

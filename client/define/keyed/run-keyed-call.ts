@@ -119,6 +119,7 @@ export function createKeyedRunner(
       chooser: call.chooser,
       credential: call.credential,
       trace: call.traceparent,
+      tracestate: call.tracestate,
       emit: undefined,
       keyed: {
         held: [...call.held, `${declared.name}/${key}`],

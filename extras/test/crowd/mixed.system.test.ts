@@ -4,7 +4,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { RunningAgent } from '../../../client/index.ts';
 import { nodesAsProcesses } from '../../../test/harness/nodes.ts';
 import { unpackRelease } from '../../../test/package/unpack-release.ts';
-import { createCrowd, stepNames } from '../../bench/crowd/steps.ts';
+import { createCrowd, stepNames, survey } from '../../bench/crowd/steps.ts';
 import { listReleases } from '../../bench/lookup-mesh.ts';
 
 const mesh = nodesAsProcesses();
@@ -38,6 +38,11 @@ test('all offer, bid, vote and follow traces, and an older requester holds a vot
     (await user.agent.listAgents()).filter((one) => one.capabilities.length > 0).length;
   await expect.poll(countKnown).toBe(count);
   for (const step of stepNames) await steps[step](user);
+
+  const trace = { traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`, tracestate: 'a=1' };
+  for (const caller of [user, running[5]!])
+    for (const to of ['drone0', 'drone1', 'drone2', 'drone3'])
+      expect(await caller.call(survey, 'now', { ...trace, to })).toBe('no weeds');
 
   const older = await start({ name: 'older' }, 1, 1);
   await steps.vote(older);

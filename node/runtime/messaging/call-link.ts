@@ -8,6 +8,7 @@ import { batchSeparator } from '../../../protocol/batch-frame.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
 import { type CallFrame, callsFeature, isCallType } from '../../../protocol/calls/index.ts';
+import { crowdsFeature } from '../../../protocol/crowds.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { parseJsonObject, readJsonObject } from '../../../protocol/json.ts';
 import { edgeSchemas } from '../../../protocol/messages.ts';
@@ -35,6 +36,20 @@ export class CallLink {
   /** A node of an earlier release drops these packets silently. */
   isKnownToLackCalls(node: NodeId): boolean {
     return this.#parts.core.transport.featuresOf?.(node)?.includes(callsFeature) === false;
+  }
+
+  /** A node of 0.6.0 drops a call with `tracestate`. Until a node has named its features, it may be such a node. */
+  fitFrame(node: NodeId, frame: CallFrame, text: string): string {
+    if (frame.type !== 'call' || frame.tracestate === undefined) return text;
+    const { transport } = this.#parts.core;
+    if (transport.featuresOf === undefined || transport.featuresOf(node)?.includes(crowdsFeature))
+      return text;
+
+    // Integers beyond 2^53 in the value must keep their digits.
+    const exact = JSON.parse(text, (_, value, { source = '' }: { source?: string } = {}) =>
+      typeof value === 'number' ? Reflect.get(JSON, 'rawJSON')(source) : value,
+    );
+    return JSON.stringify({ ...exact, tracestate: undefined });
   }
 
   /** @param isRecovery the node may have missed or forgotten the sender's attachment */

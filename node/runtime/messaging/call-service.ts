@@ -216,7 +216,12 @@ export class CallService {
       return this.#answerFor(from, frame, 'offline');
     }
     if (this.#link.isKnownToLackCalls(node)) return this.#answerFor(from, frame, 'unsupported');
-    this.#link.send(node, from, text, frame.type === 'call_probe' || frame.type === 'call_status');
+    this.#link.send(
+      node,
+      from,
+      this.#link.fitFrame(node, frame, text),
+      frame.type === 'call_probe' || frame.type === 'call_status',
+    );
   }
 
   #deliver(from: Did, frame: CallFrame, text: string): void {

@@ -1,0 +1,17 @@
+"""Reads a caller's W3C Trace Context, as `protocol/calls/trace-context.ts` does."""
+
+import re
+
+TRACESTATE_LENGTH_MAX = 512
+TRACEPARENT = re.compile(r"(?!ff)([0-9a-f]{2})-((?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2})(-.*)?")
+
+
+def read_trace_context(traceparent: object, tracestate: object) -> tuple[str | None, str | None]:
+    """Both in version 00. They are `None` if `traceparent` is invalid, so that a new trace starts."""
+    found = TRACEPARENT.fullmatch(traceparent) if isinstance(traceparent, str) else None
+    if found is None or (found[1] == "00" and found[3] is not None):
+        return None, None
+
+    state = f"{tracestate}," if isinstance(tracestate, str) and re.fullmatch(r"[ -~\t]*", tracestate) else ""
+    # A longer list loses whole entries from its end.
+    return f"00-{found[2]}", state[: TRACESTATE_LENGTH_MAX + 1].rpartition(",")[0] or None
