@@ -1,3 +1,4 @@
+import { erasableFeature } from '../../crdt/texts/index.ts';
 import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
@@ -28,6 +29,7 @@ const features = [
   crowdsFeature,
   stepsFeature,
   directJobsFeature,
+  erasableFeature,
   learningFeature,
   longFeature,
   privacyFeature,

@@ -7,6 +7,7 @@ import { learningFeature } from '../../../protocol/selection/index.ts';
 import type { JobResult } from '../job/index.ts';
 import { findShared, forgetOwn, topicOfAsk } from './cached-answers.ts';
 import type { RecallInit } from './find-earlier.ts';
+import { tellProposer } from './report-request.ts';
 
 export type RatedJob = Pick<JobResult, 'id' | 'space'> & {
   readonly contributions: readonly { readonly author: string }[];
@@ -36,6 +37,8 @@ export async function rateAnswer(
       throw new AmpError('AMP-1505', 'There is no node to send the score to.');
   // A node answers in order: after this it has taken the scores.
   await agent.listAgents([agent.did]);
+  if (score < 0.5 && job.contributions.length > 0)
+    await tellProposer(agent, { space: job.space, isMet: false });
   if (asked === undefined || score >= 0.5) return;
   const question = job.remembered?.question ?? asked.query;
   const topic = topicOfAsk(agent, asked);
