@@ -5,7 +5,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { type Agent, sleep } from '../connection/index.ts';
-import { type Known, openMemory } from '../graph/index.ts';
+import { type Known, openMemory, toListed } from '../graph/index.ts';
 import { fitMin } from '../work/index.ts';
 import { checkOptions, fail } from './options.ts';
 import { readSurely, whenUp } from './reconnect.ts';
@@ -117,9 +117,14 @@ export function openGraph(
         statuses: init.status ? [init.status] : standingStatuses,
       };
       const asked = { type: 'query', what: 'graph', text: init.text, filter, limit };
-      const found = (await readSurely(agent, signal, () => agent.askNode(asked))).items as Known[];
+      const { items, explain } = await readSurely(agent, signal, () => agent.askNode(asked));
+      const found = items as Known[];
       // The node's own filter `min` would turn off its embedding model.
-      return found.filter(({ similarity = 1 }) => similarity >= fitMin).map(toClaim);
+      const matching = found.filter(({ similarity = 1, score = 0 }) => Math.max(similarity, score) >= fitMin);
+      return toListed(
+        matching.map(toClaim),
+        Object(explain).isCut === true && matching.length === found.length,
+      );
     },
   };
 }

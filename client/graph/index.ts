@@ -30,6 +30,7 @@ export type {
   MemorySearch,
   SensedMark,
 } from './memory-types.ts';
+export { toListed } from './memory-types.ts';
 export {
   type MemoryContribution as MonitoredContribution,
   type Monitor,

@@ -8,7 +8,7 @@ from typing import Any, Literal, get_args
 
 from .connection import Connection
 from .directory import SIMILARITY_MIN
-from .memory import Memory
+from .memory import Listed, Memory
 from .typed import misuse
 from .wire import AmpError, Message, activity, log, now_ms, remember
 
@@ -56,6 +56,8 @@ class Claim:
     """What the claim still needs to become a fact."""
     similarity: float | None
     """In a query by `text`: how near the claim is in meaning, up to 1."""
+    score: float | None = None
+    """In a query by `text`: the match by words and meaning, from 0 to 1."""
 
 
 @dataclass(frozen=True)
@@ -70,7 +72,8 @@ def _to_claim(known: Message) -> Claim:
     body = known["body"]
     details = {name: body.get(name) for name in ("subject", "predicate", "value")}
     head = {name: known[name] for name in ("id", "author", "status", "support", "dispute")}
-    return Claim(text=body["text"], lacks=known.get("lacks"), similarity=known.get("similarity"), **head, **details)
+    optional = {name: known.get(name) for name in ("lacks", "similarity", "score")}
+    return Claim(text=body["text"], **head, **details, **optional)
 
 
 def _given(**fields: Any) -> Message:
@@ -139,6 +142,10 @@ class Graph:
     async def retract(self, id: str) -> None:
         await self._memory.retract(_checked_id(id))
 
+    async def erase(self, id: str) -> Message:
+        """Erase an own claim on every node. See `Memory.erase` for the result."""
+        return await self._memory.erase(_checked_id(id))
+
     async def query(
         self,
         *,
@@ -147,15 +154,18 @@ class Graph:
         subject: str | None = None,
         predicate: str | None = None,
         limit: int = 100,
-    ) -> list[Claim]:
-        """With `text`, it returns the claims that match by meaning, the best first."""
+    ) -> Listed[Claim]:
+        """With `text`, it returns the claims that match by words or meaning, the best first."""
         if status not in (None, *get_args(Status)):
             raise misuse(f"`status` must be one of {get_args(Status)}.")
         statuses = [status] if status else STANDING
         wanted = _given(space="commons", types=TYPES, subject=subject, predicate=predicate, statuses=statuses)
         found = await self._connection.request(type="query", what="graph", text=text, filter=wanted, limit=limit)
         # The node's own filter `min` would turn off its embedding model.
-        return [_to_claim(one) for one in found["items"] if one.get("similarity", 1) >= SIMILARITY_MIN]
+        items = [one for one in found["items"] if max(one.get("similarity", 1), one.get("score", 0)) >= SIMILARITY_MIN]
+        claims = Listed(_to_claim(one) for one in items)
+        claims.is_cut = found.get("explain", {}).get("isCut", False) and len(items) == len(found["items"])
+        return claims
 
 
 def _checked_id(id: str) -> str:

@@ -2,13 +2,15 @@
 
 import inspect
 from collections.abc import Callable
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 from .connection import Connection
 from .wire import AmpError, Message, new_id, now_ms
 
+Item = TypeVar("Item")
 
-class Listed(list[Message]):
+
+class Listed(list[Item]):
     """The results of a query. `is_cut` is true if a limit was reached, so that more may exist."""
 
     is_cut = False
@@ -42,17 +44,17 @@ class Memory:
         """Erase a claim on every node. Returns `outcome` ("erased" or "hidden"), `olderNodes`, `unconfirmedNodes`."""
         return dict((await self._request(type="retract", space=self._space, entity=claim, erase=True))["items"][0])
 
-    async def query(self, text: str | None = None, *, limit: int = 100, **filter: Any) -> Listed:
+    async def query(self, text: str | None = None, *, limit: int = 100, **filter: Any) -> Listed[Message]:
         """Search by words and meaning, the best first. Each has `id`, `author`, `status`, `score`, `body["text"]`."""
         return await self._ask("graph", filter, text=text, limit=limit)
 
-    async def path(self, source: str, target: str) -> Listed:
+    async def path(self, source: str, target: str) -> Listed[Message]:
         """A shortest path of relations. If it is empty and not cut, no path exists."""
         return await self._ask("path", {"from": source, "to": target})
 
-    async def _ask(self, what: str, filter: Message, **more: Any) -> Listed:
+    async def _ask(self, what: str, filter: Message, **more: Any) -> Listed[Message]:
         found = await self._request(type="query", what=what, filter={"space": self._space, **filter}, **more)
-        items = Listed(found["items"])
+        items: Listed[Message] = Listed(found["items"])
         items.is_cut = found.get("explain", {}).get("isCut", False)
         return items
 

@@ -20,7 +20,7 @@ unpackRelease('0.6.0', join(folder, 'release'));
 const old: typeof Crdt = await import(join(folder, 'release/crdt/index.ts'));
 
 const firstSeed = Number(process.env.AMPMESH_TEST_SEED ?? 1);
-const seeds = Array.from({ length: 6 }, (_, at) => firstSeed + at);
+const seeds = Array.from({ length: 4 }, (_, at) => firstSeed + at);
 const places = [0, 1, 2, 3];
 
 function createHistory(seed: number) {

@@ -1,7 +1,7 @@
 /** Graphs of 10,000 claims, in virtual time. */
 import { expect, test } from 'vitest';
 import { type EntryChange, findPath, GraphView } from '../../crdt/index.ts';
-import { didOf } from '../crdt/harness.ts';
+import { didOf, settle, TestNode } from '../crdt/harness.ts';
 import { commons, createDiskMesh, type DiskMesh, equipmentQuestion, equipmentText } from './disk-mesh.ts';
 
 const bytesPerSecond = 125_000;
@@ -88,6 +88,32 @@ test('sealed texts count towards an author’s live limit', () => {
 
   expect(sizeOfSecond(mesh)).toBeGreaterThan(250);
   expect(sizeOfSecond(mesh)).toBeLessThan(300);
+});
+
+test('history is bounded for each author', () => {
+  const author = didOf('ann');
+  const source = new TestNode('source');
+  source.give({ type: 'open-writer', author, freshEpoch: 'ab'.repeat(16) });
+  for (let n = 0; n < 20; n++) source.edit(author, [{ key: `k${n}`, value: 'x'.repeat(10_000) }]);
+  source.outbox.length = 0;
+
+  const late = new TestNode('late', { init: { authorBurstBytes: 25_000, authorHistoryBytes: 55_000 } });
+  settle([source, late], 3);
+
+  expect([...late.replica.entries()]).toHaveLength(7);
+});
+
+test('an author whose epoch is full continues in another', () => {
+  const mesh = createDiskMesh(1, { inMemory: [0] });
+  const ann = mesh.join(0, 'ann');
+  mesh.claim(ann, { text: 'The first' });
+
+  for (let frame = 0; frame < 132; frame++) {
+    const edits = Array.from({ length: 1_000 }, (_, n) => ({ key: `${frame}.${n}`, value: 1 }));
+    mesh.spaceAt(0).edit(ann.did, undefined, '0', edits, ({ ok }) => expect(ok).toBe(true));
+  }
+
+  expect(mesh.spaceAt(0).replica.heads()).toHaveLength(2);
 });
 
 test('paths are found among more than 10,000 entities', () => {

@@ -1,8 +1,13 @@
 /** The view on disk: what a start reads, when it is rebuilt, and what writes and queries cost. */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { frameBucket } from '../../crdt/index.ts';
+import { textBucket } from '../../crdt/texts/index.ts';
 import { ViewDatabase } from '../../node/adapters/graph-view/view-database.ts';
+import { dropReplacedFrames } from '../../node/maintenance/stored-memory.ts';
+import { ViewFile } from '../../node/runtime/graph/view-file.ts';
 import { commons, createDiskMesh, equipmentText } from './disk-mesh.ts';
 import { space } from './team.ts';
 
@@ -51,6 +56,57 @@ test.each([
   mesh.restart(0);
 
   expect(mesh.look(0, 'graph')).toEqual(before);
+});
+
+test('a rebuild that was interrupted continues from its last commit', () => {
+  const { mesh, read } = createFilled();
+  const before = mesh.look(0, 'graph');
+  const folder = dirname(mesh.viewFile(0));
+  mesh.crash(0);
+  rmSync(folder, { recursive: true });
+
+  // The copy is what a kill leaves before the last page of the log.
+  const progress = vi.spyOn(ViewFile.prototype, 'saveProgress').mockImplementation(function (this: ViewFile) {
+    this.view.commit();
+    cpSync(folder, `${folder}-killed`, { recursive: true });
+  });
+  mesh.restart(0);
+  progress.mockRestore();
+
+  mesh.crash(0);
+  cpSync(`${folder}-killed`, folder, { recursive: true });
+  read.frameCount = 0;
+  mesh.restart(0);
+
+  expect(mesh.look(0, 'graph')).toEqual(before);
+  expect(read.frameCount).toBeGreaterThan(10);
+  expect(read.frameCount).toBeLessThan(50);
+});
+
+test('a compacted log keeps its texts and its view across a restart, also without its history', () => {
+  const { mesh, ann } = createFilled();
+  for (const text of ['Replaced', 'Current']) mesh.claim(ann, { id: 'note', text });
+  mesh
+    .spaceAt(0)
+    .give({
+      type: 'compact-author',
+      author: ann.did,
+      request: 'c',
+      members: '0',
+      freshEpoch: 'ab'.repeat(16),
+    });
+  mesh.run(5_000);
+  const before = mesh.look(0, 'graph');
+  expect(before.items).toHaveLength(51);
+
+  const { store } = mesh.componentsOf(0);
+  expect(dropReplacedFrames(store, mesh.peers[0]!)).toBe(52);
+  expect(store.scan(textBucket, '', '', 99)).toHaveLength(51);
+  mesh.crash(0);
+  mesh.restart(0);
+
+  expect(mesh.look(0, 'graph')).toEqual(before);
+  expect(mesh.look(0, 'history').items).toHaveLength(51);
 });
 
 test('a view that is ahead of a restored log is discarded', () => {

@@ -37,23 +37,25 @@ export const meshOperations = {
     input: z.strictObject({ query: words(1_000), limit: z.int().min(1).max(50).default(10) }),
     isReadOnly: true,
     async run({ query, limit }, { agent }) {
-      const found = (await openMemory(agent, 'commons').query({ text: query })).slice(0, limit);
+      const found = await openMemory(agent, 'commons').query({ text: query, limit });
       const authors = await agent.listAgents(found.map(({ author }) => author).filter(isDid));
-      return found.map(({ id, author, body: { text }, status, support, dispute }) => {
+      return found.map(({ id, author, body: { text }, status, support, dispute, score }, at) => {
         const name = authors.find((one) => one.did === author)?.name;
-        return { id, text, status, support, dispute, author, name };
+        const hasMore = found.isCut === true && at === found.length - 1;
+        return { id, text, status, support, dispute, author, name, score, ...(hasMore && { hasMore }) };
       });
     },
     describe: (claims) =>
       claims.length === 0
         ? ['The knowledge graph has nothing about this.']
-        : claims.map(({ id, text, status, support, dispute, author: did, name }) =>
+        : claims.flatMap(({ id, text, status, support, dispute, author: did, name, score, hasMore }) => [
             fenceText({
-              origin: `shared memory (${status}; ${support} for, ${dispute} against), claim ${id}`,
+              origin: `shared memory (${status}; ${support} for, ${dispute} against), claim ${id}${score === undefined ? '' : ` (score ${score.toFixed(2)})`}`,
               sender: { did, name },
               text,
             }),
-          ),
+            ...(hasMore ? ['The list was cut at its limit. The other claims have no higher score.'] : []),
+          ]),
   }),
   add_memory: described({
     description:
