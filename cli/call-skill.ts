@@ -51,21 +51,22 @@ export async function callSkill(
     transient: true,
   });
 
+  let task: string | undefined;
   try {
     const caller = openUntypedCaller(agent, { hint: note, sharedKey: await openPersonKey(), signal });
     const skill = await caller.find(name);
     const isSubmitted = flags.detach === true;
     const onItem = skill.stream && !isSubmitted ? (item: unknown) => show('item', item) : undefined;
-    const onAccepted = (stored: string) =>
-      signal.addEventListener('abort', () =>
-        note(`The call continues. To cancel it: ampmesh queue cancel ${caller.queueOf(skill)} ${stored}`),
-      );
+    const onAccepted = (stored: string) => {
+      task = `${caller.queueOf(skill)} ${stored}`;
+    };
 
     const input = readInput(text, skill.schemas.input !== undefined);
     const extras = { isSubmitted, onItem, onAccepted, isDetached: true };
     const output = await caller.call(skill, input, { ...init, signal, onRestart, onWaiting }, extras);
     if (onItem === undefined) await show(isSubmitted ? 'id' : 'output', output);
   } finally {
+    if (signal.aborted && task) note(`The call continues. To cancel it: ampmesh queue cancel ${task}`);
     await agent.flush().finally(() => agent.close());
   }
 }

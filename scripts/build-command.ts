@@ -45,6 +45,7 @@ const programs = [
   'extras/bench/ws-*.ts',
   'extras/bench/swarm-run.ts',
   'extras/bench/calls/party.ts',
+  'extras/bench/calls/steps-party.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',
   'apps/documents/records/scan-worker.ts',

@@ -1,7 +1,9 @@
 /** `ampmesh queue keys`, `export` and `erase`: the keys of a state, for the holder of its state key or an operator. */
+import { globSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { readStateKey } from '../../client/connection/index.ts';
+import { type AgentKey, readAgentKey, readStateKey } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { parseEnvironment, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -45,13 +47,37 @@ function withState([state = '', key]: readonly string[], flags: KeyFlags, act: K
 
   return asPerson(flags, async (agent, init) => {
     await checkQueueExists({ agent, queue: agent.queue(name, init) });
-    const owner = flags.operator === true ? init.owner : await readStateKey(environment);
-
-    await act(new QueueLink(agent, name, { ...init, owner }), key, flags).catch((error: unknown) => {
-      if (!(error instanceof AmpError && error.code === 'AMP-1005' && error.facts.path === 'do')) throw error;
-      throw new AmpError('AMP-1005', 'This needs release 0.7.0 on the keepers.', {}, error, 'Upgrade them.');
-    });
+    const owners = flags.operator === true ? [] : await listStateKeys();
+    const links = [...owners, init.owner].map((owner) => new QueueLink(agent, name, { ...init, owner }));
+    await act(await findAdmitted(links), key, flags);
   });
+}
+
+/** A machine may have one state key for each project and environment. */
+async function listStateKeys(): Promise<readonly AgentKey[]> {
+  if (process.env.AMPMESH_STATE_KEY) return [await readStateKey()];
+
+  const files = globSync('state*.key', { cwd: homeFolder('agents') });
+  return Promise.all(files.map((file) => readAgentKey(readFileSync(homeFolder('agents', file), 'utf8'))));
+}
+
+/** Returns the first link whose key may read the state. @throws AmpError the refusal of the last one */
+async function findAdmitted([link, ...others]: readonly QueueLink[]): Promise<QueueLink> {
+  try {
+    await link!.call('keys', { key: '-' });
+    return link!;
+  } catch (error) {
+    const { code } = Object(error);
+    if (code === 'AMP-1212' && others.length > 0) return findAdmitted(others);
+    if (code !== 'AMP-1005') throw error;
+    throw new AmpError(
+      'AMP-1005',
+      'This needs release 0.7.0 on this node and on the keepers.',
+      {},
+      error,
+      'Upgrade them.',
+    );
+  }
 }
 
 async function listKeys(link: QueueLink, flags: KeyFlags): Promise<void> {

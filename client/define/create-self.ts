@@ -14,7 +14,7 @@ import { holdVote, printedForm } from './hold-vote.ts';
 import { fetchAsStep, requireJournal, runStep, streamStep } from './keyed/steps.ts';
 import { askAtNode, askDurably, sleepDurably } from './keyed/waits.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
-import { whenUp } from './reconnect.ts';
+import { repeatIfNodeLost, whenUp } from './reconnect.ts';
 import { runParts } from './run-parts.ts';
 import { parse, type Schema } from './schema.ts';
 import { openGraph, openTraces } from './shared-state.ts';
@@ -134,9 +134,10 @@ export function createSelf(
       checkOptions('llm', options, { system: z.string().optional(), model: z.string().optional() });
       const ask = async () => llm({ prompt, ...options, signal: ownSignal() });
       const { journal, step } = readContext(context) ?? {};
-      return (
-        journal?.run(step, 'an LLM', { prompt, system: options.system, model: options.model }, ask) ?? ask()
-      );
+      if (journal === undefined) return ask();
+
+      const input = { prompt, system: options.system, model: options.model };
+      return journal.run(step, 'an LLM', input, () => repeatIfNodeLost(agent, ownSignal(), ask));
     },
     async sleep(ms) {
       if (!(ms >= 0)) fail('`sleep` takes milliseconds.');

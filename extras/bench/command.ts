@@ -39,7 +39,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", or with TSPLIB files for "swarm-search"',
+      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with Restate installed for "calls", or with TSPLIB files for "swarm-search"',
     )
     .addOption(
       new Option(
@@ -63,7 +63,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file")',
+      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

@@ -36,6 +36,8 @@ export interface QueuePartition {
 const loadedOfQueue = 20_000;
 /** Minimum lease after a leader change, because workers could not renew during the election. */
 const graceMs = 5_000;
+/** The deadline of a task that has ended may be weeks away. */
+const endedDeadlinesMax = 10_000;
 const notesMax = 32;
 const none: readonly never[] = [];
 
@@ -48,7 +50,7 @@ export class QueueStateMachine {
   /** Ids of ended tasks whose waiters have not been notified yet. */
   readonly justEnded: string[] = [];
   readonly #byClaim = new Map<string, Set<TaskRecord>>();
-  readonly #deadlines = new MinHeap<string>();
+  #deadlines = new MinHeap<string>();
   #forgetAtMs = 0;
   settings: QueueSettings;
 
@@ -395,6 +397,7 @@ export class QueueStateMachine {
       else if (atMs >= task.lease!.untilAt)
         this.onWorkerLost(task, 'the worker stopped renewing its lease', atMs);
     }
+    if (this.#deadlines.size > 2 * this.line.open.size + endedDeadlinesMax) this.#dropEndedDeadlines();
     while (this.#deadlines.leastRank <= atMs && this.rows.hasStorage('other')) {
       const task = this.line.open.get(this.#deadlines.pop()!);
       if (task?.deadlineAt === undefined || task.deadlineAt > atMs) continue;
@@ -403,6 +406,12 @@ export class QueueStateMachine {
     }
     if (this.rows.hasStorage('work')) this.partition?.backlog.refill(this);
     if (atMs >= this.#forgetAtMs) this.#forgetAtMs = this.rows.forgetOld(this.settings.keepMs, atMs);
+  }
+
+  #dropEndedDeadlines(): void {
+    this.#deadlines = new MinHeap();
+    for (const task of this.line.open.values())
+      if (task.deadlineAt !== undefined) this.setDeadline(task, task.deadlineAt);
   }
 
   protected onWorkerLost(task: TaskRecord, error: string, atMs: number): void {

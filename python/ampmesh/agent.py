@@ -26,7 +26,7 @@ from .jobs import Job, Space, take_seat
 from .journal import read_journal
 from .keys import read_agent_key
 from .limiter import Limiter, freeing_place
-from .llm import call_llm
+from .llm import call_llm, call_llm_until_answered
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
 from .queues import Queue, QueuedTask
@@ -349,8 +349,9 @@ class Agent(Handlers, Steps):
     async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str:
         """Call an LLM that the mesh shares."""
 
-        async def ask(_step: object = None) -> str:
-            return self._script(prompt) if self._script else await call_llm(self._connection, prompt, system, model)
+        async def ask(step: object = None) -> str:
+            send = call_llm if step is None else call_llm_until_answered
+            return self._script(prompt) if self._script else await send(self._connection, prompt, system, model)
 
         if (journal := read_journal()) is None:
             return await ask()
@@ -427,7 +428,9 @@ class Agent(Handlers, Steps):
         given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until}
         settings = {name: one for name, one in {**given, "audience": audience}.items() if one is not None}
         if settings and to is not None:
-            raise AmpError("AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`.")
+            raise AmpError(
+                "AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`."
+            )
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(

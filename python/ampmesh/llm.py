@@ -25,3 +25,19 @@ async def call_llm(connection: Connection, prompt: str, system: str | None, mode
     if choice.get("finish_reason") == "length":
         raise AmpError("AMP-2704", f"The reply of {model} was cut off. Ask for a shorter reply.")
     return str(choice["message"]["content"] or "")
+
+
+async def call_llm_until_answered(connection: Connection, prompt: str, system: str | None, model: str | None) -> str:
+    """Repeats a call that has failed because the agent's node was lost."""
+    while True:
+        node = connection.node
+        try:
+            return await call_llm(connection, prompt, system, model)
+        except AmpError as error:
+            if error.code != "AMP-1503":
+                raise
+
+            # Time for the socket to close too.
+            await asyncio.sleep(0.5)
+            if connection.is_up and connection.node == node:
+                raise

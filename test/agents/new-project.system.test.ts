@@ -36,8 +36,8 @@ test('a TypeScript project installs at most 60 MB, and passes its tests and thos
   await inClone('npm', 'ci');
   expect(Number.parseInt(await inClone('du', '-sk', 'node_modules'), 10) * 1024).toBeLessThan(60e6);
   expect(await inClone('find', 'node_modules', '-name', '*.node')).toBe('');
-  expect(writeGuideFiles('ts', project)).toHaveLength(3);
-  expect(await inClone('npm', 'test')).toMatch(/pass 3\n.*fail 0/);
+  expect(writeGuideFiles('ts', project)).toHaveLength(4);
+  expect(await inClone('npm', 'test')).toMatch(/pass 4\n.*fail 0/);
   const exported = `console.log(JSON.stringify(Object.keys(await import('ampmesh/client'))))`;
   expect(JSON.parse(await inClone(process.execPath, '--input-type=module', '-e', exported))).toEqual(
     Object.keys(await import('../../client/index.ts')).sort(),

@@ -151,7 +151,7 @@ test('a new project, the guide’s programs and the package’s own tests pass w
   timeout: 400_000,
 }, async () => {
   expect((await launch([...ampmesh, 'agent', 'new', 'my-agents', '--python']).ended).code).toBe(0);
-  expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(3);
+  expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(4);
   const tests = [
     'my-agents',
     'source/tests/test_defined_agents.py',

@@ -103,6 +103,9 @@ describe.each(await listStores())('in %s', (kind) => {
     await mesh.restart(2);
     await expect.poll(() => findOnNodes('SECRET-ada'), polling).toEqual([]);
     expect((await run('queue', 'export', 'diary', '--operator')).text).toMatch(/^[^\n]*KEPT[^\n]*\n?$/);
-    if (kind === 'nats') console.log(findText(join(mesh.folder, 'nats'), 'SECRET-ada'));
+
+    // NATS frees its own Raft logs and the blocks of its object store later.
+    const stream = join(mesh.folder, 'nats/*/jetstream/*/streams/ampmesh-*');
+    await expect.poll(() => findText(stream, 'SECRET-ada'), polling).toEqual([]);
   });
 });

@@ -67,7 +67,9 @@ function send(
 
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  for (let at = 0; at < 2; at++) await mesh.start({ flags: ['--otlp-url', serverUrl()] });
+  const flags = ['--otlp-url', serverUrl()];
+  const { did } = await mesh.start({ flags });
+  await mesh.start({ flags: [...flags, '--operators', did] });
 
   const { agentUrl: url, agentToken } = mesh.nodes[0]!;
   const connect = async () => ({ nodes: [{ url, token: agentToken }], key: await createAgentKey() });

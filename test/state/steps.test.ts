@@ -279,3 +279,22 @@ test('a state is migrated, and older code then leaves it to newer code or refuse
       facts: { outcome: 'not-started', kind: 'invalid' },
     });
   }));
+
+test('an LLM call that breaks off with its node is repeated, and not recorded as a failure', () => {
+  vi.spyOn(console, 'warn').mockReturnValue();
+  const broken = Promise.withResolvers<string>();
+  const llm = vi.fn(async () => 'reply').mockReturnValueOnce(broken.promise);
+
+  return testMesh({ llm }, async ({ user, startOn, until, kill }) => {
+    await startOn(
+      1,
+      defineShop('shop', (text, self) => self.llm(text)),
+    );
+    const result = user.call(add, '', { key });
+    await until(() => llm.mock.calls);
+
+    broken.reject(new TypeError('fetch failed'));
+    await kill(1);
+    expect(await result).toBe('reply');
+  });
+});

@@ -1,4 +1,4 @@
-/** `ampmesh agent new NAME --typescript` and `--python`: writes a project with two agents and a passing test. */
+/** `ampmesh agent new NAME --typescript` and `--python`: writes a project with two agents, a chat and a passing test. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import type { Language } from '../../../apps/launch/host/host-protocol.ts';
@@ -23,12 +23,14 @@ export function writeNewProject(names: readonly string[], language: Language): v
       ? {
           // `agents.py` would hide the package of the OpenAI Agents SDK.
           'app.py': example('first.py'),
+          'examples/chat.py': example('chat.py'),
           'test_app.py': example('test_first.py').replace('from first ', 'from app '),
           'requirements.txt': `${[`./${vendored}`, ...listPythonPins(pythonLibraries)].join('\n')}\n`,
           '.gitignore': '.venv\n__pycache__\nampmesh-out\n',
         }
       : {
           'agents.ts': example('first.ts'),
+          'examples/chat.ts': example('chat.ts'),
           'agents.test.ts': example('first.spec.ts').replace('./first.ts', './agents.ts'),
           'package.json': json({
             name: basename(resolve(folder))
@@ -52,7 +54,7 @@ export function writeNewProject(names: readonly string[], language: Language): v
   const taken = Object.keys(all).find((name) => existsSync(join(folder, name)));
   if (taken !== undefined)
     throw new AmpError('AMP-1502', `${join(folder, taken)} already exists. Choose another folder.`);
-  mkdirSync(join(folder, 'vendor'), { recursive: true });
+  for (const inner of ['vendor', 'examples']) mkdirSync(join(folder, inner), { recursive: true });
   for (const [name, content] of Object.entries(all))
     writeFileSync(join(folder, name), content, { flag: 'wx' });
   print(

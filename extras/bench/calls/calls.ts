@@ -2,50 +2,38 @@
  * `bench calls`: one agent calls another's skill across two nodes. Calls with a key, another release, AutoGen Core's gRPC runtime, NATS
  * request-reply and a bare libp2p stream take turns with it. Each caller and worker is a process of its own.
  */
-import { spawn, spawnSync } from 'node:child_process';
+
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { findFreePorts, findNatsVersion, spawnNats } from '../../../node/local/spawn-nats.ts';
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
-import { AmpError } from '../../../protocol/errors.ts';
 import { listReleases } from '../lookup-mesh.ts';
-import { atMost, type BenchReport, describeMachine, readCpuMs, round, skippedGoal } from '../report.ts';
+import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
+import { type Endings, measureRound, type Party, type Round, startParty, type Way } from './parties.ts';
 import type { PartyInit } from './party.ts';
+import { runStepsBench } from './steps.ts';
 
 export interface CallsBenchInit {
   /** A clone of another release with its dependencies, or its installed package. */
   readonly release?: string | undefined;
+  /** `steps` selects the benchmark of `steps.ts`. */
+  readonly part?: string | undefined;
   readonly roundCount?: number;
   /** The calls of one round, singly. With 16 at once, a round has four times as many. */
   readonly roundSize?: number;
   readonly progress?: ((line: string) => void) | undefined;
 }
 
-interface Party {
-  readonly pid: number;
-  readonly address?: string;
-  measure(count: number, concurrency: number): Promise<readonly number[]>;
-}
-
-interface Way {
-  readonly caller: Party;
-  /** The other processes whose CPU time counts. */
-  readonly pids: readonly number[];
-}
-
-type Endings = (() => unknown)[];
-
 const warmUpRoundCount = 2;
-/** Receipts follow a reply within this time. */
-const settleMs = 200;
 const beside = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 export async function runCallsBench(init: CallsBenchInit): Promise<BenchReport> {
+  if (init.part === 'steps') return runStepsBench(init);
+
   const { roundCount = 5, roundSize = 400, progress } = init;
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
   const endings: Endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
@@ -84,16 +72,6 @@ export async function runCallsBench(init: CallsBenchInit): Promise<BenchReport> 
       return theirs ? atMost(name, round(own! / theirs), max) : skippedGoal(name, `<= ${max}`, why);
     }),
   };
-}
-
-type Round = Awaited<ReturnType<typeof measureRound>>;
-
-async function measureRound({ caller, pids }: Way, count: number, concurrency: number) {
-  const [cpuBeforeMs, startedMs] = [readCpuMs([caller.pid, ...pids]), performance.now()];
-  const medianMs = medianOf(await caller.measure(count, concurrency));
-  const perSecond = (1_000 * count) / (performance.now() - startedMs);
-  await sleep(settleMs);
-  return { cpuMs: (readCpuMs([caller.pid, ...pids]) - cpuBeforeMs) / count, medianMs, perSecond };
 }
 
 async function startWays(folder: string, release: string | undefined, endings: Endings) {
@@ -147,27 +125,4 @@ async function startWays(folder: string, release: string | undefined, endings: E
     caller: await start({ way: 'libp2p', isWorker: false, address }),
     pids: [pid],
   });
-}
-
-async function startParty(endings: Endings, program: string, ...args: string[]): Promise<Party> {
-  const child = spawn(program, args);
-  endings.push(() => child.kill('SIGKILL'));
-  let tail = '';
-  child.stderr.on('data', (chunk) => {
-    tail = `${tail}${chunk}`.slice(-1_000);
-  });
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  async function readLine() {
-    const { value, done } = await lines.next();
-    if (done) throw new AmpError('AMP-1503', `A process of the benchmark ended: ${tail.trim()}`);
-    return JSON.parse(value);
-  }
-  return {
-    ...(await readLine()),
-    pid: child.pid!,
-    async measure(count, concurrency) {
-      child.stdin.write(`${JSON.stringify([count, concurrency])}\n`);
-      return (await readLine()).timesMs;
-    },
-  };
 }

@@ -1,0 +1,57 @@
+/** Starts and measures the callers and workers of `bench calls`. */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { medianOf } from '../../../analysis/statistics.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { readCpuMs } from '../report.ts';
+
+export interface Party {
+  readonly pid: number;
+  readonly address?: string;
+  measure(count: number, concurrency: number): Promise<readonly number[]>;
+}
+
+export interface Way {
+  readonly caller: Party;
+  /** The other processes whose CPU time counts. */
+  readonly pids: readonly number[];
+}
+
+export type Endings = (() => unknown)[];
+
+/** Receipts follow a reply within this time. */
+const settleMs = 200;
+
+export type Round = Awaited<ReturnType<typeof measureRound>>;
+
+export async function measureRound({ caller, pids }: Way, count: number, concurrency: number) {
+  const [cpuBeforeMs, startedMs] = [readCpuMs([caller.pid, ...pids]), performance.now()];
+  const medianMs = medianOf(await caller.measure(count, concurrency));
+  const perSecond = (1_000 * count) / (performance.now() - startedMs);
+  await sleep(settleMs);
+  return { cpuMs: (readCpuMs([caller.pid, ...pids]) - cpuBeforeMs) / count, medianMs, perSecond };
+}
+
+export async function startParty(endings: Endings, program: string, ...args: string[]): Promise<Party> {
+  const child = spawn(program, args);
+  endings.push(() => child.kill('SIGKILL'));
+  let tail = '';
+  child.stderr.on('data', (chunk) => {
+    tail = `${tail}${chunk}`.slice(-1_000);
+  });
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  async function readLine() {
+    const { value, done } = await lines.next();
+    if (done) throw new AmpError('AMP-1503', `A process of the benchmark ended: ${tail.trim()}`);
+    return JSON.parse(value);
+  }
+  return {
+    ...(await readLine()),
+    pid: child.pid!,
+    async measure(count, concurrency) {
+      child.stdin.write(`${JSON.stringify([count, concurrency])}\n`);
+      return (await readLine()).timesMs;
+    },
+  };
+}
