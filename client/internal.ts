@@ -6,6 +6,7 @@ export { encodeValue, type IncomingCall, Limiter } from './calls/index.ts';
 export {
   actOnlyForOthers,
   describeMissing,
+  discoverAll,
   findLocalNodes,
   findTravel,
   hasIdentities,

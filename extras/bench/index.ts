@@ -87,6 +87,15 @@ export const benches: Readonly<Record<string, Bench>> = {
       'calls and files on a slow line, against HTTP and another release; with --part, idle traffic and 1,000 simulated nodes',
     run: async (flags) => (await import('./links/index.ts')).runLinksBench(flags),
   },
+  crowd: {
+    about:
+      'a broadcast, a coalition, a vote and traces among 1,000 agents on three nodes, against 100 agents and NATS',
+    run: async (flags) => (await import('./crowd/index.ts')).runCrowdBench(flags),
+  },
+  start: {
+    about: "CPU time of a node's start, against bare libp2p, and of --help and --version",
+    run: async (flags) => (await import('./start.ts')).runStartBench(flags),
+  },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
     run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),
@@ -221,6 +230,18 @@ export const benches: Readonly<Record<string, Bench>> = {
       (await import('./graph/graph.ts')).runGraphBench(
         ifTiny(flags, { claimCount: 500, pairCount: 1, largeCount: 1_000, authorCount: 100 }),
       ),
+  },
+  memory: {
+    about:
+      'start, memory and queries with 100,000 claims, or a million with --size large; with --data, recall against shared folders',
+    run: async ({ data, size = 'normal', progress }) =>
+      data === undefined
+        ? (await import('./graph/large-graphs.ts')).runLargeGraphsBench({
+            progress,
+            counts: { tiny: [50, 100], normal: [10_000, 100_000], large: [10_000, 100_000, 1_000_000] }[size],
+            ...ifTiny({ size }, { roundCount: 1 }),
+          })
+        : (await import('./graph/claim-recall.ts')).runRecallBench(data, progress),
   },
   teams: {
     about: 'forming teams and awarding work',

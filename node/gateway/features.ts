@@ -1,4 +1,6 @@
+import { erasableFeature } from '../../crdt/texts/index.ts';
 import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
+import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
@@ -24,8 +26,10 @@ const features = [
   'moderation',
   ballotTopicFeature,
   callsFeature,
+  crowdsFeature,
   stepsFeature,
   directJobsFeature,
+  erasableFeature,
   learningFeature,
   longFeature,
   privacyFeature,
