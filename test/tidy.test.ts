@@ -285,6 +285,7 @@ describe('untrusted text is escaped', () => {
   const ownProcesses = [
     'extras/bench/swarm-run.ts',
     'extras/bench/calls/party.ts',
+    'extras/bench/calls/steps-party.ts',
     'extras/bench/ws-driver.ts',
     'extras/bench/ws-relay.ts',
     'extras/bench/baseline/langgraph-server.ts',
