@@ -1,6 +1,10 @@
 /** `ampmesh bench assistants`: the quality of recall and hints, and the cost of a hook. */
+
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { sentenceModels } from '../../../node/adapters/embedders/index.ts';
+import { fetchModelFiles } from '../../../node/adapters/embedders/model-files.ts';
+import { defaultModelHome } from '../../../node/adapters/embedders/sentence-embedder.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { startOwnerMesh } from '../documents/owner-mesh.ts';
 import { type BenchPart, type BenchReport, describeMachine, skippedGoal } from '../report.ts';
@@ -21,6 +25,12 @@ export async function runAssistantsBench(init: AssistantsBenchInit): Promise<Ben
   const wanted = part.split(',');
   if (wanted.some((name) => !['folders', 'graph', 'hook'].includes(name)))
     throw new AmpError('AMP-1502', '--part takes folders, graph and hook.');
+
+  // The node has a home folder of its own, and would search without the model until it had downloaded it.
+  if (wanted.includes('graph') && (process.env.AMPMESH_EMBEDDER ?? 'auto') === 'auto')
+    process.env.AMPMESH_EMBEDDER_MODELS_FOLDER ??= await fetchModelFiles(sentenceModels.auto, {
+      home: defaultModelHome(),
+    });
 
   const mesh = await startOwnerMesh(1, progress);
   const parts: BenchPart[] = [];
