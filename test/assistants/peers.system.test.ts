@@ -245,6 +245,17 @@ test('a disputed lesson is withheld from others too', async () => {
   expect(await quiet.call('recall', { query: mirror.problem })).toMatch(/^Lesson \w+ is withheld[^`]*$/);
 });
 
+test('a withdrawn lesson is erased from the graph’s history, and is not shared again', async () => {
+  const lesson = { problem: 'The franking machine prints blank stamps', fix: 'Shake the cartridge.' };
+  const id = idIn(await olga.call('add_lesson', lesson));
+  const earlier = ['graph', 'query', 'franking', '--as-of', new Date().toISOString()];
+  expect(await office.run(...earlier)).toContain('blank stamps');
+
+  await olga.call('add_lesson', { id, verdict: 'dispute' });
+  expect(await office.run(...earlier)).not.toContain('blank stamps');
+  expect(await olga.call('add_lesson', lesson)).toContain('withheld');
+});
+
 test('a lesson stays on its machine without consent, or if it cites a file that may not leave', async () => {
   office.write('shop/.env.local', 'REGION=north\n');
   await quiet.call('add_lesson', { problem: 'Payroll export hangs', fix: 'First secret' });

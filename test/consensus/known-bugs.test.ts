@@ -162,7 +162,7 @@ test('oversized proposal: a value above the limit is invalid', () => {
   expect(decode(1_000).ok).toBe(true);
   for (const value of [undefined, [Infinity], '\ud800'])
     expect(decodeConsensusMessage({ type: 'proposal', proposal, value }).ok).toBe(false);
-  expect(decode(64 * 1024)).toMatchObject({ ok: false, refusal: { code: 'AMP-1002' } });
+  expect(decode(192 * 1024)).toMatchObject({ ok: false, refusal: { code: 'AMP-1002' } });
 });
 
 test('evidence checked by part of its signatures: every nested signature of every message is listed', () => {

@@ -1,6 +1,9 @@
 /** Each shared lesson has a claim in the commons, which collects the votes. It has the text only if the lesson is published. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import { type Claim, type Known, openMemory } from '../../../client/graph/index.ts';
+import { erasableFeature } from '../../../crdt/texts/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 
 /** Marks a claim that has the text. Nodes of every release can filter by it. */
 const predicate = 'amp/lesson';
@@ -23,6 +26,23 @@ export function toClaim(id: string, text: string | undefined): Claim {
 export async function findClaim(agent: Agent, id: string): Promise<Known | undefined> {
   const claims = await openMemory(agent, 'commons').query({ types: ['solution'], subject: subjectOf(id) });
   return claims.toSorted((a, b) => a.at - b.at)[0];
+}
+
+/** Returns false if the claim was erased, after which its id cannot be used. */
+export async function claimUnlessErased(agent: Agent, claim: Claim): Promise<boolean> {
+  try {
+    await openMemory(agent, 'commons').claim(claim);
+    return true;
+  } catch (error) {
+    if (error instanceof AmpError && error.code === 'AMP-1705' && error.facts.path === 'claim.id')
+      return false;
+    throw error;
+  }
+}
+
+/** Removes earlier versions from the nodes' history too. A node of 0.6.0 cannot. */
+export async function eraseClaim(agent: Agent, { id }: Known): Promise<void> {
+  if (agent.nodeFeatures?.includes(erasableFeature)) await openMemory(agent, 'commons').erase(id);
 }
 
 /** The best matches of `query`, or else any. The node's own copy answers. */

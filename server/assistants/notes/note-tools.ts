@@ -70,7 +70,7 @@ export function createNoteTools(memory: TeamMemory): Readonly<Record<string, Mcp
         const { shelf, isPublished, withholding, ...added } = await memory.lessons.add(problem, fix, files);
         const saved = `Saved as lesson ${added.id}.`;
         if (shelf === 'withheld')
-          return [`${saved} It is withheld, because the same text has been disputed.`];
+          return [`${saved} It is withheld, because the same text has been disputed or erased.`];
         if (isPublished) return [`${saved} It is published to the whole mesh.`];
         if (shelf === 'private')
           return [

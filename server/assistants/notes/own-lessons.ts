@@ -2,14 +2,13 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { maskCredentials } from '../../../apps/host/release/credentials.ts';
 import type { AgentStore } from '../../../client/connection/index.ts';
-import { openMemory } from '../../../client/graph/index.ts';
 import { writePrivateFile } from '../../../node/local/private-file.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Assistant } from '../../mcp/assistant.ts';
 import type { Consent } from '../consent.ts';
 import { findWithholding, type Workspace } from '../workspace.ts';
 import { checkCitations, cite, digestOf } from './lesson.ts';
-import { findClaim, isDisputed, toClaim } from './lesson-claims.ts';
+import { claimUnlessErased, eraseClaim, findClaim, isDisputed, toClaim } from './lesson-claims.ts';
 import { lessonFile, notesFolder, type Shelf, shelves } from './note-folders.ts';
 
 export interface LessonsInit {
@@ -32,6 +31,13 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
   const findShelf = (id: string) => shelves.find((shelf) => existsSync(lessonFile(shelf, id)));
   let reviewing: Promise<void> | undefined;
 
+  function move(id: string, wanted: Shelf): void {
+    const now = findShelf(id);
+    if (now === undefined || now === wanted) return;
+    mkdirSync(notesFolder(wanted), { recursive: true, mode: 0o700 });
+    renameSync(lessonFile(now, id), lessonFile(wanted, id));
+  }
+
   /** Brings a lesson's folder and claim in line with its cited files and its votes. */
   async function settle(id: string): Promise<void> {
     const agent = await assistant.agent(false);
@@ -46,18 +52,16 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
     // An assistant with a fixed name may be open in another project.
     if (state === 'unchecked') return;
 
-    const wanted = state === 'changed' || isDisputed(claim) ? 'withheld' : shelf;
-    if (now !== undefined && now !== wanted) {
-      mkdirSync(notesFolder(wanted), { recursive: true, mode: 0o700 });
-      renameSync(lessonFile(now, id), lessonFile(wanted, id));
-    }
+    move(id, state === 'changed' || isDisputed(claim) ? 'withheld' : shelf);
 
     // A file that the user has edited is no longer the text on which others have voted.
     const hasText = isPublished && state === 'valid' && digestOf(text!) === id;
     const next = toClaim(id, hasText ? text : undefined);
     const isOutdated = claim === undefined || (claim.author === agent.did && claim.body.text !== next.text);
-    if (shelf !== 'private' && isOutdated) await openMemory(agent, 'commons').claim(next);
-    if (now === undefined) store.save(bucket, id, null);
+    const isErased = shelf !== 'private' && isOutdated && !(await claimUnlessErased(agent, next));
+    if (isErased) move(id, 'withheld');
+    if (now === undefined && claim?.author === agent.did) await eraseClaim(agent, claim);
+    if (now === undefined || isErased) store.save(bucket, id, null);
   }
 
   async function settleAll(): Promise<void> {
