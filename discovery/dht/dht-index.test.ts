@@ -303,3 +303,32 @@ describe('holding', () => {
     });
   });
 });
+
+test('a distant hit is probed only on request, or after a send to its node has failed', () => {
+  const components = { hash: hashParts, vectors, buckets, travelMs: () => 500 };
+  const index = new DhtIndex(components, { self: node(0), mesh: fakeMesh, settings: { probeCount: 1 } });
+  function search(request: string, probe: boolean) {
+    const query = { text: 'books flights', limit: 1, probe };
+    const [lookup] = only(index.step({ type: 'ask', atMs, request, query }), 'find-closest');
+    const holders = sends(found(index, lookup!.request, 3));
+    expect(holders).toHaveLength(3);
+    return holders.flatMap(({ to }) => ranked(index, to, lookup!.request));
+  }
+
+  expect(only(search('a', false), 'found')).toMatchObject([{ reasons: ['liveness-unconfirmed'] }]);
+  const probed = [{ to: node(5), message: { kind: 'probe' } }];
+  expect(sends(search('b', true))).toMatchObject(probed);
+  index.step({ type: 'send-failed', to: node(5), atMs });
+  expect(sends(search('c', false))).toMatchObject(probed);
+});
+
+test("a lookup by a skill's name reads a bucket in which that skill is stored", () => {
+  const tags = ['skill:book'];
+  const index = create({ probeCount: 2 });
+  const entry = { capability: { ...own, body: { ...own.body, tags } } };
+  const query = { text: 'walls', similarityMin: 0, filter: { tags } };
+
+  const announced = index.step({ type: 'announce', atMs, entry });
+  for (const effects of [announced, index.step({ type: 'ask', atMs, request: 'q', query })])
+    expect(only(effects, 'find-closest').map(({ key }) => key)).toContainEqual(index.keyOf('skill:book'));
+});
