@@ -51,10 +51,20 @@ const depositOptions = z.strictObject({
   halfLifeMs: z.int().min(halfLifeMinMs).max(halfLifeMaxMs).optional(),
 });
 
-function toClaim({ id, author, body, status, support, dispute, lacks, similarity }: Known): GraphClaim {
+function toClaim({
+  id,
+  author,
+  body,
+  status,
+  support,
+  dispute,
+  lacks,
+  similarity,
+  score,
+}: Known): GraphClaim {
   const { text, subject, predicate, value } = body;
   const head = { id, text, author: author as Did, status: status as GraphClaim['status'] };
-  return { ...head, subject, predicate, value, support, dispute, lacks, similarity };
+  return { ...head, subject, predicate, value, support, dispute, lacks, similarity, score };
 }
 
 export function openGraph(
@@ -108,6 +118,7 @@ export function openGraph(
         warnIfDiscounted(id).catch((error: AmpError) => signal.aborted || agent.report(error));
     },
     retract: async (id) => memory.retract(idOf(id)),
+    erase: async (id) => memory.erase(idOf(id)),
     async query(init = {}) {
       const status = z.enum(claimStatuses).optional();
       checkOptions('graph.query', init, {

@@ -1,10 +1,11 @@
 /** What an agent's author writes, and what its handlers receive. */
+
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
-import type { SensedMark } from '../graph/index.ts';
+import type { ErasedClaim, Listed, SensedMark } from '../graph/index.ts';
 import type { ReceivedOffers, Work } from '../work/index.ts';
 import type { Given, Parsed, Schema } from './schema.ts';
 
@@ -218,6 +219,8 @@ export interface GraphClaim {
   readonly lacks: string | undefined;
   /** In a query by `text`: how near the claim is in meaning, up to 1. */
   readonly similarity: number | undefined;
+  /** In a query by `text`: the match by words and meaning, from 0 to 1. */
+  readonly score?: number | undefined;
 }
 
 /** The knowledge graph that the whole mesh shares. */
@@ -230,15 +233,17 @@ export interface Graph {
   /** Supports or disputes the claim of another agent. */
   attest(id: string, stance: 'support' | 'dispute'): Promise<void>;
   retract(id: string): Promise<void>;
+  /** Erases an own claim on every node. */
+  erase(id: string): Promise<ErasedClaim>;
   query(filter?: {
-    /** Returns the claims that match by meaning, the best first. */
+    /** Returns the claims that match by words or meaning, the best first. */
     readonly text?: string;
     readonly status?: GraphClaim['status'];
     readonly subject?: string;
     readonly predicate?: string;
     /** @default 100 */
     readonly limit?: number;
-  }): Promise<readonly GraphClaim[]>;
+  }): Promise<Listed<GraphClaim>>;
 }
 
 /** Numbers at named locations that add up and fade (stigmergy). */

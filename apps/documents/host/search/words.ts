@@ -2,8 +2,6 @@
 import { splitWords, toIndexText } from '../../../../discovery/internal.ts';
 import { Database } from './database.ts';
 
-export { listTerms } from '../../../../discovery/internal.ts';
-
 export const tokenizer = "tokenize = 'porter unicode61 remove_diacritics 2'";
 
 const stemsMax = 100_000;
