@@ -73,7 +73,7 @@ def _to_claim(known: Message) -> Claim:
     body = known["body"]
     details = {name: body.get(name) for name in ("subject", "predicate", "value")}
     head = {name: known[name] for name in ("id", "author", "status", "support", "dispute")}
-    optional = {name: known.get(name) for name in ("lacks", "similarity", "score")}
+    optional: Message = {name: known.get(name) for name in ("lacks", "similarity", "score")}
     return Claim(text=body["text"], **head, **details, **optional)
 
 
