@@ -140,10 +140,10 @@ export const graphTypes = {
       'Reads the traces at a location. Traces are the numbers that agents have stored with `deposit` messages. The node replies with a `sensed` message.',
   }),
   sensed: withNode({
-    fields: { request: f.name, traces: z.array(f.jsonObject) },
+    fields: { request: f.name, traces: z.array(f.jsonObject), complete: z.literal(false).optional() },
     example: { request: 't1', traces: [] },
     effect:
-      'Answers a `sense` message. Lists the traces at the location, and the current value of each trace.',
+      'Answers a `sense` message. Lists the traces at the location, and the current value of each trace. With `complete: false`, these are only the strongest 1,000.',
   }),
   /** Replica sync messages, in both directions, for an agent that holds a verified copy of a space. */
   sync: withNode({

@@ -189,7 +189,8 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     const shown = restrictAnswer(answer, 'traces', {}, allowed.value.scopes(), agent.did);
     if (!shown.ok) return fail(agent, shown.refusal, request);
     const traces = shown.value.items.slice(0, answersMax);
-    agent.link?.send(JSON.stringify({ type: 'sensed', request, traces }));
+    const cut = shown.value.items.length > traces.length && { complete: false };
+    agent.link?.send(JSON.stringify({ type: 'sensed', request, traces, ...cut }));
     return true;
   }
 

@@ -28,6 +28,7 @@ export type SourceAccess = Pick<
 >;
 
 const listedMax = 1_000;
+const beyondList = { name: 'Any further source', reason: `a node lists only ${listedMax} of each kind` };
 /** Whether an agent is online changes without a notice from the node. */
 const listAgeMsMax = 500;
 
@@ -45,6 +46,7 @@ export async function listSources(agent: Agent, access: SourceAccess, isGuest = 
   const unanswered: Unanswered[] = [
     ...offline.filter((owner) => isAmong(owner.agent)),
     ...(code?.unanswered ?? []),
+    ...(owners.length >= listedMax ? [beyondList] : []),
   ];
   return { sources, unanswered };
 }
@@ -67,7 +69,7 @@ async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
     .flatMap((part) => part.hits)
     .filter((hit) => isAmong(hit.agent));
   const sources: CodeSource[] = [];
-  const unanswered: Unanswered[] = [];
+  const unanswered: Unanswered[] = hits.length >= listedMax ? [beyondList] : [];
 
   for (const [skill, own] of Map.groupBy(hits, ({ capability }) => capability)) {
     const name = skill.slice(sourceSkill.prefix.length);
