@@ -5,7 +5,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { type Agent, senseTraces, sleep } from '../connection/index.ts';
-import { type Known, openMemory } from '../graph/index.ts';
+import { type Known, openMemory, toListed } from '../graph/index.ts';
 import { fitMin } from '../work/index.ts';
 import { checkOptions, fail } from './options.ts';
 import { readSurely, whenUp } from './reconnect.ts';
@@ -42,14 +42,14 @@ export const traceLocation = z
     '"*" is not a wildcard. A prefix such as "rooms/" matches all that starts with it',
   );
 
-const depositShape = {
+const depositOptions = z.strictObject({
   kind: z
     .string()
     .regex(/^[a-z0-9-]{1,32}$/, 'expected up to 32 lower-case letters, digits and "-"')
     .optional(),
   amount: z.number().min(-traceAmountMax).max(traceAmountMax).optional(),
   halfLifeMs: z.int().min(halfLifeMinMs).max(halfLifeMaxMs).optional(),
-};
+});
 
 function toClaim({ id, author, body, status, support, dispute, lacks, similarity }: Known): GraphClaim {
   const { text, subject, predicate, value } = body;
@@ -126,9 +126,14 @@ export function openGraph(
         statuses: init.status ? [init.status] : standingStatuses,
       };
       const asked = { type: 'query', what: 'graph', text: init.text, filter, limit };
-      const found = (await readSurely(agent, signal, () => agent.askNode(asked))).items as Known[];
+      const { items, explain } = await readSurely(agent, signal, () => agent.askNode(asked));
+      const found = items as Known[];
       // The node's own filter `min` would turn off its embedding model.
-      return found.filter(({ similarity = 1 }) => similarity >= fitMin).map(toClaim);
+      const matching = found.filter(({ similarity = 1, score = 0 }) => Math.max(similarity, score) >= fitMin);
+      return toListed(
+        matching.map(toClaim),
+        Object(explain).isCut === true && matching.length === found.length,
+      );
     },
   };
 }
@@ -143,8 +148,10 @@ export function openTraces(
   return {
     async deposit(location, init = {}) {
       if (typeof location !== 'string') fail('`traces.deposit` takes a location, and then its options.');
-      checkOptions('traces.deposit', { location }, { location: traceLocation });
-      checkOptions('traces.deposit', init, depositShape);
+      // `checkOptions` builds a schema, which costs more than the deposit, so it only words the error.
+      if (!traceLocation.safeParse(location).success)
+        checkOptions('traces.deposit', { location }, { location: traceLocation });
+      if (!depositOptions.safeParse(init).success) checkOptions('traces.deposit', init, depositOptions.shape);
       const { kind = 'attention', amount = 1, halfLifeMs = 3_600_000 } = init;
       await whenUp(agent, signal);
       // Taking back a deposit that has faded a little is no mistake.
@@ -156,7 +163,8 @@ export function openTraces(
       note(`leaves a trace at ${location}: ${kind} ${amount}`);
     },
     async sense(prefix) {
-      if (prefix !== '') checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
+      if (prefix !== '' && !traceLocation.safeParse(prefix).success)
+        checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
       const traces = await readSurely(agent, signal, () => senseTraces(agent, space, prefix, true));
       if (traces.isCut) hint(cutHint);
       return traces.filter(({ amount }) => amount > 0).sort((a, b) => b.amount - a.amount);
