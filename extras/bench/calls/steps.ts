@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { loadavg, tmpdir } from 'node:os';
+import { loadavg, networkInterfaces, tmpdir } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -38,6 +38,8 @@ const start = (endings: Endings, init: StepsPartyInit) =>
 
 export async function runStepsBench(init: StepsBenchInit): Promise<BenchReport> {
   const { release, data, roundCount = 5, roundSize = 150, progress } = init;
+  if (data !== undefined) requireLoopbackOnly();
+
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
   const endings: Endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
   const figures: Record<string, number> = {};
@@ -99,6 +101,21 @@ export async function runStepsBench(init: StepsBenchInit): Promise<BenchReport> 
     figures: { ...figures, loadAverage: round(loadavg()[0]!) },
     goals,
   };
+}
+
+/** Restate contacts GitHub when it starts, even without telemetry. @throws AmpError AMP-1502 */
+function requireLoopbackOnly(): void {
+  const addresses = Object.values(networkInterfaces()).flatMap((some) => some ?? []);
+  if (addresses.every(({ internal }) => internal)) return;
+
+  const todo = `Run it as: unshare -rn sh -c 'ip link set lo up && ampmesh bench calls …'`;
+  throw new AmpError(
+    'AMP-1502',
+    'Restate runs only on a network with nothing but loopback.',
+    {},
+    undefined,
+    todo,
+  );
 }
 
 async function startMesh(endings: Endings, data: string, count: number, release?: string): Promise<Way> {
