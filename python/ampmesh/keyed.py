@@ -235,7 +235,7 @@ class KeyedCall:
         if not isinstance(error, AmpError) or "outcome" in error.facts:
             return error
 
-        is_refused = not self._is_stored and error.code in ("AMP-1005", "AMP-1212", "AMP-2004", "AMP-2005")
+        is_refused = not self._is_stored and error.code in ("AMP-1005", "AMP-1009", "AMP-1212", "AMP-2004", "AMP-2005")
         what = str(error).removeprefix(f"{error.code} ")
         if is_refused and is_unsupported(error):
             what += " Calls with a key need nodes of release 0.6.0, and a delay or an idempotency key 0.7.0."

@@ -47,8 +47,8 @@ def derive_id(*parts: str | int) -> str:
 
 
 def is_unsupported(error: AmpError) -> bool:
-    """Whether a node or the leader has refused a request that only release 0.7.0 and later know."""
-    return error.code == "AMP-1005"
+    """Whether a node or the leader has refused a verb or a field that only release 0.7.0 and later know."""
+    return error.code in ("AMP-1005", "AMP-1009")
 
 
 def warn_once(line: str) -> None:

@@ -1,4 +1,5 @@
 /** Calls with a key on a node that changes between release 0.6.0 and this one, and workers behind a proxy. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectSocket, createServer } from 'node:net';
@@ -15,6 +16,7 @@ import {
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { runCommand } from '../permissions/scene.ts';
+import { createVenv } from '../python/venv.ts';
 
 const mesh = nodesAsProcesses();
 let self: RunningAgent;
@@ -68,6 +70,9 @@ test('a leader of 0.6.0 runs new agents, and keeps their waiting calls for the n
   expect([await asked, charge.mock.calls.flat()]).toEqual([[''], ['ask', 'now', 'later']]);
 });
 
+const venv = await createVenv(mesh.folder);
+await venv.install('websockets', 'cryptography');
+
 const blockers = {
   typescript: [
     process.execPath,
@@ -82,7 +87,7 @@ const blockers = {
     await startAgents([defineAgent({ name: 'typescript', skills: [handler] })]);`,
   ],
   python: [
-    'python3',
+    venv.python,
     '-c',
     `import time
 from ampmesh import Agent, Skill, State

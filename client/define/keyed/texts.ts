@@ -36,7 +36,7 @@ export function deriveId(...parts: readonly (string | number)[]): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-7${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18)}`;
 }
 
-/** Whether a node or the leader has refused a request that only release 0.7.0 and later know. */
+/** Whether a node or the leader has refused a verb or a field that only release 0.7.0 and later know. */
 export function isUnsupported(error: unknown): boolean {
-  return error instanceof AmpError && error.code === 'AMP-1005';
+  return error instanceof AmpError && (error.code === 'AMP-1005' || error.code === 'AMP-1009');
 }

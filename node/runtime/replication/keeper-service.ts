@@ -185,7 +185,8 @@ export class KeeperService implements TimerOwner {
     // Only the leader sees who adds a task, so the queue gets the part's rule before the part gets a task.
     const configure = { ...message, do: 'configure', with: JSON.parse(JSON.stringify(rule)) };
     this.#submit(caller, configure, (answer) => {
-      if (answer.refusal?.code === 'AMP-1005') return reply({ ...answer, refusal: olderLeader });
+      if (answer.refusal?.code === 'AMP-1005' || answer.refusal?.code === 'AMP-1009')
+        return reply({ ...answer, refusal: olderLeader });
       if (answer.refusal !== undefined) return reply(answer);
       this.#ruledQueues.set(link!, [...(this.#ruledQueues.get(link!) ?? []), message.queue]);
       if (agent.link === link) this.#submit(caller, message, reply);
