@@ -53,7 +53,7 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
   if (usesFolder(consent) && !hasService())
     throw new AmpError(
       'AMP-1502',
-      'The service shares lessons and memory files.',
+      'Sharing lessons or memory files needs the service, which is not set up.',
       {},
       undefined,
       'Run "ampmesh up" first.',

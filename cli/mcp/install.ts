@@ -65,8 +65,10 @@ export async function installInAssistants(named: readonly string[], flags: Insta
     const settings = locate(name);
     if (isUndo) return showChanges(settings, undefined, undefined);
 
-    const tools = flags.tools ?? chooseTools(readInstalled(settings));
-    const entry = entryOf({ ...decided, tools, assistant: hasHooks ? name : undefined });
+    const installed = readInstalled(settings);
+    const tools = flags.tools ?? chooseTools(installed);
+    // The name selects the assistant's key, inbox and lessons.
+    const entry = entryOf({ ...(installed?.name && { name: installed.name }), ...decided, tools, assistant: hasHooks ? name : undefined });
     const writes = showChanges(
       settings,
       entry,
@@ -114,7 +116,7 @@ function readInstalled(settings: AssistantSettings) {
     const { entry } = splitSettings(settings, readEditable(settings.file).text);
     const words = [entry?.command, entry?.args].flat().map(String);
     const read = (flag: string) => (words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined);
-    return entry && { share: read('--share'), tools: read('--tools') };
+    return entry && { name: read('--name'), share: read('--share'), tools: read('--tools') };
   } catch {
     // `showChanges` reports settings that cannot be read.
     return undefined;

@@ -46,7 +46,7 @@ function* findMeshProblems({ self, tokens, keeping }: MeshPeer): Generator<Probl
   const trusted = new Set([self, ...[...admitted, ...keepers].map(({ node }) => node)].filter(mayStore));
   if (tokens.operators.has(self) && trusted.size < keepersWanted)
     yield note(
-      `Personal machines store no jobs or queues, and fewer than ${keepersWanted} machines are trusted. So that work does not survive the loss of a machine.`,
+      `Personal machines store no jobs or queues, and fewer than ${keepersWanted} machines are trusted. Losing a trusted machine can therefore stop or lose them.`,
       'Add machines of your own with a plain "ampmesh invite", or make backups.',
     );
 }

@@ -70,7 +70,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   ask: tool({
     description:
-      'Ask the mesh. Matching agents form a team and answer. A long job continues after this call. For one specific agent, use send_message with as_task.',
+      'Ask the mesh. Matching agents form a team and answer. A long job continues after this call. For one specific agent, use send_message with as_task. For a skill with arguments, use search_tools.',
     input: z.strictObject({
       question: words(60_000),
       files,

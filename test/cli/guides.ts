@@ -247,6 +247,11 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['NATS'],
   },
+  calls: {
+    before: ['ampmesh agent run shop.ts'],
+    typed: { "5}'": "5}' || true", 'valve"}\'': 'valve"}\' || true' },
+    shows: ['Ordered 2 of 3', 'only 3 left', 'The input of order is invalid'],
+  },
   asking: {
     files: {
       ...writer,

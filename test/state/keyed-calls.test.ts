@@ -78,7 +78,8 @@ test('a call that loses all of its attempts has the outcome `unknown`', () =>
       return new Promise<string>(() => undefined);
     });
     let ended: Promise<unknown> | undefined;
-    for (let attempt = 1; attempt <= 4; attempt += 1) {
+    // Each replica lives for three seconds, so the call outlasts its first probation.
+    for (let attempt = 1; attempt <= 5; attempt += 1) {
       const [replica] = await start(defineAgent({ name: `chat-${attempt}`, skills: [hang] }));
       ended ??= user.call(say, 'hello', { key, timeoutMs: 600_000 }).catch((error) => error);
       await begun.promise;
