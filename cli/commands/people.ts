@@ -123,6 +123,7 @@ async function remove(
     );
   print(
     `${name} keeps the answers, passages and files that they received. To list those of a machine, run there: ampmesh access log --person ${name}`,
+    `Audiences that name ${name} are not changed, so a new person of that name would be in them. Give newcomers another name, or run "ampmesh access set" on the owners' machines.`,
   );
   for (const one of [...machines, ...kept]) {
     const work = trusted.some(({ did }) => did === one.did)

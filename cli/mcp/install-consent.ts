@@ -1,7 +1,5 @@
 /** The owner's choices in `mcp install`: asking for them, stating them, and sharing the folder of notes accordingly. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
-import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { adapters } from '../../server/assistants/adapters/index.ts';
 import {
@@ -11,7 +9,7 @@ import {
   type ShareKind,
 } from '../../server/assistants/consent.ts';
 import { memoryCopiesFolder } from '../../server/assistants/notes/memory-files.ts';
-import { notesFolder, notesPart } from '../../server/assistants/notes/note-folders.ts';
+import { notesFolder, notesPart, readNotesAudience } from '../../server/assistants/notes/note-folders.ts';
 import { askService, hasService } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
 import { describeUnknownNames } from '../check-names.ts';
@@ -48,6 +46,14 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
       'AMP-1502',
       '--with limits --share lessons and memory. It cannot limit graph, which every node stores.',
     );
+  if (shares.has('graph') && readNotesAudience() !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `This machine's lessons are only for ${readNotesAudience()!.join(', ')}, and --share graph would publish them to every node.`,
+      {},
+      undefined,
+      `Leave out graph, or first run "ampmesh access set ${notesPart} --open".`,
+    );
   if (!hasHooks && needsHooks(consent))
     throw new AmpError('AMP-1502', '--wake, and sharing work, memory or queries, need the hooks.');
   if (usesFolder(consent) && !hasService())
@@ -68,7 +74,7 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
 /** What one assistant will do, and what it cannot. */
 export function describeConsent(product: string, consent: Consent, given: Audience): readonly string[] {
   const adapter = adapters[product];
-  const audience = given ?? readAudienceFile(folderOfAgent(`${notesPart}-0`))?.rule.audience;
+  const audience = given ?? readNotesAudience();
   const readers = audience?.join(', ') ?? 'the whole mesh';
   const ifHooks = (line: string, kind: string) =>
     adapter ? line : `It has no hooks, so it shares no ${kind}.`;

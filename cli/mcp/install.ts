@@ -68,7 +68,12 @@ export async function installInAssistants(named: readonly string[], flags: Insta
     const installed = readInstalled(settings);
     const tools = flags.tools ?? chooseTools(installed);
     // The name selects the assistant's key, inbox and lessons.
-    const entry = entryOf({ ...(installed?.name && { name: installed.name }), ...decided, tools, assistant: hasHooks ? name : undefined });
+    const entry = entryOf({
+      ...(installed?.name && { name: installed.name }),
+      ...decided,
+      tools,
+      assistant: hasHooks ? name : undefined,
+    });
     const writes = showChanges(
       settings,
       entry,

@@ -281,6 +281,8 @@ test('--with closes the notes to others, and --undo ends their sharing', async (
   await laptop.untilOutput(/6543/, 'search', 'staging database');
   expect(await olga.call('recall', { query: 'staging database' })).not.toContain('6543');
   expect(JSON.parse(await readPage(office, 'lessons'))).toMatchObject({ count: 1, gaps: [] });
+  const reopened = await laptop.try('mcp', 'install', 'claude', '--yes', '--share', 'lessons,graph');
+  expect(reopened.said).toContain('only for dana');
 
   await laptop.run('mcp', 'install', 'claude', '--yes', '--undo');
   expect((await laptop.status()).service!.parts).toEqual([]);

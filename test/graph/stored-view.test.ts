@@ -86,15 +86,13 @@ test('a rebuild that was interrupted continues from its last commit', () => {
 test('a compacted log keeps its texts and its view across a restart, also without its history', () => {
   const { mesh, ann } = createFilled();
   for (const text of ['Replaced', 'Current']) mesh.claim(ann, { id: 'note', text });
-  mesh
-    .spaceAt(0)
-    .give({
-      type: 'compact-author',
-      author: ann.did,
-      request: 'c',
-      members: '0',
-      freshEpoch: 'ab'.repeat(16),
-    });
+  mesh.spaceAt(0).give({
+    type: 'compact-author',
+    author: ann.did,
+    request: 'c',
+    members: '0',
+    freshEpoch: 'ab'.repeat(16),
+  });
   mesh.run(5_000);
   const before = mesh.look(0, 'graph');
   expect(before.items).toHaveLength(51);

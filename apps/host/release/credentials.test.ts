@@ -17,6 +17,9 @@ test.each([
   ['{"body":"{\\"apiKey\\":\\"§\\"}"}', 'abc'],
   ['password: §\n', 'sunshine'],
   ['sync --password § --all', 'hunter2'],
+  ['mysqldump -u root -p§ shop', 'hunter2'],
+  ['redis-cli -h cache -a § ping', 'hunter2'],
+  ['curl -s -u ada:§ localhost', 'hunter2'],
   ['PRINTER_KEY=§', random(9)],
   ["ALTER ROLE shop PASSWORD '§'", 'sunshine'],
   ['redis://:§@cache:6379', 'p@ss'],
@@ -35,6 +38,7 @@ test.each([
   'readonly password: string;',
   'PASSWORD=$DB_PASSWORD max_tokens=4096',
   'Give --password or --token TOKEN.',
+  'mysql -u root -p shop',
   'password=[credential]',
 ])('%j stays as it is', async (text) => {
   expect(await findCredentials(text)).toEqual([]);

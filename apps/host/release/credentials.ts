@@ -17,6 +17,7 @@ export const contextualKinds: readonly string[] = [
   'cookie',
   'flag',
   'key-variable',
+  'short-flag',
   'sql-password',
   'url-password',
   'basicauth',
@@ -42,6 +43,8 @@ const formats: Readonly<Record<string, RegExp>> = {
   cookie: /\bcookie[\\"']{0,2} ?[:=][\\"' []{0,4}([\w.-]{1,80}=[^\r\n\t"'\\,]+)/dgi,
   // A value needs a digit or mixed case, because a manual continues with prose or a name in capitals.
   flag: /--(?:[a-z]{1,20}-)?(?:pass(?:word|wd)?|token|secret|api-key) ["']?(?![-$<{[])(?=\S{0,80}(?:\d|[a-z][A-Z]))([^\s"'`]{4,200})/dg,
+  'short-flag':
+    /\b(?:(?:mysql|mariadb)[^\r\n|;]{0,120}? -p|sshpass -p ?|redis-cli[^\r\n|;]{0,120}? -a |curl[^\r\n|;]{0,120}? (?:-u|--user) [^\s:]{1,80}:)["']?(?![-$<{[])([^\s"'`]{4,200})/dg,
   'key-variable': /_KEY=["']?(?=[\w+/-]{0,80}\d)([\w+/=-]{8,200})/dg,
   'sql-password': /\b(?:password|identified by) '(?![$<{[])([^'\s]{1,200})'/dgi,
   'url-password': /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg,

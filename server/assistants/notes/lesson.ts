@@ -33,7 +33,10 @@ export async function cite(workspace: Workspace, given: string): Promise<Citatio
   const path = toInnerPath(workspace, named);
   const lines = readLines(workspace, named);
   if (path === undefined || lines === undefined)
-    throw new AmpError('AMP-1502', `${named} does not exist in ${workspace.root}, or is not a file of up to 1 MiB.`);
+    throw new AmpError(
+      'AMP-1502',
+      `${named} does not exist in ${workspace.root}, or is not a file of up to 1 MiB.`,
+    );
 
   const cited = first === undefined ? lines : lines.slice(Number(first) - 1, Number(last));
   const count = first === undefined ? 0 : cited.length;

@@ -1,4 +1,5 @@
 /** This machine's notes on disk. The service shares one of the folders, like any other. */
+
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ScoredExcerpt } from '../../../apps/documents/client/index.ts';
@@ -6,6 +7,8 @@ import { readText } from '../../../apps/documents/host/extract/read-text.ts';
 import { describePassages } from '../../../apps/documents/host/extract/split-passages.ts';
 import { PassageIndex } from '../../../apps/documents/host/passage-index.ts';
 import { searchPassages } from '../../../apps/documents/host/search/search-passages.ts';
+import { folderOfAgent } from '../../../apps/host/agent-home.ts';
+import { readAudienceFile } from '../../../apps/host/release/stored-rule.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 
 /** `published` lessons are only in the graph. `withheld` ones are outdated or disputed. */
@@ -19,6 +22,9 @@ export const noteBytesMax = 256 * 1024;
 export const notesFolder = (...inside: readonly string[]) => homeFolder('assistant-notes-1', ...inside);
 export const lessonFile = (shelf: Shelf, id: string) => notesFolder(shelf, `lesson-${id}.md`);
 export const isLessonFile = (file: string) => /(^|[/\\])lesson-\w+\.md$/.test(file);
+
+/** It applies to all assistants of this machine, and outlasts their installation. */
+export const readNotesAudience = () => readAudienceFile(folderOfAgent(`${notesPart}-0`))?.rule.audience;
 
 /** Searches by words, so that the owner's notes are found without a service and whatever their audience is. */
 export function openLocalNotes(): (query: string, limit: number) => Promise<readonly ScoredExcerpt[]> {

@@ -9,7 +9,7 @@ import type { Consent } from '../consent.ts';
 import { findWithholding, type Workspace } from '../workspace.ts';
 import { checkCitations, cite, digestOf } from './lesson.ts';
 import { claimUnlessErased, eraseClaim, findClaim, isDisputed, toClaim } from './lesson-claims.ts';
-import { lessonFile, notesFolder, type Shelf, shelves } from './note-folders.ts';
+import { lessonFile, notesFolder, readNotesAudience, type Shelf, shelves } from './note-folders.ts';
 
 export interface LessonsInit {
   readonly assistant: Assistant;
@@ -69,7 +69,7 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
   }
 
   function place(isWithheld: boolean): Placement {
-    const isPublished = !isWithheld && consent.shares.has('graph');
+    const isPublished = !isWithheld && consent.shares.has('graph') && readNotesAudience() === undefined;
     if (!isWithheld && consent.shares.has('lessons')) return { shelf: 'shared', isPublished };
     return { shelf: isPublished ? 'published' : 'private', isPublished };
   }
