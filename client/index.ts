@@ -268,6 +268,7 @@ export {
 } from './decisions/index.ts';
 export {
   type AgentDefinition,
+  type ApprovalResult,
   type Ballot,
   defineAgent,
   defineSkill,
@@ -281,9 +282,12 @@ export {
   type SkillWork,
   type SourceInit,
   type StateInit,
+  type StepInit,
+  type StepWork,
   startAgents,
   type Topic,
   type VoteResult,
+  type Waiting,
 } from './define/index.ts';
 export {
   type Attestation,

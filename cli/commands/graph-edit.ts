@@ -42,7 +42,11 @@ async function showPath(from: string, to: string, flags: MemoryFlags): Promise<v
     if (!isConnected) process.exitCode = exitCodes.failure;
     if (flags.json === true) return print(json({ steps, isConnected, isCut: steps.isCut === true }));
     if (!isConnected)
-      return print(steps.isCut ? 'No path was found before the search reached its limit.' : 'Not connected.');
+      return print(
+        steps.isCut
+          ? 'No path was found before the search reached its limit.'
+          : 'Not connected. A path follows the direction of its relations, so also try the other order.',
+      );
 
     print(
       table(

@@ -1,4 +1,5 @@
 /** `ampmesh queue keys`, `export` and `erase`: the keys of a state, for the holder of its state key or an operator. */
+
 import { globSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { type AgentKey, readAgentKey, readStateKey } from '../../client/connection/index.ts';
@@ -9,6 +10,7 @@ import { parseEnvironment, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
 import type { KeyShown } from '../../protocol/queue/task-record.ts';
+import { exitCodes } from '../exit.ts';
 import { json, note, print, table } from '../screen.ts';
 import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
 import { checkQueueExists } from './queue-results.ts';
@@ -125,11 +127,13 @@ async function readLatest(link: QueueLink, stored: KeyShown, triesLeft = 5): Pro
 async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlags): Promise<void> {
   const counts = await Array.fromAsync(link.page<number>('erase', { key }));
   const count = counts.reduce((sum, one) => sum + one, 0);
+  // The key may be mistyped.
+  if (count === 0) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ erased: key, count }));
 
   print(
     count === 0
-      ? `${link.name} has no state and no calls for "${key}".`
+      ? `${link.name} has no state and no calls for "${key}". Check its spelling.`
       : `Erased "${key}": ${countOf(count, 'record')}.`,
   );
   note(

@@ -14,6 +14,7 @@ export type { SkillContract } from './skill-contracts.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
 export type {
   AgentDefinition,
+  ApprovalResult,
   Ballot,
   CallInit,
   Graph,
@@ -23,9 +24,12 @@ export type {
   Skill,
   SkillWork,
   StateInit,
+  StepInit,
+  StepWork,
   Topic,
   Traces,
   VoteResult,
+  Waiting,
   Waiting,
 } from './types.ts';
 export { openUntypedCaller, type UntypedCaller } from './untyped-caller.ts';

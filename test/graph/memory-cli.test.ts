@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '../../cli/main.ts';
-import { type Agent, openMemory } from '../../client/index.ts';
+import { type Agent, ask, composeAnswer, openMemory } from '../../client/index.ts';
 import { commandFlags } from '../../node/local/spawn-node.ts';
 import { bin as command } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses, nodesInProcess } from '../harness/nodes.ts';
@@ -96,6 +96,19 @@ describe('the knowledge graph on the command line', () => {
     const turtle = (await run('graph', 'export', '--format', 'turtle', ...atNode())).out;
     expect(turtle).toContain('amp:text "Line one\\nline two"');
     expect(turtle).toContain(`<urn:ampmesh:entity:${encodeURIComponent(claims[1]!)}> amp:answers`);
+  });
+
+  test('a question finds the claim that has its serial number, without any other source', async () => {
+    const other = await nodesInProcess().startSome(1);
+    onTestFinished(() => other.stop());
+    const asker = await other.attach(0, 'asker');
+    for (const text of ['ZT-90417 runs a faulty firmware.', 'ZT-90471 has no paper.'])
+      await openMemory(asker, 'commons').claim({ type: 'fact', text });
+
+    const { text } = composeAnswer(
+      await ask(asker, { query: 'What is wrong with ZT-90417?', firstOfferMs: 200 }),
+    );
+    expect(text).toMatch(/^(?!.*no paper).*faulty firmware.*knowledge graph: hypothesis/s);
   });
 
   test('a stopped node verifies and replays from its files; one changed byte is found', async () => {

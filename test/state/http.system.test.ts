@@ -1,8 +1,10 @@
 /** Skills over HTTP, from the command line and in workflows, on two real nodes. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import OpenAI from 'openai';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import * as z from 'zod';
 import {
   createAgentKey,
@@ -11,6 +13,7 @@ import {
   type RunningAgent,
   runFlow,
   startAgents,
+  type Waiting,
 } from '../../client/index.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
@@ -32,7 +35,9 @@ const audit = defineSkill({ name: 'audit', description: 'Audits the books', audi
 const received: string[] = [];
 const server = createServer(async (request, response) => {
   received.push(`${request.url} ${Buffer.concat(await request.toArray())}`);
-  response.setHeader('content-type', 'text/event-stream').end('{}');
+  response.setHeader('content-type', 'text/event-stream');
+  if (request.url !== '/chat/completions') return void response.end('{}');
+  response.write('data: {"choices":[{"delta":{"content":"Hello"}}]}\n\ndata: [DONE]\n\n');
 });
 const serverUrl = () => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
@@ -52,9 +57,32 @@ const shop = defineAgent({
   ],
 });
 
+const draft = defineSkill({ name: 'draft', description: 'Drafts a text', state: { name: 'drafts' } });
+const drafter = defineAgent({
+  name: 'drafter',
+  skills: [
+    draft.handle(async (content, self) => {
+      const { completions } = new OpenAI({ baseURL: serverUrl(), apiKey: 'unused', fetch: self.fetch }).chat;
+      const chunks = await completions.create({
+        model: 'm',
+        messages: [{ role: 'user', content }],
+        stream: true,
+      });
+      const words = await Array.fromAsync(chunks, ({ choices }) => choices[0]!.delta.content);
+      await self.approval('Send it?');
+      return words.join('');
+    }),
+  ],
+});
+
 const mesh = nodesAsProcesses();
 let worker: RunningAgent;
 let token: string;
+
+async function connect() {
+  const { agentUrl: url, agentToken } = mesh.nodes[0]!;
+  return { nodes: [{ url, token: agentToken }], key: await createAgentKey() };
+}
 
 function send(
   path: string,
@@ -71,8 +99,6 @@ beforeAll(async () => {
   const { did } = await mesh.start({ flags });
   await mesh.start({ flags: [...flags, '--operators', did] });
 
-  const { agentUrl: url, agentToken } = mesh.nodes[0]!;
-  const connect = async () => ({ nodes: [{ url, token: agentToken }], key: await createAgentKey() });
   worker = (
     await startAgents([shop], { connect, stateKey: await createAgentKey(), onWarning: () => undefined })
   )[0]!;
@@ -184,4 +210,18 @@ test('the command line and a workflow call skills', async () => {
   expect(await runFlow(await mesh.attach(1, 'runner'), { steps })).toMatchObject({
     output: { items: ['=', '1', '2'] },
   });
+});
+
+test('a stream that OpenAI’s client has left after its last event is replayed whole', async () => {
+  const onWaiting = ({ approvals }: Waiting) =>
+    fetch(`${mesh.nodes[0]!.httpUrl}/approvals/${approvals[0]!.id}`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${mesh.nodes[0]!.token}`, 'content-type': 'application/json' },
+      body: '{"verdict":"approve"}',
+    });
+  const [writer] = await startAgents([drafter], { connect, stateKey: await createAgentKey() });
+  onTestFinished(() => writer!.stop(0));
+
+  expect(await writer!.call(draft, 'Greet', { key: 'ada', onWaiting })).toBe('Hello');
+  expect(received.filter((line) => line.startsWith('/chat/completions'))).toHaveLength(1);
 });

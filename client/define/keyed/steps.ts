@@ -97,12 +97,25 @@ export async function fetchAsStep(
   const head = Promise.withResolvers<ResponseInit>();
   const left = new AbortController();
   let sink!: ReadableStreamDefaultController<Uint8Array>;
-  const body = new ReadableStream<Uint8Array>({
-    start(controller) {
-      sink = controller;
+  let failure: { readonly error: unknown } | undefined;
+  const body = new ReadableStream<Uint8Array>(
+    {
+      start(controller) {
+        sink = controller;
+      },
+      pull: failIfDrained,
+      async cancel(reason) {
+        left.abort(reason);
+        await Promise.allSettled([recorded]);
+      },
     },
-    cancel: (reason) => left.abort(reason),
-  });
+    { highWaterMark: 0 },
+  );
+
+  /** An error discards queued chunks. LLM clients abort a stream after its last event, so a record often ends with one. */
+  function failIfDrained(): void {
+    if (failure !== undefined && sink.desiredSize === 0) sink.error(failure.error);
+  }
 
   function onPart(part: ResponseInit | Uint8Array): void {
     if (!ArrayBuffer.isView(part)) head.resolve(part);
@@ -124,7 +137,8 @@ export async function fetchAsStep(
     () => left.signal.aborted || sink.close(),
     (error: unknown) => {
       head.reject(error);
-      sink.error(error);
+      failure = { error };
+      failIfDrained();
     },
   );
 

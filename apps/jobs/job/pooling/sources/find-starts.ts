@@ -1,4 +1,5 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
+
 import type { Evidence } from '../../../../../protocol/job/messages.ts';
 import {
   findIdentifiers,
@@ -11,6 +12,7 @@ import { groupRecords, rankChanges, type SourceAnswer } from '../../../../docume
 import { scoreMin } from '../follow-clues.ts';
 import { listTerms, readNote, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords } from './find.ts';
+import { graphName } from './graph-source.ts';
 import { listClues, shapeOf } from './list-clues.ts';
 import type { JobSources } from './open-sources.ts';
 
@@ -61,7 +63,8 @@ export function listPassageStarts(
 }
 
 export async function listRecordStarts(sources: JobSources, questionText: string) {
-  if (!sources.hasRecords) return { starts: [], notices: [] };
+  // The knowledge graph may know an identifier too.
+  if (!sources.hasRecords && findIdentifiers(questionText).length === 0) return { starts: [], notices: [] };
   const question = listTerms(questionText);
   const clues = listClues(questionText, 'note').map((one) => (one.form ? { ...one, isName: true } : one));
   const identifiers = [...new Set(clues.map(({ text }) => text))];
@@ -73,7 +76,9 @@ export async function listRecordStarts(sources: JobSources, questionText: string
 
   const isName = ({ identifier }: SourceRecord) => clues.some((one) => one.isName && one.text === identifier);
   const exact = listGroups(lookups)
-    .filter(({ first, count }) => !isName(first) || count <= rareHitsMax)
+    .filter(
+      ({ answer, first, count }) => !isName(first) || (count <= rareHitsMax && answer.name !== graphName),
+    )
     .sort((a, b) => Number(isName(a.first)) - Number(isName(b.first)) || a.count - b.count);
   // Records that share only words with the question are look-alikes of those that have its identifier.
   const hasExact = exact.some(({ first, count }) => !isName(first) && count <= rareHitsMax);

@@ -7,6 +7,7 @@ import { describeWindow, hasBound, hasWhole, isIdentifier } from '../../../../..
 import { followClues, withoutHolders } from '../follow-clues.ts';
 import { isSameFile } from './find.ts';
 import { listPassageStarts, listRecordStarts, type Start } from './find-starts.ts';
+import { graphName } from './graph-source.ts';
 import type { Clue } from './list-clues.ts';
 import { type JobSources, limitLines } from './open-sources.ts';
 import { createSourceSearch, type SourceSearch } from './search-sources.ts';
@@ -84,7 +85,7 @@ export async function followSources(
   function describe(shown: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined {
     const { answered, unanswered, notices } = sources.describe(inJob);
     const isTimed = hasBound(sources.window);
-    const hasFollowed = shown.some(({ link }) => link !== undefined);
+    const hasFollowed = shown.some(({ link, by }) => link !== undefined || by === graphName);
     if (!hasFollowed && !sources.hasRecords && !isTimed && unanswered.length === 0) return undefined;
 
     const dropped = [...search.listDropped(shown)].map(

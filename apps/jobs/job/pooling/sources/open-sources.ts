@@ -63,7 +63,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
       .filter((source) => source.hasRecords || isForAll)
       .filter((source) => only === undefined || ('agent' in source && source.agent === only))
       .map((source) => askOne(source, request));
-    if (isForAll && only === undefined && askGraph !== undefined)
+    if (request.kind === 'lookup' && only === undefined && askGraph !== undefined)
       asked.push(
         askGraph(request).catch((error) => void unanswered.set('The knowledge graph', reasonOf(error))),
       );
