@@ -40,7 +40,7 @@ export class Replies {
   readonly #agent: Agent;
   readonly #open: Set<Did>;
   readonly #startedAtMs = Date.now();
-  readonly #expectedCount: number;
+  #expectedCount: number;
   #repliedAtMs = 0;
   #wake: (() => void) | undefined;
 
@@ -81,12 +81,18 @@ export class Replies {
     if (hasOthers || this.#open.size > 0) await until(await findTravel(this.#agent, [...this.#open]));
   }
 
+  /** Stops expecting all but these agents. */
+  narrow(agents: ReadonlySet<Did>): void {
+    for (const did of this.#open) if (!agents.has(did)) this.#open.delete(did);
+    this.#expectedCount = agents.size;
+  }
+
   /** Like {@link wait}. A crowd gets longer, and is waited for as long as its replies keep arriving. */
-  async waitForCrowd(workMs: number): Promise<void> {
+  async waitForCrowd(workMs: number, signal?: AbortSignal): Promise<void> {
     const delayMs = crowdDelayMs(this.#expectedCount);
-    await this.wait(workMs + delayMs);
+    await this.wait(workMs + delayMs, signal);
     while (delayMs > 0 && this.#open.size > 0 && Date.now() < this.#repliedAtMs + workMs)
-      await this.wait(this.#repliedAtMs + workMs - this.#startedAtMs);
+      await this.wait(this.#repliedAtMs + workMs - this.#startedAtMs, signal);
   }
 
   /** Names the agents that have not replied, of all or of `among`. */

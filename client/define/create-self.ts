@@ -119,7 +119,9 @@ export function createSelf(
       checkOptions('broadcast', options, { waitMs: milliseconds.optional() });
       await whenUp(agent, signal);
       const offers = await collectOffers(agent, text, { ...options, signal });
-      for (const one of offers.missing ?? []) note(`misses an offer: ${describeMissing(one)}`);
+      const { missing = [] } = offers;
+      if (missing.length > 8) note(`misses ${missing.length} offers. A larger \`waitMs\` may help.`);
+      else for (const one of missing) note(`misses an offer: ${describeMissing(one)}`);
       return offers;
     },
     async publish(topic, message) {

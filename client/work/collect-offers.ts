@@ -1,6 +1,7 @@
 /** Broadcasts a request and collects the offers. */
 
 import type { Did } from '../../protocol/brand.ts';
+import { smallSpaceMax } from '../../protocol/crowds.ts';
 import { isSameEnvironment } from '../../protocol/environment.ts';
 import { declineMark, readJobMessage } from '../../protocol/job/messages.ts';
 import {
@@ -29,15 +30,16 @@ export type ReceivedOffers = readonly ReceivedOffer[] & {
 
 /** With more agents, their declines would cost more than the shorter wait saves. */
 const expectedMax = 32;
+const usualWaitMs = 2_000;
 
 /**
  * Resolves with each agent's latest offer, the most confident first. Agents get `waitMs` (default 2,000) plus their travel
- * time, unless all have replied sooner.
+ * time, unless all have replied sooner. By default, a crowd of fitting agents gets longer.
  */
 export async function collectOffers(
   agent: Agent,
   query: string,
-  { waitMs = 2_000, signal }: { readonly waitMs?: number; readonly signal?: AbortSignal } = {},
+  { waitMs, signal }: { readonly waitMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<ReceivedOffers> {
   const id = makeId();
   const { items, explain } = await agent.query('agents');
@@ -64,7 +66,13 @@ export async function collectOffers(
   const finding = discoverAll(agent, [query.slice(0, 1_000)]).catch(() => []);
   try {
     await agent.broadcast(query, { id, ...(wantsDeclines && { ext: { [declineMark]: true } }) });
-    await replies.wait(waitMs, signal, !knowsAll);
+    await replies.wait(waitMs ?? usualWaitMs, signal, !knowsAll);
+
+    const crowd = new Set((await finding)[0]?.hits.flatMap((hit) => (hit.isFit ? hit.agent : [])));
+    if (waitMs === undefined && crowd.size > smallSpaceMax) {
+      replies.narrow(crowd);
+      await replies.waitForCrowd(usualWaitMs, signal);
+    }
   } finally {
     stop();
   }
