@@ -33,7 +33,7 @@ const replySchema = z.object({
   tools: z.array(z.string()),
 });
 const task = `Nobody answered these requests well. Define an AI agent for their common subject. Do not answer them. Reply with JSON:
-"name": one or two words. "can": one sentence on what it does, starting with a verb. "instructions": how it should work, without facts about the subject.
+"name": one or two words. "can": one sentence on what it does, starting with a verb. Requests are matched against it. "instructions": how it should work, without facts about the subject.
 "tools": the ids of the listed tools that it needs, if any.`;
 
 /** @throws Error if there is no LLM, or its reply is no valid agent */

@@ -57,8 +57,13 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
       state.unmet.map((one) => one.request),
       similarity,
     );
-    if (requests === undefined || asking.size >= proposedMax) return;
+    if (requests === undefined)
+      return note(
+        `Unmet requests so far: ${state.unmet.length}. A proposal needs more than ten on one subject.`,
+      );
+    if (asking.size >= proposedMax) return note(`No draft is written while ${proposedMax} proposals wait.`);
 
+    note(`Drafting a specialist from ${requests.length} similar requests …`);
     const known = cases.filter(({ ask }) => belongsTo(ask, requests, similarity));
     const draft = await draftSpecialist(agent, { folder, requests, cases: known, signal });
     let { name } = draft;

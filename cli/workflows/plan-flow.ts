@@ -191,6 +191,9 @@ async function planByMethods(agent: Agent, init: PlanInit): Promise<Plan | undef
     throw new AmpError(
       'AMP-2604',
       `The method ${init.method} gave no valid plan in ${countOf(triedCount, 'attempt')}.`,
+      {},
+      undefined,
+      'The lines "Not taken" say what is missing, such as an agent or a value for --set.',
     );
   return undefined;
 }
