@@ -70,20 +70,21 @@ export async function draftSpecialist(agent: Agent, { folder, requests, cases, s
     throw new Error('The LLM did not reply with a name, a capability and instructions.');
 
   const folders = await findFolders(agent, examples);
-  const tools = Map.groupBy(
-    offered.filter(({ id }) => written.tools.includes(id)),
-    ({ server }) => server,
-  );
-  const sources = folders.length > 0 ? `\nSearch these shared folders first: ${folders.join(', ')}.` : '';
+  const tools = offered.map(({ id }) => id).filter((id) => written.tools.includes(id));
+  // Every agent file reaches the open tools through `search_tools` and `call_tool`.
+  const instructions = [
+    written.instructions,
+    ...(folders.length > 0 ? [`Search these shared folders first: ${folders.join(', ')}.`] : []),
+    ...(tools.length > 0
+      ? [`These shared tools may help: ${tools.join(', ')}. search_tools shows their arguments.`]
+      : []),
+  ];
   const text = stringify({
     can: written.can,
     examples,
-    instructions: written.instructions + sources,
+    instructions: instructions.join('\n'),
     model,
     ...(folders.length > 0 && { search: true }),
-    ...(tools.size > 0 && {
-      tools: [...tools].map(([server, own]) => ({ agent: server, only: own.map(({ name }) => name) })),
-    }),
     serve: { min: 1 },
   });
 

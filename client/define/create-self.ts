@@ -39,6 +39,7 @@ export interface SelfInit {
   readonly track?: (<Value>(call: Promise<Value>, self: Self) => Promise<Value>) | undefined;
 }
 
+const stepShape = { input: z.unknown().optional() };
 const approvalShape = {
   question: z.string().min(1).max(8_000),
   options: z.array(z.string().min(1).max(200)).max(32).optional(),
@@ -73,7 +74,7 @@ export function createSelf(
   function checkStep(method: string, name: unknown, act: unknown, options: unknown) {
     if (typeof name !== 'string' || typeof act !== 'function')
       fail(`\`${method}\` takes a name, and then a function.`);
-    checkOptions(method, options, { input: z.unknown().optional() });
+    checkOptions(method, options, stepShape);
     return requireJournal(method, readContext(context));
   }
   function tracked<Methods extends object>(methods: Methods): Methods {

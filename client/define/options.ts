@@ -16,6 +16,14 @@ export function fail(what: string): never {
   throw new AmpError('AMP-1502', what, {}, undefined, seeGuide);
 }
 
+const schemas = new WeakMap<z.ZodRawShape, z.ZodType>();
+
+/** Building a schema costs far more than using it. */
+function schemaOf(shape: z.ZodRawShape): z.ZodType {
+  if (!schemas.has(shape)) schemas.set(shape, z.object(shape));
+  return schemas.get(shape)!;
+}
+
 /** @throws AmpError AMP-1502 that names the unknown, missing or invalid option */
 export function checkOptions(where: string, given: unknown, shape: z.ZodRawShape): void {
   const known = Object.keys(shape);
@@ -23,7 +31,7 @@ export function checkOptions(where: string, given: unknown, shape: z.ZodRawShape
   const unknown = keys.find((key) => !known.includes(key));
   if (unknown !== undefined)
     fail(`${where} has no option "${unknown}".${suggest(unknown, known)} It takes ${known.join(', ')}.`);
-  const [issue] = z.object(shape).safeParse(given).error?.issues ?? [];
+  const [issue] = schemaOf(shape).safeParse(given).error?.issues ?? [];
   if (issue === undefined) return;
   if (issue.path.length === 0) fail(`${where} takes an object with ${known.join(', ')}.`);
   fail(`${where}: \`${issue.path.join('.')}\`: ${issue.message}.`);

@@ -163,9 +163,9 @@ test('two uncovered subjects give two proposals, which answer once approved, and
   await first.stop();
 
   expect(readdirSync(at('agents'))).toEqual(['customs.yaml.proposed', 'poet.yaml', 'printers.yaml.proposed']);
-  expect(parse(readFileSync(at('agents/customs.yaml.proposed'), 'utf8')).tools).toEqual([
-    { agent: 'clerk', only: ['duty'] },
-  ]);
+  expect(parse(readFileSync(at('agents/customs.yaml.proposed'), 'utf8')).instructions).toContain(
+    'clerk/duty',
+  );
   expect(draftPrompts.join()).not.toMatch(/both sides|new toner|salary of/);
 
   const second = await serve('--unused', '5s');
