@@ -42,6 +42,8 @@ export const traceLocation = z
     '"*" is not a wildcard. A prefix such as "rooms/" matches all that starts with it',
   );
 
+const locationShape = { location: traceLocation };
+const prefixShape = { prefix: traceLocation };
 const depositOptions = z.strictObject({
   kind: z
     .string()
@@ -159,10 +161,8 @@ export function openTraces(
   return {
     async deposit(location, init = {}) {
       if (typeof location !== 'string') fail('`traces.deposit` takes a location, and then its options.');
-      // `checkOptions` builds a schema, which costs more than the deposit, so it only words the error.
-      if (!traceLocation.safeParse(location).success)
-        checkOptions('traces.deposit', { location }, { location: traceLocation });
-      if (!depositOptions.safeParse(init).success) checkOptions('traces.deposit', init, depositOptions.shape);
+      checkOptions('traces.deposit', { location }, locationShape);
+      checkOptions('traces.deposit', init, depositOptions.shape);
       const { kind = 'attention', amount = 1, halfLifeMs = 3_600_000 } = init;
       await whenUp(agent, signal);
       // Taking back a deposit that has faded a little is no mistake.
@@ -174,8 +174,7 @@ export function openTraces(
       note(`leaves a trace at ${location}: ${kind} ${amount}`);
     },
     async sense(prefix) {
-      if (prefix !== '' && !traceLocation.safeParse(prefix).success)
-        checkOptions('traces.sense', { prefix }, { prefix: traceLocation });
+      if (prefix !== '') checkOptions('traces.sense', { prefix }, prefixShape);
       const traces = await readSurely(agent, signal, () => senseTraces(agent, space, prefix, true));
       if (traces.isCut) hint(cutHint);
       return traces.filter(({ amount }) => amount > 0).sort((a, b) => b.amount - a.amount);

@@ -43,8 +43,8 @@ export const planner = defineAgent({
   skills: [
     solve.handle((problem, _self, { signal }) => runPlanner(problem, signal)),
 
-    achieve.handle(async (problem, self) => {
-      const { steps } = await self.call(solve, problem);
+    achieve.handle(async (problem, self, { signal }) => {
+      const { steps } = await runPlanner(problem, signal);
 
       const offered = new Set((await listTools(self.agent)).map(({ name }) => name));
       const missing = steps.find(({ action }) => !offered.has(action));
