@@ -66,7 +66,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
 
-  await type(first, take('ampmesh mcp install'), /Claude Code/);
+  await type(first, `echo y | ${take('ampmesh mcp install')}`, /Claude Code/);
 
   const samples = blocks.filter(([, kind]) => kind !== 'sh');
   expect(samples.map(([, kind]) => kind)).toEqual(['diff', 'ts']);
