@@ -99,7 +99,7 @@ class KeyedCall:
                 self._connection.spawn(self._cancel(adding))
             raise self._explain(error) from None
         finally:
-            replying.cancel()
+            _abandon(replying)
 
         if self._step is not None:
             self._step.wait = None
@@ -167,7 +167,7 @@ class KeyedCall:
                     await self._follow()
             return await from_text(self._connection, await result)
         finally:
-            result.cancel()
+            _abandon(result)
 
     async def _follow(self) -> None:
         terms: Message = {"id": self._id, "waited": 0, "waitMs": WAIT_MS}
@@ -240,6 +240,12 @@ class KeyedCall:
         if is_refused and is_unsupported(error):
             what += " Calls with a key need nodes of release 0.6.0, and a delay or an idempotency key 0.7.0."
         return AmpError(error.code, what, {"outcome": "not-started" if is_refused else "unknown"})
+
+
+def _abandon(task: asyncio.Future[Any]) -> None:
+    """A task can outlive its cancellation, if a reply arrives at that moment. Its later error concerns nobody."""
+    task.cancel()
+    task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
 
 
 async def _until_answered(ask: Callable[[], Awaitable[Any]]) -> Any:
