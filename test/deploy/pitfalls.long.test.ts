@@ -50,10 +50,10 @@ test('a deployment fails if its state belongs to another key, as in a new CI mac
     'shop/agents.ts',
     `import { defineAgent, defineSkill } from 'ampmesh/client';
 const add = defineSkill({ name: 'add', description: 'Fills a basket', state: { name: 'basket' } });
-export const shop = defineAgent({ name: 'shop', skills: [add.handle(() => 'added')] });`,
+export const shop = defineAgent({ name: 'shop', skills: [add.handle((item, _, { state }) => (state.item = item))] });`,
   );
   await machine.run('deploy', 'shop');
-  await machine.untilOutput(/@state.basket/, 'queue', '--operator');
+  await machine.run('tools', 'call', 'add', 'tea', '--key', 'ada');
   await machine.run('deploy', 'remove', 'shop');
 
   const keyFile = join(machine.home, '.ampmesh/agents/state.key');
