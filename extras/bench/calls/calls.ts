@@ -57,9 +57,10 @@ export async function runCallsBench(init: CallsBenchInit): Promise<BenchReport> 
   } finally {
     for (const end of endings.reverse()) await end();
   }
+  // The other release is meant to be the previous one.
   const shares = [
-    ['release', 1, 0.25, 'no --release was given'],
-    ['release', 16, 0.125, 'no --release was given'],
+    ['release', 1, 1.05, 'no --release was given'],
+    ['release', 16, 1.05, 'no --release was given'],
     ['autogen', 16, 0.333, 'pip install "autogen-ext[grpc]"'],
   ] as const;
   return {
