@@ -30,6 +30,5 @@ export type {
   Traces,
   VoteResult,
   Waiting,
-  Waiting,
 } from './types.ts';
 export { openUntypedCaller, type UntypedCaller } from './untyped-caller.ts';
