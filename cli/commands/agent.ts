@@ -179,7 +179,7 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   const seconds = readSeconds(flags.for);
   const isJson = flags.json === true;
   const kinds = await openKinds(words, flags);
-  if (kinds.length > 0) return runAgentsOf(kinds, flags, { first, count, seconds });
+  if (kinds.length > 0) return runAgentsOf(kinds, flags, { first, count, seconds }, flags);
   const path = words[0]!;
   if (definesAgents(path))
     throw new AmpError('AMP-1502', `${path} defines agents. Run them with "ampmesh agent dev ${path}".`);
@@ -256,8 +256,10 @@ async function closeAll(kinds: readonly AgentKind[]): Promise<void> {
 /** Runs until Ctrl-C, on a node of its own if this machine has none. */
 export async function runAgentsOf(
   kinds: readonly AgentKind[],
-  flags: NodeChoice & Pick<RunFlags, 'name' | 'first' | 'with' | 'daily'>,
+  flags: NodeChoice & Pick<RunFlags, 'name' | 'first'>,
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
+  // For the node's gate. Shared folders, models and tools enforce their own rules.
+  rule: RuleFlags = {},
 ): Promise<void> {
   const abort = stopOnSignals(told.seconds);
   abort.signal.addEventListener(
@@ -270,7 +272,7 @@ export async function runAgentsOf(
   try {
     if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
       stopNode = await startOwnNode(abort.signal);
-    const nodes = applyRuleFlags(findNodes(flags, 'agent'), flags);
+    const nodes = applyRuleFlags(findNodes(flags, 'agent'), rule);
     noteService();
     tuneCompiler();
     runs = kinds.map((kind) =>
