@@ -7,9 +7,9 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from ampmesh import AmpError, State
+from ampmesh import AmpError, Skill, State
 from ampmesh.directory import Peer
-from ampmesh.keyed import call_by_key
+from ampmesh.keyed import KeyedCall, KeyOptions
 from ampmesh.mail import request_task
 from ampmesh.queues import Queue
 
@@ -28,10 +28,12 @@ def test_only_declined_mail_is_safe_to_repeat(end: str, outcome: str) -> None:
 def test_a_keyed_call_whose_attempts_were_lost_may_have_acted(monkeypatch: pytest.MonkeyPatch) -> None:
     dead = AmpError("AMP-2003", "a is dead (10 tries failed, the last: the worker stopped renewing its lease).")
     queue = Mock(Queue, _pack=AsyncMock(return_value={}), result=AsyncMock(side_effect=dead))
+    queue._call.return_value = [{"isNew": True}]
     monkeypatch.setattr("ampmesh.keyed.Queue", lambda *_: queue)
     connection: Any = Mock(spawn=asyncio.ensure_future)
     connection.name = "caller"
     request = Mock(skill="add", head={}, traceparent=None, value=1, seconds=60)
+    skill = Skill("add", "Adds a number", state=State("tally", {}))
     with pytest.raises(AmpError) as raised:
-        asyncio.run(call_by_key(connection, State("tally", {}), "ada", (), request))
+        asyncio.run(KeyedCall(connection, skill, request, KeyOptions(key="ada")).run())
     assert (raised.value.code, raised.value.facts["outcome"]) == ("AMP-1430", "unknown")
