@@ -44,19 +44,30 @@ beforeAll(async () => {
 test('five commands land a commit, and the installed hook mentions the waiting work once', async () => {
   expect([first!.length, untested]).toEqual([5, []]);
   for (const line of first!.slice(0, 2)) await run(line);
-  const { hooks } = JSON.parse(readFileSync(join(mesh.folder, '.qwen/settings.json'), 'utf8'));
-  const runHook = (event: string) => run(`echo '{"session_id":"s"}' | ${hooks[event][0].hooks[0].command}`);
-  expect(JSON.parse(await runHook('SessionStart')).hookSpecificOutput.additionalContext).toContain(
-    'take_task',
-  );
-  const assistant = await startMcpClient(repository, env);
+  const { hooks, mcpServers } = JSON.parse(readFileSync(join(mesh.folder, '.qwen/settings.json'), 'utf8'));
+  const { args } = mcpServers.ampmesh;
+  // The installed server answers the hooks.
+  const assistant = await startMcpClient(repository, env, undefined, args.slice(args.indexOf('mcp') + 1));
   atEnd(() => assistant.client.close());
+  await assistant.call('tasks');
+
+  let session = 0;
+  const runHook = (event: string) =>
+    run(`echo '{"session_id":"s${session}"}' | ${hooks[event][0].hooks[0].command}`);
+  function startSession(): Promise<string> {
+    session += 1;
+    return runHook('SessionStart');
+  }
+  // A hook stays silent while the node is slow.
+  await expect.poll(startSession).toMatch(/additionalContext.*take_task/);
   const taken = await assistant.call('take_task');
   expect(await assistant.call('take_task')).toContain('Finish with update_task first');
-  expect(JSON.parse(await runHook('Stop'))).toMatchObject({
-    decision: 'block',
-    reason: expect.stringContaining('You hold'),
-  });
+  await expect
+    .poll(async () => JSON.parse((await runHook('Stop')) || '{}'))
+    .toMatchObject({
+      decision: 'block',
+      reason: expect.stringContaining('You hold'),
+    });
   expect(await runHook('Stop')).toBe('');
   await run(`${/git switch .*/.exec(taken)![0]} && echo Hello >> README.md && git commit -am Greet`);
   expect(
