@@ -299,7 +299,7 @@ export interface CallInit {
   readonly onRestart?: () => unknown;
   /** With `key`: called each time that the call is suspended. */
   readonly onWaiting?: (waiting: Waiting) => unknown;
-  /** Inside a handler, the deadline of its own call applies too. @default 60,000, which begin again after a suspension */
+  /** Inside a handler, the deadline of its own call applies too. A suspension restarts the default. @default 60,000 */
   readonly timeoutMs?: number;
   /** Aborting it cancels the call, and the calls that its handler has made. */
   readonly signal?: AbortSignal;

@@ -34,7 +34,7 @@ const usualWaitMs = 2_000;
 
 /**
  * Resolves with each agent's latest offer, the most confident first. Agents get `waitMs` (default 2,000) plus their travel
- * time, unless all have replied sooner. By default, a crowd of fitting agents gets longer.
+ * time, unless all have replied sooner. Without `waitMs`, the wait grows if more than 16 agents fit.
  */
 export async function collectOffers(
   agent: Agent,

@@ -33,7 +33,7 @@ export function cutKeyedHead(text: string): string | undefined {
   return text.length <= headLengthMax ? text : undefined;
 }
 
-/** Reads the fields beside a value, without parsing that. Any agent may have written the text. */
+/** Parses only the fields before `value`. The text is untrusted, because any agent may have written it. */
 export function readKeyedHead(text: unknown): Readonly<Record<string, unknown>> {
   const head = parseJsonObject((typeof text === 'string' && cutKeyedHead(text)) || '{}');
   return head.ok ? head.value : {};

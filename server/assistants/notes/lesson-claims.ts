@@ -40,7 +40,7 @@ export async function claimUnlessErased(agent: Agent, claim: Claim): Promise<boo
   }
 }
 
-/** Removes earlier versions from the nodes' history too. A node of 0.6.0 cannot. */
+/** Erases the claim with its earlier versions. Does nothing on a node of 0.6.0, which cannot erase. */
 export async function eraseClaim(agent: Agent, { id }: Known): Promise<void> {
   if (agent.nodeFeatures?.includes(erasableFeature)) await openMemory(agent, 'commons').erase(id);
 }
