@@ -331,8 +331,8 @@ class Agent(Handlers, Steps):
         _ = self._connection
         return self._caller
 
-    async def broadcast(self, text: str, *, wait: float = 2) -> list[Offer]:
-        """Ask the mesh who can help, and collect offers for `wait` seconds. The most confident is first."""
+    async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
+        """Ask the mesh who can help. The most confident offer is first. `wait` is 2 seconds, or more for a crowd."""
         return await collect_offers(self._connection, text, wait)
 
     async def form_coalition(self, goal: str, parts: Mapping[str, Part], *, timeout: float = 60) -> Coalition:

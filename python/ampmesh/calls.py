@@ -4,17 +4,18 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from .connection import Connection
-from .directory import Peer, find_by_skill
+from .directory import Peer, discover_all, find_by_skill
 from .mail import request_task
+from .replies import SMALL_GROUP_MAX, crowd_delay, identify_sender, read_replies
 from .typed import Part, Skill, dump, misuse, parse
-from .wire import AmpError, Message, as_text, log, new_id, now_ms
+from .wire import AmpError, as_text, log, new_id, now_ms
 
 BID_SECONDS = 2
+OFFER_SECONDS = 2
 
 
 @dataclass(frozen=True)
@@ -34,16 +35,34 @@ class Coalition:
     """The name of the agent that did each part."""
 
 
-async def collect_offers(connection: Connection, text: str, seconds: float) -> list[Offer]:
-    key, offers = new_id(), {}
+async def collect_offers(connection: Connection, text: str, seconds: float | None) -> list[Offer]:
+    """Without `seconds`, a crowd of fitting agents gets longer."""
+    key = new_id()
     with connection.inbox(lambda one: one["type"] == "capability_match" and one.get("parent") == key) as inbox:
         await connection.send(type="broadcast", id=key, query=text)
-        await asyncio.sleep(seconds)
-    while not inbox.empty():
-        one = inbox.get_nowait()
-        agent = one.get("delivery", {}).get("identity", one["from"])
-        offers[agent] = Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""))
-    return sorted(offers.values(), key=lambda offer: -offer.confidence)
+        waiting = asyncio.sleep(OFFER_SECONDS if seconds is None else seconds)
+        silent, _ = await asyncio.gather(_find_crowd(connection, text), waiting)
+        replies = await read_replies(inbox, silent, OFFER_SECONDS if seconds is None else 0)
+
+    if silent:
+        log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
+    latest = {identify_sender(one): one for one in replies}.values()
+    offers = [
+        Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", "")) for one in latest
+    ]
+    return sorted(offers, key=lambda offer: -offer.confidence)
+
+
+async def _find_crowd(connection: Connection, text: str) -> set[str]:
+    """The agents that fit a request, if they are a crowd."""
+    try:
+        found = await discover_all(connection, {"text": text[:1000], "filter": {"without": [connection.did]}})
+    except AmpError as error:
+        log.warning("It is unknown whether offers are missing: %s", error)
+        return set()
+
+    fitting = {str(hit.get("identity", hit["agent"])) for hits in found for hit in hits if hit.get("isFit")}
+    return fitting if len(fitting) > SMALL_GROUP_MAX else set()
 
 
 async def form_coalition(connection: Connection, goal: str, parts: Mapping[str, Part], seconds: float) -> Coalition:
@@ -86,19 +105,19 @@ async def form_coalition(connection: Connection, goal: str, parts: Mapping[str, 
 
 
 async def _collect_bids(connection: Connection, goal: str, label: str, called: list[Peer]) -> dict[Peer, float]:
-    task, silent, bids = new_id(), {one.did: one for one in called}, {}
-
-    async def collect(inbox: asyncio.Queue[Message]) -> None:
-        while silent:
-            reply = await inbox.get()
-            if (bidder := silent.pop(reply["from"], None)) and reply["type"] == "bid":
-                bids[bidder] = reply["confidence"]
+    task = new_id()
+    silent = {one.did for one in called}
+    deadline_at = now_ms() + round(1000 * (BID_SECONDS + crowd_delay(len(called))))
 
     with connection.inbox(lambda one: one["type"] in ("bid", "refuse") and one["task"] == task) as inbox:
-        call = {"task": task, "content": goal, "skills": [label], "deadlineAt": now_ms() + 1000 * BID_SECONDS}
+        call = {"task": task, "content": goal, "skills": [label], "deadlineAt": deadline_at}
         await asyncio.gather(*(connection.send(type="cfp", to=one.did, **call) for one in called))
-        with suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(collect(inbox), BID_SECONDS)
+        replies = await read_replies(inbox, silent, BID_SECONDS)
+    if silent and len(called) > SMALL_GROUP_MAX:
+        log.warning('%d of %d agents did not bid in time for a part of "%s".', len(silent), len(called), goal)
+
+    confidences = {one["from"]: one["confidence"] for one in replies if one["type"] == "bid"}
+    bids = {one: confidences[one.did] for one in called if one.did in confidences}
     # The work goes out as a task of its own, which every kind of worker takes.
     await asyncio.gather(*(connection.send(type="cancel", to=one.did, task=task) for one in bids))
-    return {one: bids[one] for one in called if one in bids}
+    return bids

@@ -15,6 +15,7 @@ import {
 import { writeGuideFiles } from '../agents/guide.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { isLong } from '../tiers.ts';
 import { installWheel } from './venv.ts';
 
 const { mesh, launch, atEnd } = useIntegrationMesh();
@@ -157,6 +158,8 @@ test('a new project, the guide’s programs and the package’s own tests pass w
     'source/tests/test_defined_agents.py',
     'source/tests/test_calls.py',
     'source/tests/test_state.py',
+    // Python has no virtual time, so a long pause of a busy machine would fail it.
+    ...(isLong ? ['source/tests/test_crowds.py'] : []),
   ];
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   const { code, stdout } = await launch([python, '-m', 'pytest', '-q', '--tb=short', command, ...tests])

@@ -227,7 +227,8 @@ export class HandoverService {
     // At this point this node has released the agent and no longer signs for it.
     if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined)
       return this.#core.countIgnored('handover', 'not-there');
-    const known = this.#spaces.machine.spacesOf(did).slice(0, spacesMax);
+    const all = this.#spaces.machine.spacesOf(did);
+    const known = all.slice(0, spacesMax);
     for (const space of known) this.#spaces.sendMembers(from, space);
     const spaces = known.map((space) => ({
       space,
@@ -236,9 +237,10 @@ export class HandoverService {
     const earlier = this.#parts.presence.registry.history(did).filter(({ seq }) => seq < attachment.seq);
     const invites = known.flatMap((space) =>
       this.#spaces.machine.members(space)?.owners.includes(did) === true
-        ? this.#core.store.scan(invitesBucket, `${space}|`, `${space}}`, invitesMax)
+        ? this.#core.store.scan(invitesBucket, `${space}|`, `${space}}`, invitesMax + 1)
         : [],
     );
+    if (all.length > spacesMax || invites.length > invitesMax) this.#core.countIgnored('handover', 'cut');
     const pairs = invites
       .slice(0, invitesMax)
       .map(({ key, value }): [string, string] => [key, String(value)]);
