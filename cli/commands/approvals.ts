@@ -68,6 +68,7 @@ async function list(flags: ApprovalFlags): Promise<void> {
       ...field('from', nameAsker(one)),
       ...field('token', one.tokenName ?? ''),
       ...field('question', question),
+      ...field('why', one.why ?? ''),
       ...field('touches', describeTarget(one)),
       ...field('options', options.join(', ')),
       ...field('answer', given === undefined ? '' : summariseAnswer(given)),

@@ -104,7 +104,7 @@ function printService({ node, parts, release }: ServiceStatus, status: NodeStatu
   }
   print(
     '',
-    parts.length === 0 ? 'Nothing is added yet. Try: ampmesh add FOLDER' : `State file: ${serviceFile()}`,
+    parts.length === 0 ? 'To share a folder, try: ampmesh add FOLDER' : `State file: ${serviceFile()}`,
   );
 }
 

@@ -9,7 +9,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { parseEnvironment, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
-import type { KeyShown } from '../../protocol/queue/task-record.ts';
+import type { KeeperShown, KeyShown } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print, table } from '../screen.ts';
 import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
@@ -125,17 +125,24 @@ async function readLatest(link: QueueLink, stored: KeyShown, triesLeft = 5): Pro
 }
 
 async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlags): Promise<void> {
+  const { items: keepers, explain } = await new QueueLink(link.agent, undefined).call<KeeperShown>(
+    'keepers',
+    {},
+  );
+  const offline = keepers.filter(({ isHeard }) => !isHeard).map(({ name }) => name);
+
   const counts = await Array.fromAsync(link.page<number>('erase', { key }));
   const count = counts.reduce((sum, one) => sum + one, 0);
   // The key may be mistyped.
   if (count === 0) process.exitCode = exitCodes.failure;
-  if (flags.json === true) return print(json({ erased: key, count }));
+  if (flags.json === true) return print(json({ erased: key, count, offline }));
 
-  print(
-    count === 0
-      ? `${link.name} has no state and no calls for "${key}". Check its spelling.`
-      : `Erased "${key}": ${countOf(count, 'record')}.`,
-  );
+  if (count === 0) return print(`${link.name} has no state and no calls for "${key}". Check its spelling.`);
+
+  print(`Erased "${key}": ${countOf(count, 'record')}.`);
+  for (const name of offline) note(`The keeper ${name} is offline, and keeps the text until it is back.`);
+  if (explain.external !== undefined)
+    note('The NATS servers keep the text in their files until they free those blocks.');
   note(
     'The keepers now rewrite their files, which takes up to two minutes. One that is offline or runs 0.6.0 does so once it is back or upgraded.',
     'Not changed: backups, logs, and the archive of an earlier Raft group, which "ampmesh compact --history" deletes.',

@@ -186,6 +186,11 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     'POST /approvals/:id',
     express.json({ limit: '16kb' }),
     async ({ params: { id = '' }, body }, response) => {
+      if (body === undefined) {
+        const message = 'Send the verdict as JSON, with "Content-Type: application/json".';
+        return void response.status(400).json({ error: { code: 'AMP-1005', message } });
+      }
+
       const read = matchSchema(approvalRequest, body as JsonObject);
       const { person, access } = response.locals as { person?: string; access: Access };
       const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;

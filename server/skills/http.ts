@@ -34,6 +34,15 @@ export function openSkillsIntegration(callers: Callers, { mesh }: IntegrationHos
     if (request.method !== 'POST' && id === undefined)
       return response.json(describeSkills(mesh, [skill], true));
 
+    if (skill.state !== undefined && (id ?? init.key) === undefined)
+      throw new AmpError(
+        'AMP-1502',
+        `The skill ${name} has state, so it needs a key.`,
+        {},
+        undefined,
+        'Add ?key=KEY to the URL.',
+      );
+
     const input =
       id === undefined ? await readInput(request, response, skill.schemas.input !== undefined) : undefined;
     if (isSubmitted) {

@@ -11,6 +11,7 @@ import {
   startAgents,
 } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import type { KeeperShown } from '../../protocol/queue/task-record.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, openStore, type TestStore, untilRedundant } from '../work/stores.ts';
@@ -96,9 +97,20 @@ describe.each(await listStores())('in %s', (kind) => {
   test('an erased key leaves no text on any disk, also of a keeper that was offline', async () => {
     await agent.submit(write, 'SECRET-ada?', { key: 'ada', idempotencyKey: 'once' });
     await until(async () => (await runCommand(mesh.nodes[2]!, 'approvals')).text.includes('SECRET-ada?'));
+    expect((await run('approvals')).text).toContain('the key "ada"');
+    await until(() => findText(join(mesh.folder, 'n2'), 'SECRET-ada').length > 0);
     await mesh.nodes[2]!.stop();
+    const keepers = new QueueLink(agent.agent, undefined);
+    await until(
+      async () =>
+        kind !== 'raft' ||
+        (await keepers.call<KeeperShown>('keepers', {})).items.some(({ isHeard }) => !isHeard),
+    );
 
-    expect(await run('queue', 'erase', 'diary', 'ada', '--operator')).toMatchObject({ code: 0 });
+    expect(await run('queue', 'erase', 'diary', 'ada', '--operator')).toMatchObject({
+      code: 0,
+      text: expect.stringContaining(kind === 'raft' ? 'n2 is offline' : 'NATS servers keep the text'),
+    });
     expect(findText(join(mesh.folder, 'n2'), 'SECRET-ada')).not.toEqual([]);
     await mesh.restart(2);
     await expect.poll(() => findOnNodes('SECRET-ada'), polling).toEqual([]);
