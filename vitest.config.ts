@@ -62,6 +62,9 @@ const shared = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   env: {
     NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
+    // Some machines turn Python's cache off, and each start then compiles all libraries again.
+    PYTHONDONTWRITEBYTECODE: '',
+    PYTHONPYCACHEPREFIX: join(tmpdir(), 'python-compile-cache'),
     // Nothing of a test stays in the user's own folder.
     AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
     // Tests of the embedding model choose it themselves.

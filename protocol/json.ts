@@ -24,7 +24,21 @@ export const longJsonSizes: JsonSizes = { stringLengthMax: limits.longBytesMax, 
 
 const forbiddenKeys = new Set(['__proto__', 'constructor', 'prototype']);
 
-export const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
+const longDigitCount = 16;
+const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
+
+/** Whether a JSON text may have an integer that a double would round. Every message is checked, so this skips most characters. */
+export function hasLongInteger(text: string): boolean {
+  for (let last = longDigitCount - 1; last < text.length; ) {
+    let count = 0;
+    while (count < longDigitCount && isDigit(text.charCodeAt(last - count))) count += 1;
+    if (count === longDigitCount) return longInteger.test(text);
+    last += longDigitCount - count;
+  }
+  return false;
+}
+
+const isDigit = (code: number) => code >= 0x30 && code <= 0x39;
 
 /**
  * Like `JSON.parse`, but an integer that a double would round, such as a 19-digit id, becomes a string with the same digits.
@@ -32,7 +46,7 @@ export const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
  * @throws SyntaxError
  */
 export function parseJsonExactly(text: string): unknown {
-  if (!longInteger.test(text)) return JSON.parse(text);
+  if (!hasLongInteger(text)) return JSON.parse(text);
   return JSON.parse(text, (_key, value, { source = '' }: { source?: string } = {}) =>
     /^-?\d{16,}$/.test(source) && String(value) !== source ? source : value,
   );

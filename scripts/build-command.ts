@@ -109,6 +109,7 @@ const lazyExports: Readonly<Record<string, readonly string[]>> = {
   'wrap-ansi': ['default'],
   'cli-table3': ['default'],
   chardet: ['analyse'],
+  marked: ['lexer', 'Lexer', 'walkTokens'],
   yaml: [
     ...['parse', 'parseDocument', 'parseAllDocuments', 'stringify', 'visit', 'LineCounter'],
     ...['isAlias', 'isMap', 'isNode', 'isPair', 'isScalar', 'isSeq'],

@@ -5,7 +5,7 @@ import { sleep } from '../../client/connection/index.ts';
 import { callByMail } from '../../client/define/index.ts';
 import { checkContent } from '../../node/runtime/reputation/index.ts';
 import { callsFeature, callsTag } from '../../protocol/calls/index.ts';
-import { longInteger } from '../../protocol/json.ts';
+import { hasLongInteger } from '../../protocol/json.ts';
 import type { Frame } from './agent-proxy.ts';
 import { BrokenRule, type RuleId } from './rules.ts';
 import { reconnect, type TestRun } from './test-agent.ts';
@@ -66,7 +66,7 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
 
   function checkOutput(rule: RuleId, { value, blob }: Frame): void {
     // The check reads an integer as a double.
-    if (blob !== undefined || !capability.output || longInteger.test(JSON.stringify(value ?? null))) return;
+    if (blob !== undefined || !capability.output || hasLongInteger(JSON.stringify(value ?? null))) return;
     if (checkContent(Object(capability.output), value) === 'broken')
       throw new BrokenRule(rule, `${JSON.stringify(value)} does not match its \`output\` schema.`);
   }

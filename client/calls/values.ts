@@ -2,7 +2,7 @@
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { type CallPayload, callLimits, type ValueType } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { longInteger } from '../../protocol/json.ts';
+import { hasLongInteger } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { CallLink } from './link.ts';
 
@@ -143,7 +143,7 @@ const decoders: Record<ValueType, (value: never) => unknown> = {
 
 /** Like `JSON.parse`, but an integer that a double would round becomes a bigint. */
 export function parseFrame(text: string): unknown {
-  if (!longInteger.test(text)) return JSON.parse(text);
+  if (!hasLongInteger(text)) return JSON.parse(text);
   return JSON.parse(text, (_key, value, { source = '' }: { source?: string } = {}) =>
     /^-?\d{16,}$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
   );

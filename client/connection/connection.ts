@@ -9,7 +9,7 @@ import { fromBase64Url, readUtf8, toBase64Url, utf8 } from '../../protocol/bytes
 import { callsFeature, instanceFeature, isCallType } from '../../protocol/calls/index.ts';
 import { findCertificateError } from '../../protocol/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
-import { longInteger } from '../../protocol/json.ts';
+import { hasLongInteger } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { transientFeature } from '../../protocol/own-marks.ts';
@@ -177,7 +177,7 @@ export function openConnection(init: ConnectionInit): Connection {
       // Only the values of calls can hold exact integers that a double would round.
       dispatch(
         opened,
-        isCallType(message.type) && longInteger.test(text) ? (parseFrame(text) as typeof message) : message,
+        isCallType(message.type) && hasLongInteger(text) ? (parseFrame(text) as typeof message) : message,
       );
     });
     opened.addEventListener('close', ({ reason }) => leave(opened, reason || 'connection closed'));

@@ -153,6 +153,11 @@ export class GradeBook {
     return this.#grades.has(id);
   }
 
+  /** Whether any answer of this agent was judged. */
+  hasProof(id: string): boolean {
+    return this.#grades.get(id)?.some(({ job }) => isProof(job.source)) === true;
+  }
+
   /** The jobs that still have a grade here. */
   listJobs(): ReadonlySet<GradedJob> {
     return new Set([...this.#grades.values()].flat().map(({ job }) => job));

@@ -151,11 +151,15 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     for (const write of writes) checkWrite(write);
     if (writes.length === 0) return;
     try {
-      if (writes.some(({ bucket }) => isErasable(bucket))) erasable ??= new ErasableValues(database);
-      statements.begin.run();
+      const hasErasable = writes.some(({ bucket }) => isErasable(bucket));
+      if (hasErasable) erasable ??= new ErasableValues(database);
+
+      // SQLite commits a single statement by itself.
+      const needsTransaction = writes.length > 1 || hasErasable;
+      if (needsTransaction) statements.begin.run();
       for (const write of writes)
         applyWrite(statements, isErasable(write.bucket) ? moveToCell(write) : write);
-      statements.commit.run();
+      if (needsTransaction) statements.commit.run();
       erasable?.clearLog();
     } catch (cause) {
       const error = storeFailed(init.file, cause);

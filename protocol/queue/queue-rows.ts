@@ -92,6 +92,8 @@ export class QueueRows {
   readonly #rows: LeaderRows;
   readonly #name: string;
   readonly head: QueueHead;
+  /** Every request of a worker is checked against it. */
+  #stateOwner: unknown;
 
   constructor(rows: LeaderRows, name: string) {
     this.#rows = rows;
@@ -201,6 +203,7 @@ export class QueueRows {
   }
 
   removeScanned(path: string, payload: TaskPayload): void {
+    if (path === `${stateMark}/state`) this.#stateOwner = undefined;
     const key = this.keyOf('payload', path);
     for (const file of filesOfPayload(payload)) this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
     this.#rows.set(key, undefined);
@@ -216,11 +219,13 @@ export class QueueRows {
   }
 
   readStateOwner(): unknown {
-    return this.readPayload(stateMark, 'state').value;
+    this.#stateOwner ??= this.readPayload(stateMark, 'state').value;
+    return this.#stateOwner;
   }
 
   saveStateOwner(owner: string): void {
     this.savePayload(stateMark, 'state', { value: owner });
+    this.#stateOwner = owner;
     this.saveHead();
   }
 

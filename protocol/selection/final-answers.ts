@@ -50,7 +50,8 @@ const closingCharsMax = 1_000;
 const labelLengthMax = 200;
 /** A longer reply is prose, unless it ends with a short statement or a number. */
 const shortReplyMax = 300;
-const sentences = new Intl.Segmenter('en', { granularity: 'sentence' });
+/** The first segmenter of a process loads its rules, which would slow down every command. */
+let sentences: Intl.Segmenter | undefined;
 
 /** Returns `undefined` if the reply is empty, or if the question lists options and the reply chooses none. */
 export function readFinalAnswer(
@@ -134,6 +135,7 @@ function readChoice(options: ReadonlyMap<string, string>, reply: string): FinalA
 }
 
 function listLastSentences(text: string): readonly string[] {
+  sentences ??= new Intl.Segmenter('en', { granularity: 'sentence' });
   return [...sentences.segment(text.trim().slice(-closingCharsMax).toWellFormed())]
     .map(({ segment }) => segment.trim())
     .filter((sentence) => sentence !== '');

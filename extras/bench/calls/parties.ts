@@ -26,7 +26,8 @@ const settleMs = 200;
 export type Round = Awaited<ReturnType<typeof measureRound>>;
 
 export async function measureRound({ caller, pids }: Way, count: number, concurrency: number) {
-  const [cpuBeforeMs, startedMs] = [readCpuMs([caller.pid, ...pids]), performance.now()];
+  const cpuBeforeMs = readCpuMs([caller.pid, ...pids]);
+  const startedMs = performance.now();
   const medianMs = medianOf(await caller.measure(count, concurrency));
   const perSecond = (1_000 * count) / (performance.now() - startedMs);
   await sleep(settleMs);

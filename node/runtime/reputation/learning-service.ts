@@ -71,8 +71,8 @@ export interface LearningServiceComponents extends DriftComponents {
 
 export interface LearningService {
   readonly book: TeamHistory;
-  /** Records the team's result when a requester closes a job's space. */
-  dissolved(envelope: EnvelopeOf<'dissolve'>, isDirect?: boolean): void;
+  /** Records the team's result when a requester closes a job's space. `recorded` has all entries of a direct job. */
+  dissolved(envelope: EnvelopeOf<'dissolve'>, recorded?: readonly Envelope[]): void;
   /** Records a local requester's judgement of a job, which replaces the scores that the node gave. */
   rated(asker: LocalAgent, space: string, judgement: Judgement): void;
   /** Passes an answer that a local requester received to the drift detector. */
@@ -194,14 +194,14 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   // Team records.
 
-  function dissolved({ from, space, outcome }: EnvelopeOf<'dissolve'>, isDirect = false): void {
+  function dissolved({ from, space, outcome }: EnvelopeOf<'dissolve'>, recorded?: readonly Envelope[]): void {
     const asker = from as Did;
     const by = agents.get(asker);
     if (by === undefined || space === undefined) return;
     const team = teamOutcomeSchema.safeParse(outcome);
     if (team.success)
       return noteTeamRecord(by, space, withKind(teamRecordOfCoalition(team.data as UnsignedOutcome)));
-    const entries = components.entriesOf(space as SpaceId);
+    const entries = recorded ?? components.entriesOf(space as SpaceId);
     const view = viewJob(entries);
     if (view.asker !== asker) return;
     roleWatch.noteBehaviours(view);
@@ -229,7 +229,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       ...(task && { task }),
       ...(isListed && { topic: toBase64Url(Uint8Array.from(embed(goal))) }),
     };
-    noteTeamRecord(by, space, record, !isDirect || isWorthSharing(grading));
+    noteTeamRecord(by, space, record, recorded === undefined || isWorthSharing(grading));
   }
 
   /** Every node stores a shared record, so a question would cost the whole mesh more than its own work. */
@@ -362,7 +362,9 @@ export function createLearningService(components: LearningServiceComponents): Le
       if (price !== undefined && book.grades.has(id)) prices.set(id, price);
       return assess(model === undefined ? agent : id);
     });
-    const { qualities, listJudged } = book.grades.assess(assessed, embed(task), nowMs, wanted);
+    // A comparison with up to 1,000 earlier requests cannot change the choice of the only bidder.
+    const topic = bids?.length === 1 && vote === undefined ? undefined : embed(task);
+    const { qualities, listJudged } = book.grades.assess(assessed, topic, nowMs, wanted);
     const pairs = (kind === undefined ? [] : asked.slice(0, pairedMax))
       .flatMap((a, at, all) =>
         all
@@ -408,7 +410,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function judgedQualityOf(agent: string): number | undefined {
-    if (!book.grades.has(identityOf(agent))) return undefined;
+    if (!book.grades.hasProof(identityOf(agent))) return undefined;
     const [quality] = book.grades.assess([assess(agent)], undefined, core.clock.nowMs()).qualities;
     return quality!.proof > 0 ? quality!.overall : undefined;
   }

@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { countOf } from '../../../../protocol/count-of.ts';
-import { tableName } from '../../client/index.ts';
+import { tableName } from '../../client/file-schemas.ts';
 import { createConverter } from './convert-column.ts';
 import { type OpenTable, openTable } from './open-table.ts';
 import type { TableQuery } from './query-file.ts';

@@ -1,6 +1,7 @@
 /** The process that answers one query. Once the table is loaded, DuckDB can reach no file, network or extension. */
 import { flushCompileCache } from 'node:module';
-import { resultRowsMax, type TableResult } from '../../client/index.ts';
+import { resultRowsMax } from '../../client/file-schemas.ts';
+import type { TableResult } from '../../client/index.ts';
 import { loadTable } from './load-table.ts';
 import type { TableQuery, TableReply } from './query-file.ts';
 

@@ -25,7 +25,12 @@ const token = new RegExp(`([${unspaced}])|${letters}(?:-\\d+)*`, 'gu');
 /** Not a year, a round amount, or a part of a date or a decimal. */
 export const shortNumber = /(?<![\w.,:/$€£-])(?!(?:19|20)\d\d\b|\d+00\b)\d{4,5}(?![\w:/-]|[.,]\d)/g;
 export const hyphenated = /(?<![\p{L}\d_/.-])\p{L}{2,}(?:[-_]\p{L}{2,})+(?![\p{L}\d_=-])/gu;
-const sentences = new Intl.Segmenter(undefined, { granularity: 'sentence' });
+let segmenter: Intl.Segmenter | undefined;
+
+function segmentSentences(text: string): Intl.Segments {
+  segmenter ??= new Intl.Segmenter(undefined, { granularity: 'sentence' });
+  return segmenter.segment(text);
+}
 
 export function listTerms(text: string): Terms {
   const terms = new Map<string, number>();
@@ -65,11 +70,11 @@ function listWholeTerms(text: string): readonly string[] {
 }
 
 export const splitSentences = (text: string) =>
-  [...sentences.segment(text)].map(({ segment }) => segment.trim());
+  [...segmentSentences(text)].map(({ segment }) => segment.trim());
 
 /** The terms of each sentence. */
 export function readNote(text: string): readonly Terms[] {
-  return [...sentences.segment(text)].map(({ segment }) => listTerms(segment));
+  return [...segmentSentences(text)].map(({ segment }) => listTerms(segment));
 }
 
 /** The score of the note's best sentence: 0 if it shares nothing with the clue, and about 1 for each rare word. */
@@ -101,7 +106,7 @@ export function hasFurtherName(note: readonly Terms[], clue: Terms): boolean {
 
 /** The names and codes that the clue lacks, in the sentences of the text that match it best. */
 export function listFurtherNames(text: string, clue: Terms): readonly string[] {
-  const scored = [...sentences.segment(text.slice(0, charsMax))].map(({ segment }) => {
+  const scored = [...segmentSentences(text.slice(0, charsMax))].map(({ segment }) => {
     const terms = listTerms(segment);
     return { segment, terms, score: scoreNote([terms], clue) };
   });

@@ -102,6 +102,8 @@ export class ClaimSearch {
   search(query: SearchQuery): Hit[] {
     const { text, filter, min = -1, earlier } = query;
     const { view } = this.#parts;
+    if (view.nodes.size === 0 && earlier === undefined) return [];
+
     const { texts, vectors } = this.#open();
     const terms = weighTerms(texts, view.nodes.size, text);
     const builtinVector = vectors.embedBuiltin(text);
