@@ -18,6 +18,6 @@ await createLibp2p({
   streamMuxers: [yamux()],
   services: { identify: identify(), ping: ping(), pubsub: gossipsub(), dht: kadDHT() },
 });
-writeSync(1, 'ready\n');
 // A normal exit writes the compile cache.
 process.on('SIGTERM', () => process.exit());
+writeSync(1, 'ready\n');
