@@ -74,6 +74,9 @@ const external = [
 const alsoBundled =
   /^(zod|@noble\/hashes|canonicalize|cockatiel|croner|fastest-levenshtein|flatqueue|n2words)$/;
 
+/** Every node loads these, and they have about 100 files. They only write metrics. */
+const metricLibraries = /^(prom-client|@libp2p\/prometheus-metrics|@opentelemetry\/api)$/;
+
 const leaveOutDependencies: Plugin = {
   name: 'leave-out-dependencies',
   setup(hooks) {
@@ -81,11 +84,11 @@ const leaveOutDependencies: Plugin = {
     hooks.onResolve({ filter: /^[@a-z]/ }, ({ path, importer }) => {
       const name = /^(@[^/]+\/)?[^/]+/.exec(path)![0];
       // The bundled WebRTC transport must share its libp2p classes with the installed node, and the bundled SDKs
-      // their sockets and the OpenTelemetry API.
+      // their sockets.
       const isShared =
-        !importer.includes('node_modules') ||
-        /^(@(libp2p|multiformats|opentelemetry)\/|undici$|ws$)/.test(name);
-      const isLeftOut = name in dependencies && !alsoBundled.test(name) && isShared;
+        !importer.includes('node_modules') || /^(@(libp2p|multiformats)\/|undici$|ws$)/.test(name);
+      const isLeftOut =
+        name in dependencies && !alsoBundled.test(name) && !metricLibraries.test(name) && isShared;
       // Without side effects, an import that a program does not use is dropped.
       return isLeftOut ? { path, external: true, sideEffects: false } : undefined;
     });

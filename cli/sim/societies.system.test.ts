@@ -55,7 +55,8 @@ test('a sweep that is killed halfway repeats no finished call, and uses the esti
   expect([estimate.calls, estimate.sampledCalls]).toEqual([224, sampledCount]);
   const killed = sim(sweep);
   let heldCount = 0;
-  stall = { count: 100, onCall: () => ++heldCount === 4 && killed.child.kill('SIGKILL') };
+  // Four calls of the round must remain. Otherwise the fourth is a retry, which comes two minutes later.
+  stall = { count: 99, onCall: () => ++heldCount === 4 && killed.child.kill('SIGKILL') };
   await expect(killed).rejects.toMatchObject({ signal: 'SIGKILL' });
   stall = undefined;
   const { llmUsage } = JSON.parse((await sim(sweep)).stdout);
