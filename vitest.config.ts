@@ -56,8 +56,8 @@ const shared = {
   testTimeout: timeoutMs,
   hookTimeout: timeoutMs,
   expect: { poll: { timeout: 90_000 } },
-  // While some files wait for sockets and processes, two others keep two cores busy.
-  maxWorkers: { quick: 3, system: 4, long: 1 }[tier],
+  // While one file waits for sockets and processes, two others keep two cores busy. A fourth makes tests miss deadlines.
+  maxWorkers: tier === 'long' ? 1 : 3,
   // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
   experimental: { viteModuleRunner: false, nodeLoader: false },
   env: {

@@ -7,6 +7,7 @@ import { afterAll, expect, test, vi } from 'vitest';
 import { sheetLibrary } from '../../apps/documents/files/spreadsheet.ts';
 import { readFile } from '../../apps/documents/host/extract/read-file.ts';
 import { queryFile } from '../../apps/documents/host/tables/query-file.ts';
+import { isLong } from '../tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-tables-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -16,8 +17,11 @@ function query(file: string, content: string | Buffer, sql: string, sheet?: stri
   return queryFile(join(folder, file), { file, sql, sheet });
 }
 
-test('a sum over 1,000,000 rows is exact', async () => {
-  const cents = Array.from({ length: 1_000_000 }, (_, at) => (at * 7_919) % 1_000_003);
+/** A query may take 30 s, which is too little for a million rows on a busy machine. */
+const rowCount = isLong ? 1_000_000 : 250_000;
+
+test(`a sum over ${rowCount} rows is exact`, async () => {
+  const cents = Array.from({ length: rowCount }, (_, at) => (at * 7_919) % 1_000_003);
   const rows = cents.map((amount, at) => `INV-${at},Firm ${at % 50},2026-07-01,${(amount / 100).toFixed(2)}`);
   const { rows: sums, schema } = await query(
     'large.csv',
@@ -25,7 +29,7 @@ test('a sum over 1,000,000 rows is exact', async () => {
     'SELECT sum(amount) FROM t',
   );
   expect(sums).toEqual([[String(cents.reduce((sum, one) => sum + one)).replace(/..$/, '.$&')]]);
-  expect(schema).toMatch(/1000000 rows.*"day" DATE, "amount" DECIMAL/);
+  expect(schema).toMatch(new RegExp(`${rowCount} rows.*"day" DATE, "amount" DECIMAL`));
 });
 
 test.each([
@@ -149,8 +153,8 @@ test.each([
   ],
   [
     'a large size, quoted lines and a total',
-    `name,n\n${linesOf(200_000, (at) => `"${'x'.repeat(40)}\n${at}",1`)}\nTotal,200000`,
-    '200000',
+    `name,n\n${linesOf(60_000, (at) => `"${'x'.repeat(160)}\n${at}",1`)}\nTotal,60000`,
+    '60000',
   ],
 ])('no row is lost or added in a file with %s', async (_, content, count) =>
   expect((await query('rows.csv', content, 'SELECT count(*), sum(n) FROM t')).rows).toEqual([[count, count]]),

@@ -45,11 +45,11 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   const create = take('ampmesh agent new');
   await type(first, create, /my-agents/);
   await type(other, create.replace('--typescript', '--python'), /my-agents/);
-  // These hosts reach no registry, so the libraries come from the installation.
+  // These hosts reach no registry, so the libraries come from this clone.
   const modules = join(first.home, 'my-agents/node_modules');
   mkdirSync(join(modules, 'ampmesh'), { recursive: true });
   for (const name of ['zod', 'yjs', '@types'])
-    symlinkSync(join(dirname(installed), name), join(modules, name));
+    symlinkSync(join(import.meta.dirname, '../../node_modules', name), join(modules, name));
   await type(
     first,
     'cd my-agents && tar -xzf vendor/*.tgz -C node_modules/ampmesh --strip-components=1',
