@@ -119,10 +119,10 @@ async function expectImportsLoad(installed: string): Promise<void> {
   expect(bundled).toEqual(
     expect.arrayContaining(['preact', '@fontsource-variable/inter', 'commander', '@ai-sdk/anthropic']),
   );
-  // Installed, the WebRTC transport would bring React Native along.
-  const isOfWebRtc = (name: string) => /^@libp2p\/(webrtc|keychain|noise)$/.test(name);
+  // Installed, the WebRTC transport would bring React Native along. The metrics read nothing from the network.
+  const isExempt = (name: string) => /^@libp2p\/(webrtc|keychain|noise|prometheus-metrics)$/.test(name);
   expect(
-    bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name) && !isOfWebRtc(name)),
+    bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name) && !isExempt(name)),
   ).toEqual([]);
   const sections = readFileSync(join(installed, 'dist/LICENSES.txt'), 'utf8').split('\n-----\n\n');
   expect(sections.filter((text) => text.length > 300)).toHaveLength(bundled.length);
