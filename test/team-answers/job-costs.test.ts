@@ -54,7 +54,8 @@ function measureLookups(more: Partial<TeamWorldInit> = {}): Promise<Costs> {
 
 test('a lookup takes two calls for its search, one for its job, and one record', async () => {
   expectAtMost(await measureLookups(), {
-    socketMessages: 31,
+    // Two of them look up the question's identifier in the knowledge graph.
+    socketMessages: 33,
     commits: 1.5,
     signatures: 6,
     storedBytes: 11_000,
