@@ -28,6 +28,7 @@ const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
   [/ampmesh share|run (legal|examples)/, /shares \d+ passages? from/],
   [/agent serve/, /started \w/],
   [/agent run/, /joined/],
+  [/agent dev shop/, /Running shop/],
   [/many\.ts/, /"outliers","did"/],
   [/queue serve/, /shout/],
   [/flow run/, /waits for a person/],
@@ -37,6 +38,7 @@ function reply({ text }: ToolPrompt) {
   if (text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
   if (text.includes('</instructions>')) return { text: '<instructions>Answer briefly.</instructions>' };
   if (text.includes('Which colour')) return { text: 'The contract does not say.\nMISSING: the colour' };
+  if (text.includes('What kind of ticket')) return { text: '{"choice": "bug"}' };
   if (text.includes('Vote yes or no')) return { text: 'yes' };
   if (text.includes('probability')) return { text: '{"probability": 0.9, "why": "It is plausible."}' };
   return { text: text.includes('ACCEPT') ? 'ACCEPT' : 'Scripted answer about vacation days [1].' };
@@ -115,6 +117,8 @@ test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, 
       env: { ...env, id, ID: id, PORT, TLS_PORT, NODE_URL },
       detached: true,
     });
+    // A question that nobody answers must fail at once.
+    if (ready === undefined) child.stdin.end();
     const closed = once(child, 'close');
     endings.push(async () => child.stdout.readable && process.kill(-child.pid!, 'SIGKILL') && closed);
     const isReady = Promise.withResolvers<[number]>();

@@ -44,6 +44,9 @@ const secondMachine = {
 /** The mock lists further models, which answer badly on purpose. */
 const oneModel = { 'add ollama': 'add ollama --only qwen3' };
 
+/** The build for tests lacks the unbundled client, which simulated agents import. */
+const simFromSource = { 'ampmesh sim': `node ${fromRoot('cli/ampmesh.js')} sim` };
+
 const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)/v1/chat/completions -H "authorization: Bearer $(cat $AMPMESH_HOME/node/agent-token)" --json '{"model":"ampmesh:auto","messages":[{"role":"user","content":"Hello"}]}'`;
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
@@ -68,7 +71,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: {
       ...secondMachine,
       ...oneModel,
-      'invite dana': 'invite dana > link',
+      'invite --person dana': 'invite --person dana > link',
       '0.0.0.0 --set hosts=office.example.org': '127.0.0.1 --set hosts=localhost --set port=$PORT',
       'office.example.org:7700': 'localhost:$PORT',
     },
@@ -76,14 +79,20 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code=', 'payroll'],
   },
   'set-up-a-team#the-background-service': {
-    files: { 'Documents/leave.md': leave, ...pay, 'legal.yaml': llmAgent('Knows contracts') },
+    files: {
+      'Documents/leave.md': leave,
+      ...pay,
+      'legal.yaml': llmAgent('Knows contracts'),
+      'app/package.json': '{"scripts":{"test":"true"}}',
+    },
     typed: {
       'ampmesh down':
         'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
-      'ampmesh add land':
-        'git init -q app && cd app && git commit -q --allow-empty -m Start && ampmesh add land',
+      'ampmesh add land': 'cd app && git init -q && git add . && git commit -q -m Start && ampmesh add land',
       '-- date': '-- date && ampmesh status',
     },
+    // It would remove the service that the later commands need.
+    skipped: /^ampmesh uninstall/,
     shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],
   },
   'openai-api': {
@@ -110,7 +119,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: {
       ...oneModel,
       'https://api.openai.com': ollama,
-      'gpt-5-mini': 'qwen3',
+      'gpt-5-mini': 'qwen3 --price 1,2',
       // A person approves the call in another terminal.
       'tickets/create': 'tickets/create-ticket',
       '"Printer"}\'': `"Printer"}' & until id=$(ampmesh approvals list --json | jq -er '..|.id?|strings'); do kill -0 $! || exit; done; ampmesh approvals approve $id && wait $!`,
@@ -128,14 +137,20 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Sources: .*acme.md', 'Corrected', 'Which colour', 'Published', 'It is 30 days'],
   },
   'private-folders': {
-    files: { ...pay, 'handbook/parts.md': 'Order parts through the purchasing office.' },
+    files: {
+      ...pay,
+      'handbook/parts.md': 'Order parts through the purchasing office.',
+      'secrets.json': '{}',
+    },
     before: [
       'ampmesh up --name gpu --set port=$PORT',
       'ampmesh people add ida',
       'ampmesh people add sam && ampmesh group add it sam',
-      'ampmesh share handbook',
+      'ampmesh add ./handbook',
     ],
     typed: {
+      // This mesh has no LLM, so the question is sent and stays unanswered.
+      '--attach secrets.json': '--attach secrets.json || [ $? = 1 ]',
       'wss://mesh.example.com:7700': 'http://127.0.0.1:$PORT',
       'ampmesh jobs delete': 'AMPMESH_TOKEN_FILE=dana.token ampmesh jobs delete',
     },
@@ -163,6 +178,7 @@ export const guides: Readonly<Record<string, Guide>> = {
   'studies#replace-a-rule': {
     files: { 'my-rules.ts': 'export const select = (all) => all.map(({ quality }) => quality.mean);' },
     typed: {
+      ...simFromSource,
       'ablate team-learning': 'ablate team-learning --set questions=3',
       '--live': '--live --seeds 1 --set questions=3',
     },
@@ -170,7 +186,10 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['minus baseline', 'accuracy: real'],
   },
   'studies#what-each-mechanism-contributes': {
-    typed: { 'ablate mechanisms': 'ablate mechanisms --set peers=10 --set questions=4 --seeds 1' },
+    typed: {
+      ...simFromSource,
+      'ablate mechanisms': 'ablate mechanisms --set peers=10 --set questions=4 --seeds 1',
+    },
     shows: ['report.html'],
   },
   'reference/python': {
@@ -248,7 +267,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['NATS'],
   },
   calls: {
-    before: ['ampmesh agent run shop.ts'],
+    before: ['ampmesh agent dev shop.ts'],
     typed: { "5}'": "5}' || true", 'valve"}\'': 'valve"}\' || true' },
     shows: ['Ordered 2 of 3', 'only 3 left', 'The input of order is invalid'],
   },
