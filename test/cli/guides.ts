@@ -140,7 +140,6 @@ export const guides: Readonly<Record<string, Guide>> = {
     files: {
       ...pay,
       'handbook/parts.md': 'Order parts through the purchasing office.',
-      'secrets.json': '{}',
     },
     before: [
       'ampmesh up --name gpu --set port=$PORT',
@@ -149,12 +148,12 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh add ./handbook',
     ],
     typed: {
-      // This mesh has no LLM, so the question is sent and stays unanswered.
-      '--attach secrets.json': '--attach secrets.json || [ $? = 1 ]',
       'wss://mesh.example.com:7700': 'http://127.0.0.1:$PORT',
       'ampmesh jobs delete': 'AMPMESH_TOKEN_FILE=dana.token ampmesh jobs delete',
     },
     waits: { 'ampmesh search "What': 'ampmesh search "What does Ida earn?" --token-file dana.token' },
+    // It needs an LLM, and would replace Dana's question as this account's last job.
+    skipped: /--attach secrets\.json/,
     shows: ['pay.md', '91,000', '#code=', 'purchasing office', 'dana.*pay.md'],
   },
   benchmarks: {
