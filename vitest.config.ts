@@ -62,7 +62,7 @@ const shared = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   env: {
     NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
-    // Some machines turn Python's cache off, and each start then compiles all libraries again.
+    // Some machines turn off Python's bytecode cache. Each Python process then compiles all libraries again.
     PYTHONDONTWRITEBYTECODE: '',
     PYTHONPYCACHEPREFIX: join(tmpdir(), 'python-compile-cache'),
     // Nothing of a test stays in the user's own folder.

@@ -24,4 +24,5 @@ test('many states are deleted in steps, with their files, and their owner last',
   expect([rows.hasStates(), rows.readStateOwner()]).toEqual([true, 'owner']);
   expect(deleteStates(rows)).toBeUndefined();
   expect([...stored.keys()]).toEqual([rows.keyOf('queue')]);
+  expect(rows.readStateOwner()).toBeUndefined();
 });

@@ -152,7 +152,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh jobs delete': 'AMPMESH_TOKEN_FILE=dana.token ampmesh jobs delete',
     },
     waits: { 'ampmesh search "What': 'ampmesh search "What does Ida earn?" --token-file dana.token' },
-    // It needs an LLM, and would replace Dana's question as this account's last job.
+    // This `ask` needs an LLM. It would also become the last job, and the guide's `jobs delete` expects Dana's.
     skipped: /--attach secrets\.json/,
     shows: ['pay.md', '91,000', '#code=', 'purchasing office', 'dana.*pay.md'],
   },

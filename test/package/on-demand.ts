@@ -119,7 +119,8 @@ async function expectImportsLoad(installed: string): Promise<void> {
   expect(bundled).toEqual(
     expect.arrayContaining(['preact', '@fontsource-variable/inter', 'commander', '@ai-sdk/anthropic']),
   );
-  // Installed, the WebRTC transport would bring React Native along. The metrics read nothing from the network.
+  // Network libraries must stay visible to `npm audit`. The WebRTC transport is bundled because it depends on
+  // React Native, and the metrics library because it reads no network input.
   const isExempt = (name: string) => /^@libp2p\/(webrtc|keychain|noise|prometheus-metrics)$/.test(name);
   expect(
     bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name) && !isExempt(name)),

@@ -71,7 +71,10 @@ export interface LearningServiceComponents extends DriftComponents {
 
 export interface LearningService {
   readonly book: TeamHistory;
-  /** Records the team's result when a requester closes a job's space. `recorded` has all entries of a direct job. */
+  /**
+   * Records the team's result when a requester closes a job's space.
+   * @param recorded the job's entries, only for a direct job. Those of other jobs are read from the space.
+   */
   dissolved(envelope: EnvelopeOf<'dissolve'>, recorded?: readonly Envelope[]): void;
   /** Records a local requester's judgement of a job, which replaces the scores that the node gave. */
   rated(asker: LocalAgent, space: string, judgement: Judgement): void;
