@@ -12,6 +12,7 @@ import { isIdempotent, tagOf } from './define-skill.ts';
 import type { Directory, SkillReplica } from './directory.ts';
 import { callAsStep } from './keyed/call-as-step.ts';
 import { type CallOptions, type CallOutput, callByKey, checkKey } from './keyed/call-by-key.ts';
+import type { KeyedContext } from './keyed/steps.ts';
 import { aFunction, checkOptions, fail, milliseconds } from './options.ts';
 import { pullItems } from './pull-items.ts';
 import { adapt, findMismatch, parse, toJsonSchema } from './schema.ts';
@@ -81,7 +82,10 @@ export async function callSkill(
         ? { traceparent: context?.traceparent, tracestate: init?.tracestate ?? context?.tracestate }
         : init,
     ),
-    timeoutMs: Math.min(timeoutMs, (awaiting?.deadlineAt ?? Infinity) - Date.now()),
+    timeoutMs: Math.min(
+      timeoutMs,
+      (awaiting?.journal?.idle.deadlineAt ?? awaiting?.deadlineAt ?? Infinity) - Date.now(),
+    ),
     signal: signal && context ? AbortSignal.any([signal, context.signal]) : (signal ?? context?.signal),
   };
   request.signal?.throwIfAborted();
@@ -99,7 +103,7 @@ export async function callSkill(
 
   const route = (own: CallRequest, ownOptions: CallOptions) => routeCall(caller, skill, own, ownOptions);
   const send = (own: CallRequest) =>
-    context?.journal ? callAsStep(context, own, options, route) : route(own, options);
+    context?.journal ? callAsStep(context as KeyedContext, own, options, route) : route(own, options);
   const call = async () =>
     typeof skill === 'string' || isUntyped
       ? (await send(request)).value

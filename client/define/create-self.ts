@@ -162,6 +162,7 @@ export function createSelf(
         timeoutMs: options.timeoutMs,
       };
       const { journal, step } = readContext(context) ?? {};
+      journal?.idle.release();
       const { verdict, option, reason } = await waitForOthers((own) =>
         journal ? askDurably(journal, step, asked) : askAtNode(agent, asked, own.signal),
       );

@@ -49,6 +49,7 @@ export class Attempt<Value, State> {
   #isRenewing = false;
   #isOver = false;
   #hasSlot = true;
+  #hasTimeout = true;
   #isDegraded: true | undefined;
   #progress: unknown;
   #notes: ReportAnswer['notes'];
@@ -71,7 +72,8 @@ export class Attempt<Value, State> {
   /** Checks the lease, the timeout and pending checkpoints. It is called several times a second. */
   look(nowMs: number): void {
     const { leaseMs, leftMs = Number.POSITIVE_INFINITY } = this.#claimed;
-    if (nowMs - this.#startedAtMs > leftMs) this.#interrupt(new Error('the attempt timed out'));
+    if (this.#hasTimeout && nowMs - this.#startedAtMs > leftMs)
+      this.#interrupt(new Error('the attempt timed out'));
     const everyMs = Math.min(leaseMs / 3, this.#progress === undefined ? renewMsMax : progressMs);
     if (!this.#isRenewing && nowMs - this.#renewedAtMs >= everyMs) this.#renew().catch(this.#parts.onProblem);
   }
@@ -187,6 +189,9 @@ export class Attempt<Value, State> {
         checkpoint: () => task.giveUp('a call has no checkpoints'),
         heartbeat: this.#claimed.heartbeat,
         record: (step: string, text: string) => this.#record(step, text),
+        dropTimeout: () => {
+          this.#hasTimeout = false;
+        },
         suspend: (terms: SuspendTerms) => {
           const suspension = checkedPart('suspend', { ...this.#fenced, ...terms });
           throw Object.assign(new GivenBack('suspended'), { suspension });

@@ -77,6 +77,8 @@ export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed,
   record(step: string, text: string): Promise<void>;
   /** Ends the attempt. The call keeps its key, and is claimed again when its wait is over. */
   suspend(terms: SuspendTerms): never;
+  /** Leaves the deadline to the leader, because it may move. */
+  dropTimeout(): void;
 }
 
 export interface ServeQueueInit {

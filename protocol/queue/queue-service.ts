@@ -88,6 +88,7 @@ export class QueueService implements ReplicatedService {
     this.#gate = new FileGate(parts);
     this.#keyed = new KeyedService({
       queues: this.#queues,
+      answer: (call, item) => this.#answer(call, accept({ items: [item] })),
       answerNow: (call, item) => this.#answer(call, accept({ items: [item] }), { isCommitted: true }),
       onEnded: (call) => init.onKeyedCallEnded?.(call),
     });
@@ -173,7 +174,7 @@ export class QueueService implements ReplicatedService {
     const { rows } = this.#parts;
     this.#atMs = atMs;
     this.#expectGrowth(0);
-    this.#keyed.streams.tick(atMs);
+    this.#keyed.tick(atMs);
     this.#init.directory?.tick(this, atMs);
     const hasCapacity = this.#init.countLoaded() < queueLimits.openMax;
     for (const [name, queue] of this.#queues) {

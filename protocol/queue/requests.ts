@@ -206,7 +206,8 @@ export const queueRequests = {
 
   // For state queues.
   record: batch({ ...fenced, step: word.max(36), value: payload.value, long: payload.long }),
-  steps: z.strictObject({ ...fenced, after: word.optional() }),
+  /** With `answer`, it waits up to `waitMs` for the step that holds the answer to this approval. */
+  steps: z.strictObject({ ...fenced, after: word.optional(), answer: word.optional(), waitMs }),
   /** The call is due again after `delayMs`, when an approval is answered, or when one of `calls` has ended. */
   suspend: batch({
     ...fenced,
@@ -218,6 +219,8 @@ export const queueRequests = {
       .optional(),
     /** The call's `deadlineMs` begins again with its next attempt. */
     pausesDeadline: z.boolean().optional(),
+    /** The attempt continues. Its worker repeats the request whenever its waits change. */
+    keepsWorker: z.boolean().optional(),
   }),
   /** `from` is the index of the first chunk within its attempt. */
   emit: z.strictObject({

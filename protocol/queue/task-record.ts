@@ -72,6 +72,10 @@ export interface TaskWait {
   readonly name: string;
   readonly node: string;
   readonly isPersonal: boolean;
+  /** Set while the attempt with this `fencing` waits on its worker. */
+  readonly heldBy?: number | undefined;
+  /** Increases with each wait of the call. Release 0.7.0 has one wait for each attempt, and uses its `fencing`. */
+  readonly serial?: number | undefined;
 }
 
 export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
@@ -138,6 +142,7 @@ export interface CallFollowed {
     | {
         readonly fencing: number;
         readonly approvals: readonly Pick<AskedApproval, 'id' | 'question' | 'options'>[];
+        readonly keepsWorker?: true | undefined;
       }
     | undefined;
 }

@@ -86,7 +86,7 @@ class SkillCaller:
             journal = read_journal()
             may_wait = options.may_wait and journal is not None and journal.may_wait
             options = dataclasses.replace(options, held=context.keys, may_wait=may_wait)
-            seconds = min(seconds, context.ends_at - time.monotonic())
+            seconds = min(seconds, (journal.idle if journal else context).ends_at - time.monotonic())
         if seconds <= 0:
             raise AmpError("AMP-1505", f"{name} was not called, because its time is up.", {"outcome": "not-started"})
         parent = options if options.traceparent or not context else context
@@ -114,7 +114,7 @@ class SkillCaller:
             except AmpError as error:
                 if error.facts.get("name") != NEEDS_APPROVAL:
                     raise
-                answer = await ask_durably(journal, error.facts["data"], request.skill)
+                answer = await ask_durably(journal, error.facts["data"], request.skill, is_for_tool=True)
 
             if answer["verdict"] == "approve":
                 return await send_as(step, "given", own)

@@ -1,7 +1,6 @@
 """The steps of one attempt at a call with a key. It is the counterpart of client/define/keyed/journal.ts."""
 
 import asyncio
-import math
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
@@ -9,18 +8,12 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
+from .idle import IdleWatch
 from .queues import Attempt
-from .texts import derive_id, from_text, is_unsupported, to_text, warn_once, without_none
-from .values import to_json
-from .wire import AmpError, Message, mask_secrets, now_ms
+from .texts import derive_id, from_text, is_unsupported, to_text, warn_once
+from .wire import AmpError, Message, mask_secrets
 
 STEPS_MAX = 10_000
-WAITS_MAX = 100
-DELAY_MS_MAX = 366 * 86_400_000
-# Time for a handler to begin its next step, before it counts as waiting.
-LINGER_SECONDS = 0.01
-# A request has 64 KiB. Further approvals are asked once the first are answered.
-APPROVALS_CHARS_MAX = 48 * 1024
 
 
 class StepError(Exception):
@@ -66,10 +59,9 @@ class Journal:
         self.suspension: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         """Gets the terms of `suspend` when all steps wait."""
         self._counts: Counter[str] = Counter()
-        self._running: dict[Step, None] = {}
+        self.idle = IdleWatch(self)
         self._deferred: list[tuple[str, str]] = []
         self._record_count = len(records)
-        self._timer: asyncio.TimerHandle | None = None
 
     @property
     def will_resume(self) -> bool:
@@ -94,21 +86,21 @@ class Journal:
     def track(self, step: Step) -> Iterator[None]:
         if self.is_interrupted:
             raise asyncio.CancelledError
-        self._running[step] = None
+        self.idle.running[step] = None
+        self.idle.notice()
         token = running_step.set(step)
 
         try:
             yield
         finally:
             running_step.reset(token)
-            del self._running[step]
-            if self._timer is not None:
-                self._check_soon()
+            del self.idle.running[step]
+            self.idle.notice()
 
     def wait(self, step: Step, **wait: Any) -> None:
         """Marks a running step as waiting. The attempt is suspended as soon as all its steps wait."""
         step.wait = wait
-        self._check_soon()
+        self.idle.notice(True)
 
     async def read(self, text: str) -> Any:
         record = await from_text(self.connection, text)
@@ -167,34 +159,9 @@ class Journal:
         if not step.is_deferred:
             await self.flush()
 
-    def _check_soon(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-        self._timer = asyncio.get_running_loop().call_later(LINGER_SECONDS, self._suspend_if_idle)
-
-    def _is_awaited(self, step: Step) -> bool:
-        """A step that has outlived its parent, such as the loser of a race, holds nothing up."""
-        return step.parent is None or (step.parent in self._running and self._is_awaited(step.parent))
-
-    def _suspend_if_idle(self) -> None:
-        awaited = [one for one in self._running if self._is_awaited(one)]
-        parents = {one.parent for one in awaited}
-        waits = [one.wait or {} for one in awaited if one not in parents]
-
-        if waits and all(waits) and self.is_durable and not (self.is_interrupted or self.is_finished):
-            self.is_interrupted = True
-            self.suspension.set_result({**_join_waits(waits), "pausesDeadline": self.may_wait})
-
-
-def _join_waits(waits: list[Message]) -> Message:
-    left_ms = min(one.get("untilAt", math.inf) for one in waits) - now_ms()
-    approvals = [one["approval"] for one in waits if "approval" in one][:WAITS_MAX]
-    while len(approvals) > 1 and len(to_json(approvals)) > APPROVALS_CHARS_MAX:
-        approvals.pop()
-
-    delay_ms = min(DELAY_MS_MAX, max(0, math.ceil(left_ms))) if left_ms < math.inf else None
-    calls = [one["call"] for one in waits if "call" in one][:WAITS_MAX]
-    return without_none({"delayMs": delay_ms, "approvals": approvals, "calls": calls})
+    def suspend(self, terms: Message) -> None:
+        self.is_interrupted = True
+        self.suspension.set_result(terms)
 
 
 def describe_failure(error: Exception) -> str:

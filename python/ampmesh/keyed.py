@@ -8,7 +8,8 @@ from typing import Any
 
 from .connection import Connection
 from .failover import failure_of
-from .journal import DELAY_MS_MAX, read_journal, running_step
+from .idle import DELAY_MS_MAX
+from .journal import read_journal, running_step
 from .live import NEEDS_RELEASE, LiveReader, notify
 from .outgoing import Request, start_span
 from .queues import TRANSIENT, WAIT_MS, Queue
@@ -187,14 +188,14 @@ class KeyedCall:
                 return
             if (wait := followed.get("wait")) and wait["fencing"] > terms["waited"]:
                 terms["waited"] = wait["fencing"]
-                self._suspend_caller()
+                self._suspend_caller("keepsWorker" in wait or self._request.head.get("chooser") == "llm")
                 if self._options.on_waiting is not None:
                     await notify(self._options.on_waiting, wait["approvals"])
 
-    def _suspend_caller(self) -> None:
+    def _suspend_caller(self, is_for_tool: bool = False) -> None:
         """A handler whose call is suspended needs no worker either."""
         if self._journal and self._step:
-            self._journal.wait(self._step, call={"queue": self._queue.name, "id": self._id})
+            self._journal.wait(self._step, call={"queue": self._queue.name, "id": self._id}, isForTool=is_for_tool)
 
     async def _read_status(self) -> Message:
         """It is empty if the keepers do not say."""

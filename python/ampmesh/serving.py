@@ -11,8 +11,9 @@ from typing import Any
 
 from .connection import Connection
 from .environment import skill_tag
+from .idle import APPROVALS_CHARS_MAX
 from .incoming import Emit, Reported, describe_error
-from .journal import APPROVALS_CHARS_MAX, Step, read_journal
+from .journal import Step, read_journal
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call

@@ -114,7 +114,11 @@ class StateWorker:
         try:
             seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
             await asyncio.wait(ends, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+            if journal.may_wait and journal.idle.has_held.done():
+                # The deadline has moved, and the leader enforces it.
+                await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
         finally:
+            journal.idle.close()
             journal.is_interrupted |= running.cancel() or running.cancelled()
             journal.is_finished = not journal.is_interrupted
 

@@ -104,6 +104,7 @@ class Steps:
         asked = without_none({"question": question, "options": listed, "timeoutMs": timeout_ms})
         async with freeing_place():
             if journal := read_journal():
+                journal.idle.expects_replay = True
                 answer = await ask_durably(journal, asked, [question, listed, None])
             else:
                 answer = await ask_at_node(self._connection, asked)
@@ -172,6 +173,7 @@ def _require_journal(method: str, name: str, function: Any) -> Journal:
         raise misuse(f"`{method}` takes a name, and then a function.")
     if (journal := read_journal()) is None:
         raise misuse(f"`{method}` records a step of a call with a key, so it needs the handler of a skill with state.")
+    journal.idle.expects_replay = True
     return journal
 
 

@@ -6,7 +6,8 @@ from typing import Any
 
 from .approvals import ask_person
 from .connection import Connection
-from .journal import DELAY_MS_MAX, Journal, Step, running_step
+from .idle import DELAY_MS_MAX
+from .journal import Journal, Step, running_step
 from .texts import derive_id
 from .typed import misuse
 from .wire import Message, now_ms
@@ -44,7 +45,7 @@ async def sleep_durably(journal: Journal, ms: int) -> None:
     await journal.run("sleep", ms, sleep)
 
 
-async def ask_durably(journal: Journal, asked: Message, subject: Any) -> Message:
+async def ask_durably(journal: Journal, asked: Message, subject: Any, is_for_tool: bool = False) -> Message:
     """`subject` identifies the approval. Unlike the question, it must not name the replica."""
 
     async def ask(step: Step) -> Any:
@@ -59,9 +60,13 @@ async def ask_durably(journal: Journal, asked: Message, subject: Any) -> Message
             return await ask_at_node(journal.connection, asked)
 
         timeout = {"timeoutMs": min(asked["timeoutMs"], DELAY_MS_MAX)} if "timeoutMs" in asked else {}
-        journal.wait(step, untilAt=until_at, approval={**asked, **timeout, "id": id})
-        await _sleep_until(journal, until_at)
-        return UNANSWERED
+        journal.wait(step, untilAt=until_at, approval={**asked, **timeout, "id": id}, isForTool=is_for_tool)
+        answering = asyncio.ensure_future(journal.idle.await_answer(id))
+        try:
+            await _sleep_until(journal, until_at, answering)
+            return await journal.read(answering.result()) if answering.done() else UNANSWERED
+        finally:
+            answering.cancel()
 
     return dict(await journal.run("approval", subject, ask))
 
@@ -75,9 +80,10 @@ async def ask_at_node(connection: Connection, asked: Message) -> Message:
         return UNANSWERED
 
 
-async def _sleep_until(journal: Journal, until_at: float) -> None:
+async def _sleep_until(journal: Journal, until_at: float, *ends: asyncio.Future[Any]) -> None:
     """A suspension ends it, also in a task that the handler has not awaited."""
-    await asyncio.wait([journal.suspension], timeout=(until_at - now_ms()) / 1000 if until_at < math.inf else None)
+    seconds = (until_at - now_ms()) / 1000 if until_at < math.inf else None
+    await asyncio.wait([journal.suspension, *ends], timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
 
 
 async def _record_start(journal: Journal, step: Step, may_suspend: bool) -> int:

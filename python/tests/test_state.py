@@ -184,3 +184,28 @@ async def test_delays_idempotency_keys_long_sleeps_trials_and_versions(mesh: Mes
     await mesh.until(lambda: waits)
     await newer.drain()
     sleeping.cancel()
+
+
+async def test_a_handler_without_durable_features_keeps_running_through_a_tools_approval(mesh: Mesh) -> None:
+    events: list[str] = []
+    mailer = Agent("mailer")
+    chatter = Agent("chatter")
+    mailer.skill(send)(lambda text: text)
+
+    @chatter.skill(note, concurrency=1)
+    async def turn(text: str) -> str:
+        if text == "quick":
+            return text
+        events.append("begin")
+        try:
+            return await chatter.tool(send)(f"wording {len(events)}")
+        finally:
+            events.append("finally")
+
+    await mesh.start(mailer, chatter)
+    asked: list[Any] = []
+    result = asyncio.ensure_future(mesh.user.call(note, "", key="ada", on_waiting=asked.extend))
+    await mesh.until(lambda: asked)
+    assert await mesh.user.call(note, "quick", key="bo") == "quick"
+    await mesh.answer("approve")
+    assert (await result, events) == ("wording 1", ["begin", "finally"])

@@ -127,7 +127,7 @@ test('a tool’s approval outlasts the deadline and the worker’s node, and ano
 
     const result = mesh.user.call(add, 'gift', { key });
     await mesh.sleep(65_000);
-    expect(await readStats(mesh)).toMatchObject({ working: 0, waiting: 1 });
+    expect(await readStats(mesh)).toMatchObject({ working: 1, waiting: 0 });
     await mesh.kill(1);
     expect(mail).not.toHaveBeenCalled();
     expect(await mesh.answer('approve')).toContain('mailer/send with gift');

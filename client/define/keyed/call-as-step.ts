@@ -2,21 +2,19 @@
 import { stepsFeature } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, failureOf } from '../../calls/index.ts';
-import type { CallContext } from '../call-context.ts';
 import type { CallOptions, CallOutput } from './call-by-key.ts';
 import type { Step } from './journal.ts';
-import { recordItems, requireJournal } from './steps.ts';
+import { type KeyedContext, recordItems } from './steps.ts';
 import { askDurably, describeDenial, needsApproval } from './waits.ts';
 
 type Send = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
 
 export async function callAsStep(
-  given: CallContext,
+  context: KeyedContext,
   request: CallRequest,
   options: CallOptions,
   send: Send,
 ): Promise<CallOutput> {
-  const context = requireJournal('call', given);
   const { journal } = context;
   const { key, to, idempotencyKey, isSubmitted } = options;
   const worker = typeof to === 'object' ? (Object(to).identity ?? to.did) : to;
@@ -41,7 +39,7 @@ export async function callAsStep(
       if (!(error instanceof AmpError && error.facts.name === needsApproval)) throw error;
 
       const { question, opinions } = Object(error.facts.data);
-      const answer = await askDurably(journal, step, { question, opinions }, request.skill);
+      const answer = await askDurably(journal, step, { question, opinions }, request.skill, true);
       if (answer.verdict === 'approve') return sendAs('given');
       throw failureOf('The worker', request.skill, {
         kind: 'failed',

@@ -120,12 +120,12 @@ export async function callByKey(
   }
 
   /** A handler whose call is suspended needs no worker either. */
-  function suspendCaller(): void {
-    within?.journal.wait(within.step, { call: { queue: call.queue, id: call.id } });
+  function suspendCaller(isForTool = false): void {
+    within?.journal.wait(within.step, { call: { queue: call.queue, id: call.id }, isForTool });
   }
 
-  function onWaiting(waiting: Waiting): unknown {
-    suspendCaller();
+  function onWaiting(waiting: Waiting, keepsWorker: boolean): unknown {
+    suspendCaller(keepsWorker || request.chooser === 'llm');
     return options.onWaiting?.(waiting);
   }
 

@@ -3,11 +3,12 @@
  * steps before it. So parallel steps may begin in any order, and other code never gets this step's result.
  */
 import { AmpError, type ErrorCode, errorTable } from '../../../protocol/errors.ts';
-import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
+import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { CallRefusal } from '../../calls/index.ts';
 import type { Agent, AgentKey } from '../../connection/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
-import type { KeyedTask, SuspendTerms } from '../../queue/index.ts';
+import type { KeyedTask, QueueLink, SuspendTerms } from '../../queue/index.ts';
+import { IdleWatch, type Wait } from './idle-watch.ts';
 import { deriveId, fromText, isUnsupported, toText } from './texts.ts';
 
 export interface Step {
@@ -21,13 +22,11 @@ export interface Step {
   isDeferred?: boolean;
 }
 
-export interface Wait {
-  readonly untilAt?: number | undefined;
-  readonly approval?: AskedApproval;
-  readonly call?: { readonly queue: string; readonly id: string };
-}
-
 export interface JournalInit {
+  readonly link: QueueLink;
+  /** The attempts that wait on this worker. They are suspended when it drains. */
+  readonly holders: Set<IdleWatch>;
+  readonly isDraining: () => boolean;
   readonly agent: Agent;
   readonly task: KeyedTask;
   readonly stateKey: AgentKey | undefined;
@@ -52,19 +51,13 @@ export class Suspension extends CallRefusal {
   terms: SuspendTerms = {};
 }
 
-/** Time for a handler to begin its next step, before it counts as waiting. */
-const lingerMs = 10;
-/** A request has 64 KiB. Further approvals are asked once the first are answered. */
-const approvalsLengthMax = 48 * 1024;
-
 export class Journal {
   readonly init: JournalInit;
   readonly #counts = new Map<string, number>();
-  readonly #running = new Set<Step>();
+  readonly idle: IdleWatch;
   readonly #deferred: (readonly [id: string, text: string])[] = [];
   readonly #onSuspended = new Set<(suspension: Suspension) => void>();
   #recordCount: number;
-  #timer: ReturnType<typeof setTimeout> | undefined;
   #isClosed = false;
   #suspension: Suspension | undefined;
   /** The number of steps that this attempt has begun. */
@@ -74,6 +67,7 @@ export class Journal {
 
   constructor(init: JournalInit) {
     this.init = init;
+    this.idle = new IdleWatch(this);
     this.#recordCount = init.records.size;
   }
 
@@ -120,21 +114,22 @@ export class Journal {
   async track<Value>(step: Step, act: () => Promise<Value>): Promise<Value> {
     if (this.#suspension !== undefined) await never();
     this.init.task.signal.throwIfAborted();
-    this.#running.add(step);
+    this.idle.running.add(step);
+    this.idle.notice();
 
     try {
       return await act();
     } finally {
-      this.#running.delete(step);
+      this.idle.running.delete(step);
       if (this.#suspension !== undefined) await never();
-      if (this.#timer !== undefined) this.#checkSoon();
+      this.idle.notice();
     }
   }
 
   /** Marks a running step as waiting. The attempt is suspended as soon as all its steps wait. */
   wait(step: Step, wait: Wait): void {
     step.wait = wait;
-    this.#checkSoon();
+    this.idle.notice(true);
   }
 
   async read<Value>(text: string): Promise<Value> {
@@ -176,7 +171,7 @@ export class Journal {
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#timer);
+    this.idle.close();
   }
 
   async #perform<Value>(step: Step, name: string, act: (step: Step) => Promise<Value>): Promise<Value> {
@@ -203,25 +198,8 @@ export class Journal {
     else await this.record(step.id, text);
   }
 
-  #checkSoon(): void {
-    clearTimeout(this.#timer);
-    if (!this.#isClosed) this.#timer = setTimeout(() => this.#suspendIfIdle(), lingerMs);
-  }
-
-  #suspendIfIdle(): void {
-    // A step that has outlived its parent, such as the loser of a race, holds nothing up.
-    const isAwaited = ({ parent }: Step): boolean =>
-      !parent || (this.#running.has(parent) && isAwaited(parent));
-    const awaited = [...this.#running].filter(isAwaited);
-    const parents = new Set(awaited.map(({ parent }) => parent));
-    const leaves = awaited.filter((step) => !parents.has(step));
-    if (!this.isDurable || leaves.length === 0 || leaves.some(({ wait }) => wait === undefined)) return;
-
-    this.#suspension = new Suspension('unknown', 'the call is suspended');
-    this.#suspension.terms = {
-      ...joinWaits(leaves.map(({ wait }) => wait!)),
-      pausesDeadline: this.init.mayWait,
-    };
+  suspend(terms: SuspendTerms): void {
+    this.#suspension = Object.assign(new Suspension('unknown', 'the call is suspended'), { terms });
     for (const listener of this.#onSuspended) listener(this.#suspension);
   }
 }
@@ -229,19 +207,6 @@ export class Journal {
 /** Each caller gets its own promise, so that the abandoned handler can be collected. */
 function never(): Promise<never> {
   return Promise.withResolvers<never>().promise;
-}
-
-function joinWaits(waits: readonly Wait[]): SuspendTerms {
-  const { waitsMax, delayMsMax } = queueLimits;
-  const leftMs = Math.min(...waits.map(({ untilAt = Infinity }) => untilAt)) - Date.now();
-  const approvals = waits.flatMap(({ approval }) => approval ?? []).slice(0, waitsMax);
-  while (approvals.length > 1 && JSON.stringify(approvals).length > approvalsLengthMax) approvals.pop();
-
-  return {
-    delayMs: Number.isFinite(leftMs) ? Math.min(delayMsMax, Math.max(0, Math.ceil(leftMs))) : undefined,
-    approvals,
-    calls: waits.flatMap(({ call }) => call ?? []).slice(0, waitsMax),
-  };
 }
 
 export function describeFailure(error: unknown): Promise<string> {

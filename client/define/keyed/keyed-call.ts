@@ -20,7 +20,7 @@ export interface KeyedCallInit {
 
 export interface FollowInit {
   readonly reader?: LiveReader | undefined;
-  readonly onWaiting?: ((waiting: Waiting) => unknown) | undefined;
+  readonly onWaiting?: ((waiting: Waiting, keepsWorker: boolean) => unknown) | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -110,7 +110,7 @@ export class KeyedCall {
       if (followed.wait === undefined || followed.wait.fencing <= waited) continue;
 
       waited = followed.wait.fencing;
-      await onWaiting?.({ approvals: followed.wait.approvals });
+      await onWaiting?.({ approvals: followed.wait.approvals }, followed.wait.keepsWorker === true);
     }
   }
 

@@ -8,7 +8,7 @@ import type { Agent, AgentKey, TeamContent } from '../../connection/index.ts';
 import type { KeyedTask, QueueLink } from '../../queue/index.ts';
 import { fail } from '../options.ts';
 import { isFailure, type SkillRunner, workDefaults } from '../run-skill.ts';
-import { Journal, Suspension } from './journal.ts';
+import { Journal, type JournalInit, Suspension } from './journal.ts';
 import { LiveWriter } from './live-items.ts';
 import { NewerState, readState, writeState } from './stored-state.ts';
 import { fromText, isUnsupported, toText } from './texts.ts';
@@ -21,7 +21,7 @@ export interface KeyedRunnerInit {
   readonly isOnTrial?: (() => boolean) | undefined;
 }
 
-interface KeyedRunnerParts extends Pick<Place, 'freeDuring'> {
+interface KeyedRunnerParts extends Pick<Place, 'freeDuring'>, Pick<JournalInit, 'holders' | 'isDraining'> {
   readonly agent: Agent;
   readonly link: QueueLink;
   readonly runners: readonly SkillRunner[];
@@ -36,7 +36,7 @@ const passOnMs = 10_000;
 const passedOnMax = 10_000;
 
 export function createKeyedRunner(
-  { agent, link, runners, freeDuring }: KeyedRunnerParts,
+  { agent, link, runners, freeDuring, holders, isDraining }: KeyedRunnerParts,
   init: KeyedRunnerInit,
 ) {
   const { stateKey, note, hint } = init;
@@ -53,6 +53,9 @@ export function createKeyedRunner(
     const records = hasSteps({ progress: task.lastProgress }) ? await loadSteps(task) : new Map();
     const isOnTrial = init.isOnTrial?.() === true;
     const journal = new Journal({
+      link,
+      holders,
+      isDraining,
       agent,
       task,
       stateKey,

@@ -5,6 +5,7 @@ import { type KeyedTask, QueueLink, serveQueue } from '../../queue/index.ts';
 import type { SkillRunner } from '../run-skill.ts';
 import type { Self, SkillHandler } from '../types.ts';
 import { startHeartbeats } from './heartbeat-thread.ts';
+import type { IdleWatch } from './idle-watch.ts';
 import { createKeyedRunner, type KeyedRunnerInit } from './run-keyed-call.ts';
 import { queueOfState } from './texts.ts';
 
@@ -31,6 +32,8 @@ export async function checkStateOwner(
 /** Starts one queue worker for each state of the skills. */
 export function serveStates(skills: readonly SkillRunner[], { agent }: Self, init: ServeStatesInit) {
   const { stateKey: owner, hint, onError } = init;
+  const holders = new Set<IdleWatch>();
+  let isDraining = false;
 
   async function withHeartbeats(id: string, work: () => Promise<string>): Promise<string> {
     const stop = await startHeartbeats(agent, id).catch((error: unknown) =>
@@ -43,7 +46,14 @@ export function serveStates(skills: readonly SkillRunner[], { agent }: Self, ini
   const workers = [...Map.groupBy(stateful, ({ skill }) => skill.state!.name)].map(([name, runners]) => {
     const link = new QueueLink(agent, queueOfState(agent, name), { owner, onWarning: hint });
     const run = createKeyedRunner(
-      { agent, link, runners, freeDuring: (wait) => worker.freeDuring(wait) },
+      {
+        agent,
+        link,
+        runners,
+        holders,
+        isDraining: () => isDraining,
+        freeDuring: (wait) => worker.freeDuring(wait),
+      },
       init,
     );
     const take = (task: KeyedTask) =>
@@ -59,5 +69,10 @@ export function serveStates(skills: readonly SkillRunner[], { agent }: Self, ini
     worker.ended.catch(onError);
     return worker;
   });
-  return (giveBack: boolean) => Promise.allSettled(workers.map((worker) => worker.stop({ giveBack })));
+
+  return (giveBack: boolean) => {
+    isDraining = true;
+    for (const holder of holders) holder.release();
+    return Promise.allSettled(workers.map((worker) => worker.stop({ giveBack })));
+  };
 }

@@ -6,13 +6,14 @@ import type { StepInit, StepWork } from '../types.ts';
 import { describeFailure, type Journal, type Step } from './journal.ts';
 import { toText } from './texts.ts';
 
-type KeyedContext = CallContext & { readonly journal: Journal };
+export type KeyedContext = CallContext & { readonly journal: Journal };
 
 /** For a stream that may never end. */
 const recordedItemsMax = 100_000;
 
-/** @throws AmpError AMP-1502 outside a call with a key */
+/** For a method with which a handler opts into durable execution. @throws AmpError AMP-1502 outside a call with a key */
 export function requireJournal(method: string, context: CallContext | undefined): KeyedContext {
+  context?.journal?.idle.release();
   if (context?.journal !== undefined) return context as KeyedContext;
   return fail(
     `\`${method}\` records a step of a call with a key, so it works only in the handler of a skill with \`state\`.`,

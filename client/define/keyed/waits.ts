@@ -2,7 +2,7 @@
 
 import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
-import { type Agent, sleep } from '../../connection/index.ts';
+import { type Agent, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
 import { fail } from '../options.ts';
 import type { Journal, Step } from './journal.ts';
@@ -46,6 +46,7 @@ export function askDurably(
   parent: Step | undefined,
   asked: Question,
   subject: unknown = [asked.question, asked.options ?? null, asked.opinions ?? null],
+  isForTool = false,
 ): Promise<PersonAnswer> {
   const { agent, records, task } = journal.init;
 
@@ -59,7 +60,15 @@ export function askDurably(
     if (!journal.isDurable) return askAtNode(agent, asked, task.signal);
 
     const timeoutMs = asked.timeoutMs && Math.min(asked.timeoutMs, queueLimits.delayMsMax);
-    journal.wait(step, { untilAt, approval: { ...asked, id, timeoutMs } });
+    journal.wait(step, { untilAt, approval: { ...asked, id, timeoutMs }, isForTool });
+    if (isForTool && journal.idle.mayHold) {
+      const given = await waitFor<string | undefined>({ signal: task.signal }, (resolve, reject) => {
+        journal.idle.awaitAnswer(id).then(resolve, reject);
+        return [journal.onSuspended(reject)];
+      });
+      if (given !== undefined) return journal.read<PersonAnswer>(given);
+    }
+
     await sleep(untilAt - Date.now(), task.signal, (wake) => journal.onSuspended(wake));
     return unanswered;
   });

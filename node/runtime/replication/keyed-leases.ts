@@ -144,8 +144,9 @@ function listReports(request: QueueRequest): readonly Attempt[] | undefined {
     case 'finish':
     case 'fail':
     case 'release':
-    case 'suspend':
       return request.with.tasks;
+    case 'suspend':
+      return request.with.tasks.some(({ keepsWorker }) => keepsWorker) ? undefined : request.with.tasks;
     default:
       return undefined;
   }

@@ -52,8 +52,7 @@ export class KeyedQueue extends QueueStateMachine {
   }
 
   protected override onClaimed(task: TaskRecord, atMs: number): void {
-    if (task.deadlineAt === undefined && task.deadlineMs !== undefined)
-      this.setDeadline(task, atMs + task.deadlineMs);
+    this.#resumeDeadline(task, atMs);
     if (task.wait !== undefined) this.#init.onChange(task);
     if (task.isRead !== true) return;
 
@@ -81,7 +80,7 @@ export class KeyedQueue extends QueueStateMachine {
     return { id: task.id };
   }
 
-  /** Ends the attempt of a call that waits. The call keeps its key. */
+  /** Ends the attempt of a call that waits, unless it keeps its worker. The call keeps its key. */
   suspend(
     said: Part<'suspend'>,
     {
@@ -99,15 +98,22 @@ export class KeyedQueue extends QueueStateMachine {
     const approvals = wanted
       .filter(({ id }) => !this.steps.has(task, id))
       .map((one) => known.get(one.id) ?? { ...one, at: atMs });
-    task.wait = { approvals, calls, worker: agent, name: task.lease!.name, node, isPersonal };
+    const heldBy = said.keepsWorker && approvals.length + calls.length > 0 ? task.fencing : undefined;
+    const serial = Math.max(task.fencing, (task.wait?.serial ?? 0) + 1);
+    task.wait = { approvals, calls, worker: agent, name: task.lease!.name, node, isPersonal, heldBy, serial };
     if (said.pausesDeadline === true) task.deadlineAt = undefined;
+    else this.#resumeDeadline(task, atMs);
 
     // A person may have answered during this attempt.
     const isAnswered = approvals.length < wanted.length;
     const dueAt = delayMs === undefined ? indefiniteAt : atMs + delayMs;
     this.#quarantine.acquit(task);
-    this.endAttempt(task, { end: 'released' }, atMs);
-    this.waitAgain(task, isAnswered ? atMs : dueAt);
+    if (said.keepsWorker) this.rows.saveOpen(task);
+    else {
+      this.endAttempt(task, { end: 'released' }, atMs);
+      this.waitAgain(task, isAnswered ? atMs : dueAt);
+    }
+
     this.#trackWait(task);
     this.#init.onChange(task);
     return { id: task.id, asked: approvals.map(({ id }) => id).filter((id) => !known.has(id)) };
@@ -178,6 +184,11 @@ export class KeyedQueue extends QueueStateMachine {
     super.end(task, state, atMs);
     if (hasSteps(task)) this.steps.removeOfCall(task);
     this.#init.onChange(task);
+  }
+
+  #resumeDeadline(task: TaskRecord, atMs: number): void {
+    if (task.deadlineAt === undefined && task.deadlineMs !== undefined)
+      this.setDeadline(task, atMs + task.deadlineMs);
   }
 
   #saveProgress(task: TaskRecord): void {

@@ -4,9 +4,9 @@ import { accept, type Checked, refuse } from '../../errors.ts';
 import { AnswerPage, maySee, type QueueAnswer, type QueueCall } from '../queue-call.ts';
 import type { QueueRows } from '../queue-rows.ts';
 import type { QueueStateMachine } from '../queue-state.ts';
-import type { QueueWith } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
 import { answerApproval, listApprovals } from './approval-requests.ts';
+import { AwaitedAnswers } from './awaited-answers.ts';
 import { eraseKey, listKeys } from './key-requests.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { LiveStreams } from './live-streams.ts';
@@ -26,6 +26,7 @@ export interface EndedKeyedCall {
 
 export interface KeyedServiceParts {
   readonly queues: ReadonlyMap<string, { readonly book: QueueStateMachine }>;
+  readonly answer: (call: QueueCall, item: unknown) => void;
   /** Replies without waiting for a commit. */
   readonly answerNow: (call: QueueCall, item: unknown) => void;
   readonly onEnded: (call: EndedKeyedCall) => void;
@@ -37,11 +38,18 @@ export class KeyedService {
   readonly #parts: KeyedServiceParts;
   /** The latest replies to `approve` by ticket, for a node that sends its request again. */
   readonly #approved = new Map<string, Checked<QueueAnswer>>();
+  readonly #answers: AwaitedAnswers;
   readonly streams: LiveStreams;
 
   constructor(parts: KeyedServiceParts) {
     this.#parts = parts;
     this.streams = new LiveStreams(parts.answerNow);
+    this.#answers = new AwaitedAnswers(parts.answer);
+  }
+
+  tick(atMs: number): void {
+    this.streams.tick(atMs);
+    this.#answers.tick(atMs);
   }
 
   openQueue(name: string, rows: QueueRows): KeyedQueue {
@@ -66,6 +74,7 @@ export class KeyedService {
     const key = `${call.agent} ${ticket}`;
     const answer = this.#approved.get(key) ?? answerApproval(books, call, request.with, atMs);
     this.#approved.set(key, answer);
+    if (answer.ok) this.#answers.release(request.with.id);
     if (this.#approved.size > rememberedAnswersMax)
       this.#approved.delete(this.#approved.keys().next().value!);
     return answer;
@@ -82,8 +91,15 @@ export class KeyedService {
         return accept({ items: request.with.tasks.map((task) => book.record(task, agent)) });
       case 'suspend':
         return accept({ items: request.with.tasks.map((task) => book.suspend(task, call, atMs)) });
-      case 'steps':
-        return listSteps(book, agent, request.with);
+      case 'steps': {
+        const { after, answer, waitMs = 0 } = request.with;
+        const task = book.findHeld(request.with, agent);
+        if (task === undefined) return leaseEnded;
+        if (answer === undefined) return listSteps(book, task, after);
+
+        const read = () => book.steps.read(task, answer);
+        return void this.#answers.add(answer, { call, untilMs: atMs + waitMs, read });
+      }
       case 'emit': {
         const task = book.findHeld(request.with, agent);
         return task ? void this.#parts.answerNow(call, this.streams.append(task, request.with)) : leaseEnded;
@@ -110,12 +126,9 @@ export class KeyedService {
 
 const leaseEnded = refuse('AMP-2008', 'The call is no longer leased to this worker.');
 
-function listSteps(book: KeyedQueue, worker: string, asked: QueueWith<'steps'>): Checked<QueueAnswer> {
-  const task = book.findHeld(asked, worker);
-  if (task === undefined) return leaseEnded;
-
+function listSteps(book: KeyedQueue, task: TaskRecord, after: string | undefined): Checked<QueueAnswer> {
   const page = new AnswerPage();
-  for (const one of book.steps.list(task, asked.after)) {
+  for (const one of book.steps.list(task, after)) {
     page.add(one);
     if (page.isFull) return accept({ items: page.items, next: one.step });
   }

@@ -86,7 +86,8 @@ export class LiveStreams {
     for (let at = from; follower.from !== undefined && at < chunks.length && !page.isFull; at++)
       page.add(chunks[at]);
 
-    const isWaiting = task.wait !== undefined && task.state === 'waiting' && !page.isFull;
+    const keepsWorker = task.wait?.heldBy === task.fencing || undefined;
+    const isWaiting = task.wait !== undefined && (task.state === 'waiting' || keepsWorker) && !page.isFull;
     const approvals =
       task.wait?.approvals.map(({ id, question, options }) => ({ id, question, options })) ?? [];
     return {
@@ -94,7 +95,7 @@ export class LiveStreams {
       chunks: page.items as string[],
       hasEnded: task.endedAt !== undefined,
       hasWaited: task.wait !== undefined || task.after !== undefined,
-      wait: isWaiting ? { fencing: task.fencing, approvals } : undefined,
+      wait: isWaiting ? { fencing: task.wait!.serial ?? task.fencing, approvals, keepsWorker } : undefined,
     };
   }
 

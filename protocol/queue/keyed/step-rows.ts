@@ -15,8 +15,12 @@ export class StepRows {
     this.#rows = rows;
   }
 
+  read(task: TaskRecord, step: string): TaskPayload {
+    return this.#rows.readPayload(idOfSteps(task), `step-${step}`);
+  }
+
   has(task: TaskRecord, step: string): boolean {
-    return Object.keys(this.#rows.readPayload(idOfSteps(task), `step-${step}`)).length > 0;
+    return Object.keys(this.read(task, step)).length > 0;
   }
 
   /** A step keeps its first record, so a repeated request changes nothing. */

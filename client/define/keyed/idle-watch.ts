@@ -1,0 +1,125 @@
+/** Watches the running steps of an attempt. Once they all wait, it suspends the call or lets it wait on its worker. */
+import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
+import type { SuspendTerms } from '../../queue/index.ts';
+import { HeldWait } from './held-wait.ts';
+import type { Journal, Step } from './journal.ts';
+
+export interface Wait {
+  readonly untilAt?: number | undefined;
+  readonly approval?: AskedApproval;
+  readonly call?: { readonly queue: string; readonly id: string };
+  /** It waits for the approval of a tool, which a handler may do without knowing of durable execution. */
+  readonly isForTool?: boolean | undefined;
+}
+
+/** Time for a handler to begin its next step, before it counts as waiting. */
+const lingerMs = 10;
+/** A request has 64 KiB. Further approvals are asked once the first are answered. */
+const approvalsLengthMax = 48 * 1024;
+
+export class IdleWatch {
+  readonly running = new Set<Step>();
+  readonly #journal: Journal;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #held: HeldWait | undefined;
+  #isHolding = false;
+  #isClosed = false;
+  #deadlineAt: number;
+  /** False once the handler has used a durable feature, and so expects to run again. */
+  mayHold = true;
+
+  constructor(journal: Journal) {
+    this.#journal = journal;
+    this.#deadlineAt = this.#restartDeadline();
+  }
+
+  /** A default deadline begins again after each wait. */
+  get deadlineAt(): number {
+    return this.#isHolding && this.#journal.init.mayWait ? this.#restartDeadline() : this.#deadlineAt;
+  }
+
+  /** Call it when a step has begun or ended, or with `isWait` when one has begun to wait. */
+  notice(isWait = false): void {
+    if (this.#isClosed || (!isWait && this.#timer === undefined)) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#check(), lingerMs);
+  }
+
+  /** Returns `undefined` if the call must be suspended to get the answer. */
+  async awaitAnswer(approval: string): Promise<string | undefined> {
+    const answer = await this.#openHeld().awaitAnswer(approval);
+    if (answer === undefined) this.release();
+    return answer;
+  }
+
+  /** From now on, a wait suspends the call. */
+  release(): void {
+    this.mayHold = false;
+    this.notice();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    this.#journal.init.holders.delete(this);
+  }
+
+  #check(): void {
+    const { isDurable, init } = this.#journal;
+    const leaves = this.#listLeaves();
+    const waits = leaves.flatMap(({ wait }) => wait ?? []);
+    const isIdle = isDurable && waits.length > 0 && waits.length === leaves.length;
+    const terms = { ...joinWaits(waits), pausesDeadline: isIdle && init.mayWait };
+    const holds = this.mayHold && !init.isDraining() && waits.some(({ isForTool }) => isForTool);
+
+    if (isIdle && !holds) this.#journal.suspend(terms);
+    else if (holds || this.#held !== undefined) this.#hold(terms, isIdle);
+  }
+
+  #hold(terms: SuspendTerms, isIdle: boolean): void {
+    const { task, mayWait, holders, hint } = this.#journal.init;
+    this.#deadlineAt = this.deadlineAt;
+    this.#isHolding = isIdle;
+    holders.add(this);
+    if (mayWait) task.dropTimeout();
+
+    Promise.all([this.#journal.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
+      if (this.#isClosed || task.signal.aborted) return;
+      hint(
+        `A handler starts again after a tool’s approval, unless its node and the keepers run release 0.8.0: ${error}`,
+      );
+      this.release();
+    });
+  }
+
+  #openHeld(): HeldWait {
+    this.#held ??= new HeldWait(this.#journal.init.link, this.#journal.init.task);
+    return this.#held;
+  }
+
+  /** A step that has outlived its parent, such as the loser of a race, holds nothing up. */
+  #listLeaves(): readonly Step[] {
+    const isAwaited = ({ parent }: Step): boolean =>
+      !parent || (this.running.has(parent) && isAwaited(parent));
+    const awaited = [...this.running].filter(isAwaited);
+    const parents = new Set(awaited.map(({ parent }) => parent));
+    return awaited.filter((step) => !parents.has(step));
+  }
+
+  #restartDeadline(): number {
+    return Date.now() + (this.#journal.init.task.leftMs ?? Infinity);
+  }
+}
+
+function joinWaits(waits: readonly Wait[]): SuspendTerms {
+  const { waitsMax, delayMsMax } = queueLimits;
+  const leftMs = Math.min(...waits.map(({ untilAt = Infinity }) => untilAt)) - Date.now();
+  const approvals = waits.flatMap(({ approval }) => approval ?? []).slice(0, waitsMax);
+  while (approvals.length > 1 && JSON.stringify(approvals).length > approvalsLengthMax) approvals.pop();
+
+  return {
+    delayMs: Number.isFinite(leftMs) ? Math.min(delayMsMax, Math.max(0, Math.ceil(leftMs))) : undefined,
+    approvals,
+    calls: waits.flatMap(({ call }) => call ?? []).slice(0, waitsMax),
+  };
+}
