@@ -206,6 +206,10 @@ export const errorTable = {
     name: 'overloaded',
     todo: 'Call again later, start more replicas, or raise the skill’s `concurrency`.',
   },
+  'AMP-1432': {
+    name: 'replay-diverged',
+    todo: 'Roll the agent back, or cancel the call. "ampmesh why ID" names the step that differs.',
+  },
   'AMP-1501': { name: 'bad-config', todo: 'Correct the setting that this message names.' },
   'AMP-1502': { name: 'bad-usage', todo: 'See `ampmesh help`.' },
   'AMP-1503': {

@@ -145,6 +145,14 @@ function listOverrides(world: PeerWorld, loop: Loop, network: object): readonly 
         Reflect.construct(real, given.length === 0 ? [world.nowMs] : given, made),
     }),
   };
+  const modules: Record<string, unknown> = {
+    'node:crypto': undefined,
+    'node:fs': undefined,
+    'node:timers': {
+      ...getBuiltinModule('node:timers'),
+      setImmediate: (call: () => void) => loop.after(0, call),
+    },
+  };
   const sleep = (delayMs = 1, value?: unknown, { signal }: { signal?: AbortSignal } = {}) =>
     delay(loop, delayMs, () => value, signal);
   return [
@@ -153,11 +161,11 @@ function listOverrides(world: PeerWorld, loop: Loop, network: object): readonly 
     [performance, 'now', () => world.nowMs - startMs],
     [Math, 'random', () => random.unit()],
     [timerPromises, 'setTimeout', sleep],
-    // Without these modules the client signs through `crypto` and stores nothing in the home folder, as in a browser.
+    // Without two modules the client signs through `crypto` and stores nothing in the home folder, as in a browser.
     [
       process,
       'getBuiltinModule',
-      (id: string) => (['node:crypto', 'node:fs'].includes(id) ? undefined : getBuiltinModule(id)),
+      (id: string) => (Object.hasOwn(modules, id) ? modules[id] : getBuiltinModule(id)),
     ],
   ];
 }

@@ -108,7 +108,7 @@ export async function callSkill(
     typeof skill === 'string' || isUntyped
       ? (await send(request)).value
       : callTyped(skill, request, options, send);
-  return context === undefined ? call() : context.place.freeDuring(call);
+  return context === undefined || context.journal ? call() : context.place.freeDuring(call);
 }
 
 function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras: Extras): void {

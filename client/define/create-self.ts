@@ -13,12 +13,13 @@ import { toFrameworkTool } from './framework-tool.ts';
 import { holdVote, printedForm } from './hold-vote.ts';
 import { fetchAsStep, requireJournal, runStep, streamStep } from './keyed/steps.ts';
 import { askAtNode, askDurably, sleepDurably } from './keyed/waits.ts';
-import { checkOptions, fail, milliseconds } from './options.ts';
+import { aFunction, checkOptions, fail, milliseconds } from './options.ts';
 import { repeatIfNodeLost, whenUp } from './reconnect.ts';
-import { runParts } from './run-parts.ts';
+import { recordedMethods, recordMethod, recordMethods } from './recorded-methods.ts';
+import { type PartsInit, partsRecording, readParts, runParts } from './run-parts.ts';
 import { parse, type Schema } from './schema.ts';
 import { openGraph, openTraces } from './shared-state.ts';
-import type { AgentDefinition, CallInit, Self, SkillInit, VoteInit } from './types.ts';
+import type { AgentDefinition, CallInit, Self, SkillInit, StepInit, VoteInit } from './types.ts';
 
 export interface LlmRequest {
   readonly prompt: string;
@@ -39,7 +40,8 @@ export interface SelfInit {
   readonly track?: (<Value>(call: Promise<Value>, self: Self) => Promise<Value>) | undefined;
 }
 
-const stepShape = { input: z.unknown().optional() };
+const streamShape = { input: z.unknown().optional(), errors: z.array(aFunction).optional() };
+const stepShape = { ...streamShape, undo: aFunction.optional() };
 const approvalShape = {
   question: z.string().min(1).max(8_000),
   options: z.array(z.string().min(1).max(200)).max(32).optional(),
@@ -74,7 +76,7 @@ export function createSelf(
   function checkStep(method: string, name: unknown, act: unknown, options: unknown) {
     if (typeof name !== 'string' || typeof act !== 'function')
       fail(`\`${method}\` takes a name, and then a function.`);
-    checkOptions(method, options, stepShape);
+    checkOptions(method, options, method === 'step' ? stepShape : streamShape);
     return requireJournal(method, readContext(context));
   }
   function tracked<Methods extends object>(methods: Methods): Methods {
@@ -87,17 +89,23 @@ export function createSelf(
       };
     const entries = Object.entries(methods).map(([name, one]) => [
       name,
-      typeof one === 'function' ? wrap(one) : one,
+      typeof one === 'function'
+        ? wrap(one)
+        : Object(Reflect.get(recordedMethods, name)).members
+          ? tracked(one)
+          : one,
     ]);
     return Object.fromEntries(entries) as Methods;
   }
-  const self: Self = tracked<Self>({
+  const doParts = (options: PartsInit) => waitForOthers((own) => runParts(own, options, hint));
+  const doPartsOnce = recordMethod('formCoalition', doParts, partsRecording, context);
+  const methods: Self = {
     name: agent.name,
     did: agent.did,
     agent,
     signal,
-    graph: tracked(openGraph(agent, signal, note, hint)),
-    traces: tracked(openTraces(agent, signal, note, hint)),
+    graph: openGraph(agent, signal, note, hint),
+    traces: openTraces(agent, signal, note, hint),
     async find(description, options = {}) {
       checkText('find', description);
       checkOptions('find', options, { count: z.int().positive().optional() });
@@ -107,7 +115,7 @@ export function createSelf(
       callSkill(caller, skill, input, options)) as Self['call'],
     stream: (skill, input, options) => streamSkill(caller, skill as SkillInit, input, options) as never,
     tool: (skill, options) => toFrameworkTool(caller, skill as SkillInit, options) as never,
-    formCoalition: (options) => waitForOthers((own) => runParts(own, options, hint)) as never,
+    formCoalition: async (options) => readParts(options, await doPartsOnce(options)) as never,
     async decide(options: VoteInit<string>) {
       const result = await waitForOthers((own) =>
         holdVote(own, options, definition.onBallot !== undefined, hint),
@@ -140,7 +148,13 @@ export function createSelf(
       if (journal === undefined) return ask();
 
       const input = { prompt, system: options.system, model: options.model };
-      return journal.run(step, 'an LLM', input, () => repeatIfNodeLost(agent, ownSignal(), ask));
+      const request = {
+        parent: step,
+        name: 'an LLM',
+        input,
+        note: { kind: 'llm', name: options.model ?? '' },
+      };
+      return journal.run(request, () => repeatIfNodeLost(agent, ownSignal(), ask));
     },
     async sleep(ms) {
       if (!(ms >= 0)) fail('`sleep` takes milliseconds.');
@@ -150,7 +164,7 @@ export function createSelf(
     submit: (skill, input, options) =>
       callSkill(caller, skill as SkillInit, input, options, { isSubmitted: true }) as never,
     step: async (name, act, options = {}) =>
-      runStep(checkStep('step', name, act, options), name, act, options) as never,
+      runStep(checkStep('step', name, act, options), name, act, options as StepInit) as never,
     streamStep: (name, act, options = {}) =>
       streamStep(checkStep('streamStep', name, act, options), name, act, options),
     fetch: async (...given) => fetchAsStep(requireJournal('fetch', readContext(context)), ...given),
@@ -161,16 +175,17 @@ export function createSelf(
         options: options.options && [...options.options],
         timeoutMs: options.timeoutMs,
       };
-      const { journal, step } = readContext(context) ?? {};
+      const { journal, step, place } = readContext(context) ?? {};
       journal?.idle.release();
-      const { verdict, option, reason } = await waitForOthers((own) =>
-        journal ? askDurably(journal, step, asked) : askAtNode(agent, asked, own.signal),
-      );
+      const { verdict, option, reason } = await (journal
+        ? askDurably(journal, step, asked, { place })
+        : waitForOthers((own) => askAtNode(agent, asked, own.signal)));
       return { isApproved: verdict === 'approve', option, reason };
     },
     log: (...values) => log(values.map(toText).join(' ')),
     measure: init.measure ?? ((metric, value) => log(`${metric}: ${value}`)),
-  });
+  };
+  const self = tracked(recordMethods(methods, recordedMethods, context));
   return self;
 }
 

@@ -16,6 +16,7 @@ const handlerShape = {
   queue: z.int().min(0).optional(),
   audience: z.array(z.string().min(1)).min(1).optional(),
   llm: z.enum(['approve', 'allow', 'hide', 'named']).optional(),
+  replay: z.enum(['strict', 'warn']).optional(),
 };
 
 /**
@@ -57,6 +58,10 @@ export function defineSkill<
     ...init,
     handle(handler, own = {}) {
       checkOptions('handle', own, handlerShape);
+      if ((own.replay ?? init.replay) !== undefined && init.state === undefined)
+        fail(
+          `The skill ${init.name} takes no \`replay\`, because only a skill with \`state\` records steps.`,
+        );
       if (/GeneratorFunction/.test(Object.prototype.toString.call(handler)) && init.stream !== true)
         fail(`The handler of ${init.name} yields, so the skill needs \`stream: true\`.`);
       return { skill: { ...init, ...own }, handler: handler as never };

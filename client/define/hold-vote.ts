@@ -24,6 +24,12 @@ const shape = {
 /** The method through which `console.log` and `self.log` print an object. */
 export const printedForm = Symbol.for('nodejs.util.inspect.custom');
 
+/** Keeps the long certificate out of logs. */
+export function hideCertificate({ certificate, reason, ...rest }: VoteResult): VoteResult {
+  const summary = Object.assign({ outcome: rest.outcome, reason }, rest);
+  return Object.defineProperty({ ...summary, certificate }, printedForm, { value: () => summary });
+}
+
 export const noBallotHandler = 'it has no `onBallot` handler';
 
 /** @param canVote whether the caller has a handler for its own ballot */
@@ -74,7 +80,7 @@ export async function holdVote(
     };
     if (rule === 'byzantine' && summary.toleratedFaults === 0)
       hint('This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.');
-    return Object.defineProperty({ ...summary, certificate }, printedForm, { value: () => summary });
+    return hideCertificate({ ...summary, certificate });
   } finally {
     space.forget();
     await space.dissolve('the vote is over').catch(agent.report);

@@ -1,5 +1,7 @@
 /** Turns a producer that pushes items into a generator. */
 
+export class StreamLeft extends Error {}
+
 /** `onItem` resolves when the consumer asks for the next item. If it leaves instead, `onItem` rejects and `left` aborts. */
 export async function* pullItems<Item>(
   produce: (onItem: (item: Item) => Promise<void>, left: AbortSignal) => Promise<unknown>,
@@ -30,7 +32,7 @@ export async function* pullItems<Item>(
     }
     await produced;
   } finally {
-    left.abort(new Error('The stream was left.'));
+    left.abort(new StreamLeft('The stream was left.'));
     offer?.taken.reject(left.signal.reason);
   }
 }

@@ -9,6 +9,7 @@ import { toContent } from './call-by-mail.ts';
 import { type Caller, readOutput, timeoutMsDefault } from './call-skills.ts';
 import { tagOf } from './define-skill.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
+import type { Recording } from './recorded-methods.ts';
 import { parse } from './schema.ts';
 import type { Part } from './types.ts';
 
@@ -16,13 +17,42 @@ import type { Part } from './types.ts';
 const substituteMs = 4_000;
 const teamSizeMax = 16;
 
+export interface PartsInit {
+  readonly goal: string;
+  readonly parts: Readonly<Record<string, Part>>;
+  readonly timeoutMs?: number;
+}
+
+interface DoneParts {
+  readonly results: Record<string, unknown>;
+  readonly workers: Record<string, string>;
+}
+
+export const partsRecording: Recording<[PartsInit], DoneParts> = {
+  input(init) {
+    const parts = Object.entries(init?.parts ?? {}).map(([key, part]) => [
+      key,
+      { skill: part?.skill?.name, input: part?.input },
+    ]);
+    return { goal: init?.goal, parts: Object.fromEntries(parts) };
+  },
+  name: (init) => init?.goal,
+  summarize: ({ workers }) =>
+    Object.entries(workers)
+      .map(([key, name]) => `${key}: ${name}`)
+      .join(', '),
+};
+
+/** Parses the outputs after they are recorded, because a schema may turn them into values that cannot be stored. */
+export async function readParts({ parts }: PartsInit, { results, workers }: DoneParts): Promise<DoneParts> {
+  for (const [key, { skill }] of Object.entries(parts))
+    results[key] = await readOutput(skill, workers[key]!, results[key]);
+  return { results, workers };
+}
+
 export async function runParts(
   { agent, directory, signal }: Caller,
-  init: {
-    readonly goal: string;
-    readonly parts: Readonly<Record<string, Part>>;
-    readonly timeoutMs?: number;
-  },
+  init: PartsInit,
   warn: (text: string) => void,
 ) {
   const part = z.custom(
@@ -107,11 +137,11 @@ export async function runParts(
   }
   for (const reason of reasons) warn(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
   if (absent.length > 0) warn(`Not all agents bid for "${goal}": ${absent.join('; ')}.`);
-  const done = { results: {} as Record<string, unknown>, workers: {} as Record<string, string> };
-  for (const { key, skill, label } of parts) {
+  const done: DoneParts = { results: {}, workers: {} };
+  for (const { key, label } of parts) {
     const { from, content } = results.get(label)!;
     done.workers[key] = names.get(from) ?? from;
-    done.results[key] = await readOutput(skill, done.workers[key], content);
+    done.results[key] = content;
   }
   return done;
 }

@@ -24,6 +24,8 @@ export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
   readonly keyed?: Pick<CallContext, 'held'> &
     Pick<Place, 'freeDuring'> & {
       readonly journal: Journal;
+      /** Called when the handler has its place. */
+      readonly onBegin: (() => void) | undefined;
       /** Gets each item of a live stream. */
       readonly onItem: ((item: unknown) => Promise<void>) | undefined;
     };
@@ -60,12 +62,7 @@ export function createSkillRunner(
     const lookUp = () =>
       identify(agent, [{ agent: from, credential: credentialSchema.safeParse(credential).data }]);
     // A call may wait for longer than its caller's credential lasts.
-    const recorded = keyed?.journal.run(undefined, 'the caller', undefined, (step) => {
-      step.isDeferred = true;
-      return lookUp();
-    });
-
-    const [caller] = await (recorded ?? lookUp());
+    const [caller] = await (keyed?.journal.remember('the caller', lookUp) ?? lookUp());
     if (!mayUse(skill, caller!)) throw new CallRefusal('denied', 'the caller is not in its audience');
     return caller!;
   }
@@ -105,7 +102,7 @@ export function createSkillRunner(
 
     const asking =
       keyed && maySuspend
-        ? askDurably(keyed.journal, undefined, asked, skill.name)
+        ? askDurably(keyed.journal, undefined, asked, { subject: skill.name })
         : askAtNode(agent, asked, signal);
     const answer = await asking.catch((error: unknown) => {
       throw error instanceof AmpError
@@ -192,18 +189,23 @@ export function createSkillRunner(
       traceparent,
       tracestate,
     });
+    keyed?.onBegin?.();
     let isSuspended = false;
+    let hasFailed = false;
     try {
       signal.throwIfAborted();
       return await unlessSuspended(
         runInContext(context, () => produce(input, selfIn(context), work, request)),
       );
     } catch (error) {
+      hasFailed = true;
       isSuspended = error instanceof Suspension;
       throw signal.aborted || isSuspended ? error : toReported(skill, error);
     } finally {
       // What a suspended handler still does stays bound to its journal, which lets no step begin.
-      context.isOver = !isSuspended;
+      // The same holds for the other branches of a handler whose steps are about to be undone.
+      context.isOver =
+        !isSuspended && !keyed?.journal.init.isReplayOnly && !(hasFailed && keyed?.journal.undoables.size);
       place.leave();
     }
   }

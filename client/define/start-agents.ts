@@ -33,6 +33,8 @@ export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'tra
   readonly stateKey?: AgentKey | undefined;
   /** The agents serve and call only within it. @default `AMPMESH_ENVIRONMENT`, or the default environment */
   readonly environment?: string | undefined;
+  /** Names the code in the history of its calls. @default `AMPMESH_AGENT_VERSION`, which a deployment sets */
+  readonly version?: string | undefined;
   /** Overrides the nodes and the key of each agent. @default keys are files in `$AMPMESH_HOME/agents` */
   readonly connect?: (
     name: string,
@@ -89,6 +91,7 @@ export async function startAgents(
   checkOptions('startAgents', init, {
     nodes: z.array(z.unknown()).optional(),
     environment: z.string().optional(),
+    version: z.string().max(64).optional(),
     stateKey: z.looseObject({ did: z.string(), sign: aFunction }).optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),
   });
@@ -163,6 +166,7 @@ async function join(
   const handlers = serveHandlers(definition, self, {
     ...{ note, hint, stateKey, onError: report },
     isOnTrial: init.isOnTrial,
+    version: init.version ?? globalThis.process?.env?.AMPMESH_AGENT_VERSION?.slice(0, 64),
     selfIn: (context) => (hasAmbientContext ? self : createSelf(definition, agent, selfInit, context)),
   });
   names.set(agent.did, name);

@@ -31,6 +31,11 @@ export interface HandlerInit {
    * @default `allow` for a read-only skill, else `approve`
    */
   readonly llm?: 'approve' | 'allow' | 'hide' | 'named';
+  /**
+   * With `state`: what happens if a handler that runs again does not take its recorded steps. A `strict` call stops
+   * before it acts, and continues after a rollback. @default 'warn'
+   */
+  readonly replay?: 'strict' | 'warn';
 }
 
 /** The durable state of each key. Skills with the same `name` share it, also across languages. */
@@ -260,9 +265,16 @@ export interface Traces {
   sense(prefix: string): Promise<readonly SensedMark[]>;
 }
 
-export interface StepInit {
-  /** Identifies the step together with its name, so that it runs again if its input has changed. */
+export interface StepInit<Value = unknown> {
+  /** Identifies the step together with its name. The order of an object's keys makes no difference. */
   readonly input?: unknown;
+  /** The classes that its errors keep, beside the built-in ones and the skill's `errors`. */
+  readonly errors?: readonly ErrorClass[] | undefined;
+  /**
+   * Reverses the step if the call fails, is cancelled or misses its deadline. It is tried up to three times.
+   * `result` is `undefined` if the step was interrupted, and so may not have taken effect.
+   */
+  undo?(result: Value | undefined, work: StepWork & { readonly stepId: string }): unknown;
 }
 
 export interface StepWork {
@@ -279,6 +291,8 @@ export interface ApprovalResult {
 
 /** Why a call is suspended. Without approvals, it sleeps or waits for another call. */
 export interface Waiting {
+  /** Set if a strict call has stopped. It names the step that differs. */
+  readonly problem?: string;
   readonly approvals: readonly {
     readonly id: string;
     readonly question: string;
@@ -365,12 +379,12 @@ export interface Self {
     init: CallInit,
   ): Promise<string>;
   /** In a call with a key: runs a function and records its result or error, which later attempts get instead. */
-  step<Value>(name: string, act: (step: StepWork) => Maybe<Value>, init?: StepInit): Promise<Value>;
+  step<Value>(name: string, act: (step: StepWork) => Maybe<Value>, init?: StepInit<Value>): Promise<Value>;
   /** Like `step`, for a stream. It passes the items on at once, and records them at the end. */
   streamStep<Item>(
     name: string,
     act: (step: StepWork) => Maybe<AsyncIterable<Item>>,
-    init?: StepInit,
+    init?: Omit<StepInit, 'undo'>,
   ): AsyncGenerator<Item, void>;
   /** `fetch` as a step. Give it to an LLM client to record its requests. */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;

@@ -42,6 +42,9 @@ export class Attempt<Value, State> {
   readonly #claimed: TaskClaimed;
   readonly #fenced: { readonly id: string; readonly fencing: number };
   readonly #abort = new AbortController();
+  /** Only in a state queue. */
+  #halt: AbortController | undefined;
+  #onHalted: ((reason: Error) => void) | undefined;
   readonly #outcome = Promise.withResolvers<unknown>();
   readonly #files: FileReference[] = [];
   readonly #startedAtMs = Date.now();
@@ -101,9 +104,15 @@ export class Attempt<Value, State> {
     if (this.#isOver) return;
     this.#outcome.reject(reason);
     this.#abort.abort(reason);
+    this.#halt?.abort(reason);
   }
 
-  #heed({ refused, notes }: ReportAnswer): void {
+  #heed({ refused, notes, isUndoing }: ReportAnswer): void {
+    if (isUndoing && this.#onHalted !== undefined) {
+      this.#halt!.abort(this.#explain('stopped'));
+      this.#onHalted(this.#halt!.signal.reason);
+    }
+
     const isNew = notes !== undefined && notes.at(-1)?.number !== this.#notes?.at(-1)?.number;
     this.#notes = notes ?? this.#notes;
     if (isNew) for (const listener of [...this.#noteListeners]) listener();
@@ -146,7 +155,7 @@ export class Attempt<Value, State> {
       checkpoint = keyState,
       progress,
     } = this.#claimed;
-    const value = await link.unpack<Value>(this.#claimed);
+    const value = await link.unpack<Value>(this.#claimed.undoInput ?? this.#claimed);
     const first = checkpoint === undefined ? undefined : await link.unpack<State>(checkpoint);
     const { signal } = this.#abort;
     signal.throwIfAborted();
@@ -183,8 +192,19 @@ export class Attempt<Value, State> {
       },
     };
     if (keyState !== undefined) {
+      const halt = new AbortController();
+      this.#halt = halt;
       const own = {
         ...task,
+        hasHistory: this.#claimed.hasHistory,
+        isUndoing: this.#claimed.undoInput !== undefined,
+        halted: halt.signal,
+        halt: () => halt.abort(this.#explain('stopped')),
+        unlessHalted: (running: Promise<unknown>) =>
+          new Promise((resolve, reject) => {
+            this.#onHalted = reject;
+            running.then(resolve, reject);
+          }),
         state: first,
         checkpoint: () => task.giveUp('a call has no checkpoints'),
         heartbeat: this.#claimed.heartbeat,

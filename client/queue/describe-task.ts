@@ -8,6 +8,12 @@ export function showMoment(atMs: number): string {
 
 export function describeTaskState(task: TaskRecord): string {
   const { state, isDegraded, lease, dueAt, reason, blockedBy, question } = task;
+  const { failure, undoing, wait } = task;
+  if (failure !== undefined) return `failed: ${failure}`;
+  if (wait?.problem !== undefined && lease === undefined) return `stopped: ${wait.problem}`;
+  if (wait?.approvals[0] !== undefined) return `waits for a person: ${wait.approvals[0].question}`;
+  if (undoing !== undefined) return `${undoing === 'dead' ? 'failed' : undoing}, and its undo is running`;
+  if (wait?.calls[0] !== undefined) return `waiting for the call ${wait.calls[0].id}`;
   if (lease !== undefined) return `working at ${lease.name}`;
   if (state === 'waiting' && blockedBy !== undefined) return `waiting for ${blockedBy.join(', ')}`;
   if (state === 'waiting' && question !== undefined) return `waiting for an answer: ${question}`;

@@ -127,7 +127,7 @@ export class QueueLink {
   }
 
   async *page<Item>(
-    verb: 'list' | 'clear' | 'stats' | 'steps' | 'keys' | 'erase',
+    verb: 'list' | 'clear' | 'stats' | 'steps' | 'history' | 'keys' | 'erase',
     said: Omit<QueueWith<'list'>, 'after'> | object,
   ): AsyncIterable<Item> {
     let after: string | undefined;

@@ -72,7 +72,14 @@ export interface QueuedTask<Value = unknown, State = unknown>
 export type SuspendTerms = Omit<QueueWith<'suspend'>['tasks'][number], 'id' | 'fencing'>;
 
 /** One attempt at a task of a state queue. */
-export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat'> {
+export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat' | 'hasHistory'> {
+  /** The call was cancelled or has missed its deadline, and this attempt only undoes its steps. */
+  readonly isUndoing: boolean;
+  /** Aborts with `signal`, and when the attempt begins to undo its steps. */
+  readonly halted: AbortSignal;
+  halt(): void;
+  /** Rejects when the leader asks for an undo, because a handler may ignore its signal. */
+  unlessHalted<Value>(work: Promise<Value>): Promise<Value>;
   /** Resolves when the keepers have stored the step. */
   record(step: string, text: string): Promise<void>;
   /** Ends the attempt. The call keeps its key, and is claimed again when its wait is over. */

@@ -24,4 +24,14 @@ export {
   type WorkerState,
 } from './frames.ts';
 export { cutKeyedHead, type KeyedHead, type KeyedReply, readKeyedHead, singleUseMark } from './keyed.ts';
+export {
+  type PastStep,
+  type RetryRanges,
+  readPastId,
+  readStepNote,
+  retryMark,
+  type StepNote,
+  undoMarks,
+  writePastId,
+} from './step-notes.ts';
 export { readTraceContext } from './trace-context.ts';

@@ -15,11 +15,14 @@ export interface KeyedHead extends Pick<FrameOf<'call'>, 'skill' | 'chooser' | '
   readonly checked?: false | undefined;
   /** The keys, as `state/key`, whose handlers wait for this call. */
   readonly held: readonly string[];
+  /** The call whose handler waits for this one. */
+  readonly calledBy?: { readonly queue: string; readonly id: string } | undefined;
 }
 
 /** Beside the output or the error's data. */
 export interface KeyedReply {
   readonly name: string;
+  readonly version?: string | undefined;
   readonly error?: CallError | undefined;
 }
 

@@ -1,8 +1,10 @@
 /** Handles requests about existing tasks: show, list, cancel, retry and roll back. */
 import { accept, type Checked, refuse } from '../errors.ts';
+import { KeyedQueue } from './keyed/keyed-queue.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
-import { flowsQueue, isMeshQueue, jobsQueue, type QueueWith } from './requests.ts';
+import { flowsQueue, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { isStateOwner } from './state-queues.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
 /** The maximum number of ended tasks examined for one reply. */
@@ -16,12 +18,13 @@ export function answerAboutTask(
   atMs: number,
 ): Checked<QueueAnswer> {
   const found = book.find(id);
-  if (found === undefined || !maySee(call, found)) {
+  const isWorkers = call.request.do === 'retry' && isStateOwner(book, call);
+  if (found === undefined || !(isWorkers || maySee(call, found))) {
     const what = book.name === jobsQueue ? `job ${id} of this key` : `task ${id} in the queue ${book.name}`;
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }
   const isResent = call.request.do === 'retry' && found.state === 'dead';
-  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent)
+  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent && !isWorkers)
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
   const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
   const obstacle = isSettled ? undefined : change(book, call, book.load(found), atMs);
@@ -34,7 +37,10 @@ export function answerAboutTask(
     input: book.rows.readPayload(id, 'input'),
     result: task.state === 'done' ? book.rows.readPayload(id, `result-${task.fencing}`) : undefined,
     saved: saved && book.rows.readPayload(id, `checkpoint-${saved.number}`),
-    keptUntil: task.endedAt === undefined ? undefined : task.endedAt + book.settings.keepMs,
+    keptUntil:
+      task.endedAt === undefined
+        ? undefined
+        : task.endedAt + (book.rows.isArchivable(task) ? queueLimits.historyMs : book.settings.keepMs),
   };
   return accept({ items: [shown] });
 }
@@ -61,6 +67,7 @@ function change(
       book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }
   if (request.do === 'retry') {
+    if (book instanceof KeyedQueue) return book.retry(task, ticket, atMs);
     if (isOpen) return `is still ${task.state}`;
     if (task.state === 'done' && task.isDegraded !== true) return 'is done: roll it back to run it again';
     book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
@@ -99,7 +106,7 @@ export function listTasks(
     }
     return { items };
   }
-  const ended = book.rows.listEnded(state, after, lookedAtMax);
+  const ended = book.rows.listWithArchived(state, after, lookedAtMax);
   for (const one of ended) {
     if (maySee(call, one)) page.add(book.find(one.id));
     if (page.isFull) return { items, next: one.key };
@@ -114,9 +121,11 @@ export function clearTasks(
   { state, after }: QueueWith<'clear'>,
   atMs: number,
 ): QueueAnswer {
-  const mayChange = ({ owner }: { readonly owner: string }) => owner === call.owner || mayForAll(call);
+  const mayChange = ({ owner }: { readonly owner: string }) => isOwnTask(call, { owner }) || mayForAll(call);
   if (state === 'waiting' || state === 'working') {
-    const open = book.line.open.values().filter((task) => task.state === state && mayChange(task));
+    const open = book.line.open
+      .values()
+      .filter((task) => task.state === state && mayChange(task) && !task.undoing);
     let count = 0;
     const page = open.take(lookedAtMax).toArray();
     const backlog = state === 'waiting' && page.length < lookedAtMax ? book.partition?.backlog : undefined;
@@ -131,7 +140,7 @@ export function clearTasks(
   // The cursor carries the time of the first page. Nobody can have read a result that arrived later.
   const [afterKey, beganAt = atMs] = after?.split(' ') ?? [];
   const ended = book.rows
-    .listEnded(state, afterKey, lookedAtMax)
+    .listWithArchived(state, afterKey, lookedAtMax)
     .filter(({ endedAt }) => after === undefined || endedAt <= Number(beganAt));
   const own = ended.filter(mayChange);
   for (const [at, { id, key }] of own.entries()) {
@@ -151,7 +160,8 @@ export function removeTasks(
   const kept = ids.filter((id) => {
     const task = book.find(id);
     if (task === undefined) return false;
-    if (task.state !== 'done' || (task.owner !== call.owner && !mayForAll(call))) return maySee(call, task);
+    if (task.state !== 'done' || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call)))
+      return maySee(call, task);
     book.rows.forget(task);
     return false;
   });

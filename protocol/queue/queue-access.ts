@@ -6,6 +6,7 @@ import { isUnused } from './queue-requests.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
 import { deploymentsQueue, isMeshQueue, isStateQueue, type QueueVerb } from './requests.ts';
+import { isStateOwner } from './state-queues.ts';
 import type { QueueStats } from './task-record.ts';
 
 /** These need a lease, which only an allowed claim gives. */
@@ -81,8 +82,11 @@ function decideRequest(
       return decide(who, 'serve', resource);
     case 'configure':
       // The state key proves who owns a state.
-      if (isStateQueue(book.name) && book.rows.readStateOwner() === call.owner) return undefined;
+      if (isStateOwner(book, call)) return undefined;
       return decide(who, 'administer', { ...resource, isReserved: changesRule(request) });
+    case 'history':
+    case 'retry':
+      return isStateOwner(book, call) ? undefined : decide(who, 'use', resource);
     case 'keys':
     case 'erase':
       // These need the state key.

@@ -27,6 +27,8 @@ export interface QueueCall {
   readonly name: string;
   /** The agent itself, or the key whose permit it showed. */
   readonly owner: string;
+  /** Whether the caller and this agent are instances of one identity. */
+  readonly isSameAgent?: (agent: string) => boolean;
   readonly role: QueueRole;
   /** Whether the caller operates its own node, whatever that gives it in the mesh. */
   readonly isNodeOperator?: boolean;
@@ -69,6 +71,7 @@ const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
   suspend: 'agent',
   emit: 'agent',
   follow: 'agent',
+  history: 'agent',
   keys: 'agent',
   erase: 'agent',
   // The operator of a personal machine has this role. `approval-requests.ts` decides for each approval.
@@ -125,7 +128,7 @@ function leastRoleOf(queue: string, verb: QueueVerb): QueueRole {
 type Owned = { readonly owner: string; readonly sharedWith?: string | undefined };
 
 export function isOwnTask(call: QueueCall, { owner, sharedWith }: Owned): boolean {
-  return owner === call.owner || sharedWith === call.owner;
+  return owner === call.owner || sharedWith === call.owner || call.isSameAgent?.(owner) === true;
 }
 
 export function maySee(call: QueueCall, task: Owned): boolean {

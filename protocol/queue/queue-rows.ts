@@ -30,7 +30,7 @@ export type EndedState = Exclude<QueuedState, 'waiting' | 'working'>;
 export const endedStates: readonly EndedState[] = ['done', 'dead', 'cancelled'];
 
 /** A `retained` call is past the queue's `keepMs`, and remains only to answer for its idempotency key. */
-type EndedList = EndedState | 'retained';
+type EndedList = EndedState | 'retained' | `archived-${EndedState}`;
 
 const forgottenAtOnce = 1_000;
 
@@ -94,6 +94,8 @@ export class QueueRows {
   readonly head: QueueHead;
   /** Every request of a worker is checked against it. */
   #stateOwner: unknown;
+  /** Set in a state queue. */
+  removeSteps: ((task: TaskRecord) => void) | undefined;
 
   constructor(rows: LeaderRows, name: string) {
     this.#rows = rows;
@@ -179,6 +181,22 @@ export class QueueRows {
     });
   }
 
+  /** The archived calls come first, because they are older. */
+  listWithArchived(state: EndedState, after: string | undefined, limit: number) {
+    const isPast = after?.startsWith(this.keyOf('byEnd', `${state}/`)) === true;
+    const listed =
+      isPast || !this.head.retainedCount ? [] : this.listEnded(`archived-${state}`, after, limit);
+    // A leader of release 0.7.0 may have erased one.
+    const archived = listed.filter(({ id }) => this.findEnded(id) !== undefined);
+    return [...archived, ...this.listEnded(state, isPast ? after : undefined, limit)].slice(0, limit);
+  }
+
+  /** Whether a call keeps its history for `historyMs`. */
+  isArchivable({ failure, hasWaited, state }: TaskRecord): boolean {
+    const isNotable = failure !== undefined || hasWaited === true || state === 'dead';
+    return isNotable && this.removeSteps !== undefined && this.head.settings.keepMs === undefined;
+  }
+
   savePayload(id: string, part: PayloadPart, { value, long, files }: TaskPayload): void {
     const key = this.keyOf('payload', `${id}/${part}`);
     if (value === undefined && long === undefined && files === undefined) return;
@@ -249,6 +267,7 @@ export class QueueRows {
 
   /** Remove an ended task with all that belongs to it. */
   forget(task: TaskRecord): void {
+    this.removeSteps?.(task);
     this.removeEnded(task);
     for (const part of listPayloadParts(task)) {
       this.removePayload(task.id, part);
@@ -267,8 +286,8 @@ export class QueueRows {
         if (endedAt + keepMs > atMs || !this.hasStorage('other')) break;
 
         const task = this.findEnded(id)!;
-        if (task.fingerprint === undefined) this.forget(task);
-        else this.#retain(task);
+        if (this.isArchivable(task)) this.#archive(task);
+        else this.#expire(task);
       }
     }
     return nextAtMs;
@@ -276,6 +295,7 @@ export class QueueRows {
 
   /** Removes some of the calls whose idempotency key has expired at `atMs`. Returns when to do that again. */
   forgetRetained(atMs: number): number {
+    const archivedDueAt = this.head.retainedCount ? this.#expireArchived(atMs) : Infinity;
     const retained = this.head.retainedCount ? this.listEnded('retained', undefined, forgottenAtOnce) : [];
 
     for (const { key, id, endedAt } of retained) {
@@ -290,19 +310,43 @@ export class QueueRows {
         this.saveHead();
       }
     }
-    return (retained[0]?.endedAt ?? Infinity) + queueLimits.idempotencyMs;
+    return Math.min(archivedDueAt, (retained[0]?.endedAt ?? Infinity) + queueLimits.idempotencyMs);
   }
 
-  #retain(task: TaskRecord): void {
+  #archive(task: TaskRecord): void {
+    this.removeEnded(task);
+    this.saveEnded({ ...task, isRetained: true, isArchived: true });
+  }
+
+  /** Returns when to do that again. */
+  #expireArchived(atMs: number): number {
+    const { keepMs = queueLimits.historyMs } = this.head.settings;
+    let dueAt = Infinity;
+
+    for (const state of endedStates)
+      for (const { key, id, endedAt } of this.listEnded(`archived-${state}`, undefined, forgottenAtOnce)) {
+        dueAt = Math.min(dueAt, endedAt + keepMs);
+        if (endedAt + keepMs > atMs || !this.hasStorage('other')) break;
+
+        const task = this.findEnded(id);
+        if (task?.isArchived === true && task.endedAt === endedAt) this.#expire(task);
+        else this.#rows.set(key, undefined);
+      }
+    return dueAt;
+  }
+
+  /** Leaves only what answers for an idempotency key. */
+  #expire(task: TaskRecord): void {
+    if (task.fingerprint === undefined) return this.forget(task);
+
+    this.removeSteps?.(task);
     this.removeEnded(task);
     this.removePayload(task.id, 'input');
-    this.saveEnded({ ...task, isRetained: true });
+    this.saveEnded({ ...task, isRetained: true, isArchived: undefined });
   }
 
-  #keyByEnd({ state, endedAt, id, isRetained }: TaskRecord): string {
-    return this.keyOf(
-      'byEnd',
-      `${isRetained ? 'retained' : state}/${String(endedAt).padStart(15, '0')}/${id}`,
-    );
+  #keyByEnd({ state, endedAt, id, isRetained, isArchived }: TaskRecord): string {
+    const list = isArchived ? `archived-${state}` : isRetained ? 'retained' : state;
+    return this.keyOf('byEnd', `${list}/${String(endedAt).padStart(15, '0')}/${id}`);
   }
 }

@@ -177,7 +177,7 @@ export class QueueStateMachine {
     this.#hold(task, task.lease);
     this.onClaimed?.(task, atMs);
     this.rows.saveOpen(task);
-    return this.#describeClaimed(task, atMs);
+    return this.describeClaimed(task, atMs);
   }
 
   /** May change a task that has just been leased, before it is stored. */
@@ -206,7 +206,7 @@ export class QueueStateMachine {
   /** The tasks already leased under this claim's ticket, to repeat a lost reply. */
   listClaimed(claimer: Claimer, atMs: number): readonly TaskClaimed[] {
     return [...(this.#byClaim.get(keyOfClaim(claimer)) ?? [])].map((task) =>
-      this.#describeClaimed(task, atMs),
+      this.describeClaimed(task, atMs),
     );
   }
 
@@ -220,7 +220,7 @@ export class QueueStateMachine {
     this.#byClaim.set(key, (this.#byClaim.get(key) ?? new Set<TaskRecord>()).add(task));
   }
 
-  #describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
+  protected describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
     const { id, owner, fencing, progress, notes, key, keys, addedAt } = task;
     const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
     const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
@@ -381,6 +381,8 @@ export class QueueStateMachine {
         isDegraded: undefined,
         isReserved: undefined,
         question: undefined,
+        isRetained: undefined,
+        isArchived: undefined,
         changedBy: ticket,
       },
       atMs,
@@ -401,7 +403,9 @@ export class QueueStateMachine {
     while (this.#deadlines.leastRank <= atMs && this.rows.hasStorage('other')) {
       const task = this.line.open.get(this.#deadlines.pop()!);
       if (task?.deadlineAt === undefined || task.deadlineAt > atMs) continue;
-      task.reason = 'its deadline has passed';
+      task.reason = task.undoing
+        ? 'its deadline passed before its steps were undone'
+        : 'its deadline has passed';
       this.stop(task, 'dead', atMs);
     }
     if (this.rows.hasStorage('work')) this.partition?.backlog.refill(this);

@@ -38,8 +38,12 @@ export const queueLimits = {
   noteLengthMax: 1_000,
   /** The key of a call. It becomes part of a row's key. */
   stateKeyBytesMax: 128,
-  /** The recorded steps of one call. The leader deletes them in one turn, and a worker loads them all. */
-  stepsMax: 10_000,
+  /** The records of one call: one or two for each step. The leader deletes them in one turn, and a worker loads them all. */
+  recordsMax: 20_000,
+  /** How long a call that was cancelled, or is past its deadline, may take to undo its steps. */
+  undoMs: 3_600_000,
+  /** How long a call that has failed or waited is kept, unless its queue sets `keepMs`. Workflow runs last as long. */
+  historyMs: 7 * 86_400_000,
   /** The approvals, and the other calls, that one call waits for at once. */
   waitsMax: 100,
   delayMsMax: 366 * 86_400_000,
@@ -221,6 +225,8 @@ export const queueRequests = {
     pausesDeadline: z.boolean().optional(),
     /** The attempt continues. Its worker repeats the request whenever its waits change. */
     keepsWorker: z.boolean().optional(),
+    /** Why a strict call has stopped. */
+    problem: note.optional(),
   }),
   /** `from` is the index of the first chunk within its attempt. */
   emit: z.strictObject({
@@ -236,6 +242,8 @@ export const queueRequests = {
     waited: f.count.optional(),
     waitMs,
   }),
+  /** A call and its steps. Without `id`, the calls that wait and those that have ended lately. */
+  history: z.strictObject({ id: word.optional(), after: word.optional() }),
   keys: z.strictObject({
     key: stateKey.optional(),
     after: f.line.optional(),

@@ -18,8 +18,8 @@ const workersVerbs: readonly QueueVerb[] = [
   'suspend',
   'emit',
 ];
-/** These would run a call again, or store something beside its key's state. */
-const refusedVerbs: readonly QueueVerb[] = ['checkpoint', 'retry', 'rollback', 'tell', 'schedule'];
+/** These would repeat a call that has succeeded, or store something beside its key's state. */
+const refusedVerbs: readonly QueueVerb[] = ['checkpoint', 'rollback', 'tell', 'schedule'];
 /** Any other term, such as `limit`, could change the order of a key's calls. */
 const callFields = [
   'id',
@@ -57,6 +57,13 @@ export function judgeStateRequest(request: QueueRequest): Checked<undefined> {
       );
   }
   return accept(undefined);
+}
+
+export function isStateOwner(
+  { name, rows }: { readonly name: string; readonly rows: QueueRows },
+  { owner }: { readonly owner: string },
+): boolean {
+  return isStateQueue(name) && rows.readStateOwner() === owner;
 }
 
 /** The first worker's `owner` gets the state. Returns the refusal for the workers of any other. */

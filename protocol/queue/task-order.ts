@@ -39,6 +39,11 @@ export class TaskLine {
     return this.#countByOwner.get(owner) ?? 0;
   }
 
+  /** The task that runs, or is next to run, for this key. */
+  findHolder(key: string): TaskRecord | undefined {
+    return this.#keys.get(key)?.admitted.values().next().value;
+  }
+
   /** Tasks enter in the order of their `seq`. */
   enter(task: TaskRecord): void {
     this.open.set(task.id, task);

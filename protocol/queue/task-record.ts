@@ -1,4 +1,5 @@
 /** The stored records of tasks and queues. Times are integer Unix ms by the leader's clock. */
+import type { StepNote } from '../calls/index.ts';
 import type { Resource } from '../privacy/index.ts';
 import {
   type AskedApproval,
@@ -76,6 +77,8 @@ export interface TaskWait {
   readonly heldBy?: number | undefined;
   /** Increases with each wait of the call. Release 0.7.0 has one wait for each attempt, and uses its `fencing`. */
   readonly serial?: number | undefined;
+  /** Why a strict call has stopped. */
+  readonly problem?: string | undefined;
 }
 
 export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
@@ -121,7 +124,14 @@ export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
   /** It may have crashed its workers. Its worker gets no other such call until it has run for this long. */
   probationMs?: number | undefined;
   /** It remains only to answer for its idempotency key. */
-  readonly isRetained?: true;
+  readonly isRetained?: true | undefined;
+  /** It is retained with its history, because it has failed or waited. */
+  readonly isArchived?: true | undefined;
+  /** Why a call has failed. Its state is `done`, because its result is the error. */
+  failure?: string | undefined;
+  hasWaited?: true | undefined;
+  /** The state in which a call ends once its steps are undone. */
+  undoing?: 'cancelled' | 'dead' | undefined;
 }
 
 /** Whether a call has recorded steps. The mark is its `progress`, which a leader of release 0.6.0 passes on too. */
@@ -143,6 +153,7 @@ export interface CallFollowed {
         readonly fencing: number;
         readonly approvals: readonly Pick<AskedApproval, 'id' | 'question' | 'options'>[];
         readonly keepsWorker?: true | undefined;
+        readonly problem?: string | undefined;
       }
     | undefined;
 }
@@ -154,6 +165,23 @@ export interface CallApproval extends Pick<AskedApproval, 'id' | 'question' | 'o
   readonly from: string;
   readonly fromName: string;
   readonly at: number;
+}
+
+/** The first item of the answer to `history`. */
+export interface CallShown {
+  readonly task: TaskRecord;
+  readonly skill: string;
+  readonly caller: string;
+  readonly version: string | undefined;
+  /** False for the caller, who sees only the kinds and states of the steps. */
+  readonly hasDetails: boolean;
+}
+
+/** A further item. `text` is the start of the step's result. A record of release 0.7.0 has no `note`. */
+export interface StepShown {
+  readonly step: string;
+  readonly note?: StepNote | undefined;
+  readonly text?: string | undefined;
 }
 
 /** An item of the answer to `keys`. */
@@ -178,6 +206,10 @@ export interface TaskClaimed
   readonly addedAt: number;
   /** Set in a state queue: the state of `key`, which is empty if none is stored. */
   readonly keyState?: TaskPayload | undefined;
+  /** In a state queue: the leader runs release 0.8.0 or later, so it keeps histories and lets calls undo their steps. */
+  readonly hasHistory?: true | undefined;
+  /** The input of a call that is only to be undone. `value` then names no skill, so an earlier client gives it back. */
+  readonly undoInput?: TaskPayload | undefined;
   /** Added by the node for a worker on another host: the id for `POST /heartbeats/:id`. */
   readonly heartbeat?: string | undefined;
   readonly leaseMs: number;
@@ -196,6 +228,8 @@ export interface ReportAnswer extends Pick<TaskRecord, 'notes'> {
    * Why the report was refused. `lost` means that the lease has ended, and `outdated` that a later checkpoint exists.
    */
   readonly refused?: 'lost' | 'stopped' | 'outdated' | undefined;
+  /** The call was cancelled or is past its deadline, and its worker must undo its steps. */
+  readonly isUndoing?: true | undefined;
   /** For a checkpoint report: the checkpoint's number. */
   readonly number?: number | undefined;
   /** For `suspend`: the ids of the approvals that are new. */

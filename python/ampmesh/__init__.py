@@ -16,13 +16,13 @@ from .calls import Coalition, Offer
 from .directory import Peer
 from .graph import Claim, Trace
 from .jobs import Job
-from .journal import StepError
 from .memory import Memory
 from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
 from .sources import Window
+from .step_errors import StepError
 from .steps import Approval
 from .tasks import Caller, Task
 from .typed import Skill, State, Topic

@@ -23,13 +23,14 @@ from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
-from .journal import read_journal
+from .journal import StepRequest, read_journal
 from .keys import read_agent_key
 from .limiter import Limiter, freeing_place
 from .llm import call_llm, call_llm_until_answered
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
 from .queues import Queue, QueuedTask
+from .recording import recorded
 from .running import call
 from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
@@ -41,7 +42,7 @@ from .streaming import Listeners
 from .tasks import Task, Tasks
 from .texts import without_none
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
-from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
+from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation, summarize_vote
 from .wire import AmpError, Content, Message, as_text, log, now_ms, remember
 
 if TYPE_CHECKING:
@@ -293,6 +294,7 @@ class Agent(Handlers, Steps):
     def traces(self) -> Traces:
         return Traces(self._connection)
 
+    @recorded("find", lambda peers: ", ".join(one.name for one in peers))
     async def find(self, description: str, *, count: int | None = None) -> list[Peer]:
         """Find other agents by meaning, the best first: exactly `count`, or else all that match.
 
@@ -331,15 +333,16 @@ class Agent(Handlers, Steps):
         _ = self._connection
         return self._caller
 
+    @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 seconds, or more for a crowd."""
         return await collect_offers(self._connection, text, wait)
 
     async def form_coalition(self, goal: str, parts: Mapping[str, Part], *, timeout: float = 60) -> Coalition:
         """Have other agents bid for the parts and do them in parallel. Raises `AmpError` unless all are done."""
-        async with freeing_place():
-            return await form_coalition(self._connection, goal, parts, timeout)
+        return await form_coalition(self._connection, goal, parts, timeout)
 
+    @recorded("publish")
     async def publish(self, topic: Topic[In], message: In) -> None:
         if not isinstance(topic, Topic):
             raise misuse("`publish` takes a Topic.")
@@ -355,8 +358,10 @@ class Agent(Handlers, Steps):
 
         if (journal := read_journal()) is None:
             return await ask()
-        return str(await journal.run("an LLM", without_none({"prompt": prompt, "system": system, "model": model}), ask))
+        input = without_none({"prompt": prompt, "system": system, "model": model})
+        return str(await journal.run(StepRequest("an LLM", input, {"kind": "llm", "name": model or ""}), ask))
 
+    @recorded("decide", summarize_vote)
     async def decide(
         self,
         question: str,
@@ -399,6 +404,7 @@ class Agent(Handlers, Steps):
 
         return ask_mesh
 
+    @recorded("ask", lambda answer: answer.text)
     async def ask(
         self,
         content: Content,
@@ -441,6 +447,7 @@ class Agent(Handlers, Steps):
         finally:
             self._asking.remove(as_text(content))
 
+    @recorded("search", lambda found: f"{len(found.passages)} passages")
     async def search(
         self,
         text: str,
@@ -461,10 +468,12 @@ class Agent(Handlers, Steps):
         """Lists, reads and queries the shared files."""
         return Documents(self._joined.node if self._joined else self._find()[0])
 
+    @recorded("discover")
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
         """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
         return (await discover(self._connection, [skill], limit, similarity))[0]
 
+    @recorded("send")
     async def send(self, type: str, **fields: Any) -> str:
         """Send any agent message of docs/reference/protocol.md. Returns its id once the node has it on disk."""
         return await self._connection.send(type=type, **fields)

@@ -9,7 +9,7 @@ from typing import Annotated, Any, TypedDict
 from .connection import Connection
 from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
 from .failover import call_replicas, failure_of
-from .journal import Step, read_journal
+from .journal import Step, StepRequest, read_journal
 from .keyed import KeyedCall, KeyOptions, check_key
 from .limiter import freeing_place, read_context
 from .mail import from_content, request_task, to_content
@@ -92,20 +92,22 @@ class SkillCaller:
         parent = options if options.traceparent or not context else context
         traceparent, tracestate = read_trace_context(parent.traceparent, options.tracestate or parent.tracestate)
         request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
-        async with freeing_place():
-            if isinstance(skill, str):
-                return (await self._send(skill, request, options))["value"]
-            return await self._typed(skill, request, options)
+        if isinstance(skill, str):
+            return (await self._send(skill, request, options))["value"]
+        return await self._typed(skill, request, options)
 
     async def _send(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Any:
         """Within a call with a key, the call is a step."""
         if (journal := read_journal()) is None:
-            return await self._route(skill, request, options)
+            async with freeing_place():
+                return await self._route(skill, request, options)
 
         async def send_as(step: Step, approval: str, own: CallOptions) -> Message:
             if "steps" in self._connection.features:
                 request.head["step"] = {"id": step.id, "approval": approval}
-            return await self._route(skill, request, own)
+            # The handler regains its place within the step, so that it gets the outcomes in their recorded order.
+            async with freeing_place():
+                return await self._route(skill, request, own)
 
         async def send(step: Step, own: CallOptions = options) -> Message:
             """A worker may leave the wait for a person to this call, which needs no process for it."""
@@ -132,10 +134,12 @@ class SkillCaller:
         worker = getattr(options.to, "identity", None) or getattr(options.to, "did", options.to)
         terms = {"value": request.value, "key": options.key, "worker": worker}
         terms.update(idempotencyKey=options.idempotency_key, isSubmitted=options.is_submitted or None)
+        note = {"kind": "submit" if options.is_submitted else "call", "name": request.skill}
         if request.on_item is None:
-            return await journal.run(request.skill, without_none(terms), send)
+            return await journal.run(StepRequest(request.skill, without_none(terms), note), send)
 
-        await record_items(journal, f"the items of {request.skill}", without_none(terms), request.on_item, stream)
+        items = StepRequest(f"the items of {request.skill}", without_none(terms), note)
+        await record_items(journal, items, request.on_item, stream)
         return {"name": "", "value": None}
 
     async def _route(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Message:

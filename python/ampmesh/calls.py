@@ -4,12 +4,15 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Mapping
+from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
 from .connection import Connection
 from .directory import Peer, discover_all, find_by_skill
+from .limiter import freeing_place
 from .mail import request_task
+from .recording import recorded
 from .replies import SMALL_GROUP_MAX, crowd_delay, identify_sender, read_replies
 from .typed import Part, Skill, dump, misuse, parse
 from .wire import AmpError, as_text, log, new_id, now_ms
@@ -66,6 +69,19 @@ async def _find_crowd(connection: Connection, text: str) -> set[str]:
 
 
 async def form_coalition(connection: Connection, goal: str, parts: Mapping[str, Part], seconds: float) -> Coalition:
+    """Parses the outputs after they are recorded, because a record holds no models."""
+    done = await _record_parts(connection, goal, parts, seconds)
+    results = {key: parse("An output", one.skill.output, done.results[key], True) for key, one in parts.items()}
+    return Coalition(results, done.workers)
+
+
+@recorded("formCoalition", lambda done: ", ".join(f"{key}: {name}" for key, name in done.workers.items()))
+async def _record_parts(connection: Connection, goal: str, parts: Mapping[str, Part], timeout: float) -> Coalition:
+    async with freeing_place():
+        return await _run_parts(connection, goal, parts, timeout)
+
+
+async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part], seconds: float) -> Coalition:
     """The caller coordinates: comparable bidders share the parts, and a failed part goes to the next bidder."""
     if not isinstance(parts, Mapping) or not parts or not all(isinstance(one, Part) for one in parts.values()):
         raise misuse('`parts` must be a dict such as {"key": skill.with_input(input)}.')
@@ -89,7 +105,8 @@ async def form_coalition(connection: Connection, goal: str, parts: Mapping[str, 
             held[worker.did] += 1
             try:
                 output = await request_task(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
-                results[key] = parse(f"The output of {skill.name} from {worker.name}", skill.output, output, True)
+                parse(f"The output of {skill.name} from {worker.name}", skill.output, deepcopy(output), True)
+                results[key] = output
                 workers[key] = worker.name
                 for reason in reasons:
                     log.warning('A part of "%s" failed, and another bidder did it (%s).', goal, reason)

@@ -9,6 +9,7 @@ from typing import Any, Literal, get_args
 from .connection import Connection
 from .directory import SIMILARITY_MIN
 from .memory import Listed, Memory
+from .recording import recorded
 from .traces import TraceWatch
 from .typed import misuse
 from .wire import AmpError, Message, activity, log, now_ms, remember
@@ -85,6 +86,7 @@ class Graph:
     def __init__(self, connection: Connection) -> None:
         self._connection, self._memory = connection, Memory(connection, "commons")
 
+    @recorded("graph.claim")
     async def claim(
         self, text: str, *, subject: str | None = None, predicate: str | None = None, value: Any = None
     ) -> str:
@@ -114,6 +116,7 @@ class Graph:
                 activity(self._connection.name, f"retracts its earlier claim …{known['id'][-6:]}")
         return id
 
+    @recorded("graph.attest")
     async def attest(self, id: str, stance: Literal["support", "dispute"]) -> None:
         """Support or dispute the claim of another agent."""
         if stance not in ("support", "dispute"):
@@ -140,13 +143,16 @@ class Graph:
                 remember(_warned_nodes, self._connection.node_did, None)
                 log.warning(SAME_NODE_HINT)
 
+    @recorded("graph.retract")
     async def retract(self, id: str) -> None:
         await self._memory.retract(_checked_id(id))
 
+    @recorded("graph.erase")
     async def erase(self, id: str) -> Message:
         """Erase an own claim on every node. See `Memory.erase` for the result."""
         return await self._memory.erase(_checked_id(id))
 
+    @recorded("graph.query")
     async def query(
         self,
         *,
@@ -188,6 +194,7 @@ class Traces:
     def __init__(self, connection: Connection) -> None:
         self._name, self._memory = connection.name, Memory(connection, "commons")
 
+    @recorded("traces.deposit")
     async def deposit(
         self, location: str, *, kind: str = "attention", amount: float = 1, half_life: float = 3600
     ) -> None:
@@ -211,6 +218,7 @@ class Traces:
         await self._memory.deposit(location, kind, amount, half_life)
         activity(self._name, f"leaves a trace at {location}: {kind} {amount}")
 
+    @recorded("traces.sense")
     async def sense(self, prefix: str) -> list[Trace]:
         """The traces above 0 whose location starts with `prefix`, the strongest first."""
         if prefix != "":

@@ -76,16 +76,16 @@ class IdleWatch:
 
     def _check(self) -> None:
         journal = self._journal
-        if journal.is_interrupted or journal.is_finished:
+        if journal.is_interrupted or journal.is_halted or journal.is_finished:
             return
 
         awaited = [one for one in self.running if self._is_awaited(one)]
         parents = {one.parent for one in awaited}
         waits = [one.wait or {} for one in awaited if one not in parents]
-        is_idle = bool(waits) and all(waits) and journal.is_durable
+        is_idle = bool(waits) and all(waits) and journal.writer.is_durable
         terms = {**_join_waits(waits), "pausesDeadline": is_idle and journal.may_wait}
         is_for_tool = not self.expects_replay and any(one.get("isForTool") for one in waits)
-        holds = self._can_hold and is_for_tool
+        holds = self._can_hold and (is_for_tool or (is_idle and self._has_timeout(parents)))
 
         if is_idle and not holds:
             journal.suspend(terms)
@@ -106,7 +106,7 @@ class IdleWatch:
         try:
             while True:
                 if (terms := await self._updates.get()) != sent:
-                    await self._journal.flush()
+                    await self._journal.writer.flush()
                     await self._journal.attempt.report("suspend", **terms)
                 sent = terms
         except AmpError as error:
@@ -116,6 +116,15 @@ class IdleWatch:
     async def _release_on_drain(self) -> None:
         await self._journal.connection.workload.draining.wait()
         self._release()
+
+    def _has_timeout(self, parents: "set[Step | None]") -> bool:
+        """Whether the handler is inside `asyncio.wait_for` or the like, whose timer a suspension would lose."""
+        # asyncio has no public list of its timers.
+        return any(
+            getattr(timer._callback, "__name__", "") in ("_release_waiter", "_on_timeout", "_handle_timeout")
+            and self._journal.is_outside(timer._context, parents)
+            for timer in getattr(asyncio.get_running_loop(), "_scheduled", ())
+        )
 
     def _is_awaited(self, step: "Step") -> bool:
         """A step that has outlived its parent, such as the loser of a race, holds nothing up."""

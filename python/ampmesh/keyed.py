@@ -71,12 +71,15 @@ class KeyedCall:
         self._options = options
         self._queue = Queue(connection, queue_of_state(skill.state.name))
         self._journal = read_journal()
-        self._step = running_step.get() if self._journal and self._journal.is_durable else None
+        self._step = running_step.get() if self._journal and self._journal.writer.is_durable else None
         self._is_stored = False
 
         self._is_lasting = bool(options.idempotency_key or self._step)
         self._may_cancel = not self._is_lasting
         self._id = self._step.id if self._step else new_id()
+        # After a retry, the id of the step still names the call that had failed.
+        if self._journal and (retry := self._journal.init.recorded.retried.get(self._id)):
+            self._id = derive_id(self._id, "retry", retry)
         if options.idempotency_key:
             self._id = derive_id(skill.name, str(options.key), options.idempotency_key)
 
@@ -117,6 +120,8 @@ class KeyedCall:
         trace, parent = start_span(request.traceparent)
         head = {**request.head, "step": None, "skill": request.skill, "name": self._connection.name}
         head.update(held=self._options.held, traceparent=trace, parentSpan=parent)
+        if self._journal and not self._options.is_submitted:
+            head["calledBy"] = {"queue": self._journal.attempt.queue.name, "id": self._journal.attempt.id}
         return to_text(f"The input of {request.skill}", request.value, **head, mayWait=self._options.may_wait or None)
 
     async def _add(self, text: str) -> None:
@@ -189,6 +194,8 @@ class KeyedCall:
             if (wait := followed.get("wait")) and wait["fencing"] > terms["waited"]:
                 terms["waited"] = wait["fencing"]
                 self._suspend_caller("keepsWorker" in wait or self._request.head.get("chooser") == "llm")
+                if "problem" in wait:
+                    warn_once(f"The call {self._id} of {self._skill.name} has stopped, because {wait['problem']}.")
                 if self._options.on_waiting is not None:
                     await notify(self._options.on_waiting, wait["approvals"])
 

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing import Any, Literal, TypeVar
 
 from .connection import Connection
+from .recording import recorded
 from .traces import sense_traces
 from .wire import AmpError, Message, new_id, now_ms
 
@@ -21,6 +22,7 @@ class Memory:
     def __init__(self, connection: Connection, space: str) -> None:
         self._connection, self._request, self._space = connection, connection.request, space
 
+    @recorded("memory.claim")
     async def claim(self, text: str, type: str = "fact", *, expires_in: float | None = None, **more: Any) -> str:
         """Add a claim and return its id. It is a hypothesis until others attest it.
 
@@ -30,25 +32,31 @@ class Memory:
         expiry: Message = {} if expires_in is None else {"expiresAt": now_ms() + round(expires_in * 1000)}
         return str((await self._request(type="claim", space=self._space, claim=claim, **expiry))["items"][0]["entity"])
 
+    @recorded("memory.relate")
     async def relate(self, kind: str, source: str, target: str) -> str:
         """Link two claims, and return the relation's id. `kind` may be your own, such as "works-at"."""
         relation = {"kind": kind, "from": source, "to": target}
         return str((await self._request(type="relate", space=self._space, relation=relation))["items"][0]["entity"])
 
+    @recorded("memory.attest")
     async def attest(self, claim: str, stance: Literal["support", "dispute", "abstain"] = "support") -> None:
         await self._request(type="attest", space=self._space, attestation={"target": claim, "stance": stance})
 
+    @recorded("memory.retract")
     async def retract(self, claim: str) -> None:
         await self._request(type="retract", space=self._space, entity=claim)
 
+    @recorded("memory.erase")
     async def erase(self, claim: str) -> Message:
         """Erase a claim on every node. Returns `outcome` ("erased" or "hidden"), `olderNodes`, `unconfirmedNodes`."""
         return dict((await self._request(type="retract", space=self._space, entity=claim, erase=True))["items"][0])
 
+    @recorded("memory.query")
     async def query(self, text: str | None = None, *, limit: int = 100, **filter: Any) -> Listed[Message]:
         """Search by words and meaning, the best first. Each has `id`, `author`, `status`, `score`, `body["text"]`."""
         return await self._ask("graph", filter, text=text, limit=limit)
 
+    @recorded("memory.path")
     async def path(self, source: str, target: str) -> Listed[Message]:
         """A shortest path of relations. If it is empty and not cut, no path exists."""
         return await self._ask("path", {"from": source, "to": target})
@@ -71,11 +79,13 @@ class Memory:
         wanted = {"topic": "graph", "space": self._space, **filter}
         return await self._connection.subscribe(wanted, lambda event: [listener(one) for one in event["changes"]])
 
+    @recorded("memory.deposit")
     async def deposit(self, location: str, kind: str, amount: float = 1, half_life: float = 3600) -> None:
         """Leave a trace, of which half is left after `half_life` seconds."""
         trace = {"location": location, "kind": kind, "amount": amount, "halfLifeMs": round(half_life * 1000)}
         await self._request(type="deposit", space=self._space, **trace)
 
+    @recorded("memory.sense")
     async def sense(self, location: str, prefix: bool = False) -> list[Message]:
         """The traces there, each with `location`, `kind`, `amount` and `authors`."""
         return await sense_traces(self._connection, self._space, location, prefix)

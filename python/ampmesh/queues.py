@@ -170,9 +170,17 @@ class Attempt:
         self.fenced: Message = {"id": self.id, "fencing": claimed["fencing"]}
         self.refused: str | None = None
         """Why the keepers have refused a report."""
+        self.undoing: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        """Done when the call was cancelled or is past its deadline, and its steps must be undone."""
 
     async def report(self, verb: str, **fields: Any) -> bool:
         [answer] = await self.queue._call(verb, {"tasks": [{**self.fenced, **fields}]}, seconds=float("inf"))
+        return self.heed(answer)
+
+    def heed(self, answer: Message) -> bool:
+        """Returns whether the keepers have accepted the report."""
+        if "isUndoing" in answer and not self.undoing.done():
+            self.undoing.set_result(None)
         if "refused" in answer:
             self.refused = answer["refused"]
             log.warning("task %s was cancelled, or its lease has ended", self.id)
@@ -193,6 +201,8 @@ class Attempt:
         finally:
             working.cancel()
 
+        if working.cancelled() and self.refused is not None:
+            return
         if isinstance(error := working.exception(), Suspended):
             await self._suspend(error.terms)
         elif isinstance(error, GivenBack):

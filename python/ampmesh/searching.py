@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .node import Node
+from .recording import recorded
 
 
 @dataclass(frozen=True)
@@ -72,6 +73,7 @@ class Documents:
 
     _node: Node
 
+    @recorded("documents.list")
     async def list(
         self,
         *,
@@ -84,6 +86,7 @@ class Documents:
         files = [Document(**{name: one.get(name) for name in Document.__annotations__}) for one in found["files"]]
         return DocumentList(files, found["matchCount"], [(one["name"], one["reason"]) for one in found["unanswered"]])
 
+    @recorded("documents.read")
     async def read(
         self,
         file: str,
@@ -103,6 +106,7 @@ class Documents:
             if len(passages) >= found["matchCount"]:
                 return passages
 
+    @recorded("documents.query")
     async def query(self, file: str, sql: str, *, owner: str | None = None, sheet: str | None = None) -> Table:
         """Run one SELECT at the owner of a CSV file or spreadsheet. The table is named `t`."""
         found = await self._send("query", file=file, sql=sql, owner=owner, sheet=sheet)

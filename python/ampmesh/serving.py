@@ -3,6 +3,7 @@
 import inspect
 import json
 import math
+import os
 import time
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, nullcontext, suppress
@@ -13,7 +14,7 @@ from .connection import Connection
 from .environment import skill_tag
 from .idle import APPROVALS_CHARS_MAX
 from .incoming import Emit, Reported, describe_error
-from .journal import Step, read_journal
+from .journal import read_journal
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
@@ -71,6 +72,9 @@ class SkillHandler:
         self.llm: str = "approve" if self.must_be_named else rule
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
+        self.version = os.environ.get("AMPMESH_AGENT_VERSION", "")[:64] or None
+        if "replay" in self.options and skill.state is None:
+            raise misuse(f"The skill {skill.name} takes no `replay`, because only a skill with `state` records steps.")
         self.is_on_trial = False
         """Its version is on trial, so a failed call of an idempotent skill goes to another replica."""
         parameters = inspect.signature(function).parameters.values()
@@ -125,6 +129,8 @@ class SkillHandler:
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
         context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate)
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
+            if task.key is not None and (journal := read_journal()):
+                journal.began.set_result(None)
             try:
                 return await self._produce(request, given)
             except Exception as error:
@@ -248,11 +254,10 @@ async def _identify_once(request: SkillRequest) -> Message:
     if (journal := read_journal()) is None:
         return await identify(request)
 
-    async def look_up(step: Step) -> list[Message]:
-        step.is_deferred = True
+    async def look_up() -> list[Message]:
         return [await identify(request)]
 
-    return dict((await journal.run("the caller", None, look_up))[0])
+    return dict((await journal.remember("the caller", look_up))[0])
 
 
 async def _may_caller_ask(request: SkillRequest) -> bool:

@@ -1,7 +1,9 @@
 """The worker's side of calls with a key."""
 
 import asyncio
+import json
 import math
+from collections.abc import Awaitable
 from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
@@ -9,16 +11,18 @@ from typing import Any
 from .connection import Connection
 from .heartbeats import sending_heartbeats
 from .incoming import Reported, describe_error
-from .journal import Journal, running_journal
+from .journal import Journal, JournalInit
 from .keys import read_state_key
-from .limiter import Refusal
+from .limiter import Refusal, waiting
 from .live import LiveWriter
 from .queues import TRANSIENT, Attempt, GivenBack, Queue, Suspended
 from .serving import SkillHandler, SkillRequest
 from .states import NewerState, read_state, write_state
+from .step_records import UNDO_BEGUN, UNDO_WANTED, RecordedSteps, RecordWriter
 from .tasks import Task
 from .texts import from_text, is_unsupported, queue_of_state, to_text, warn_once
 from .tracking import code_of
+from .undo import undo_steps
 from .wire import CALL_MARK, AmpError, Message, activity, now_ms, remember
 
 CLAIMED_AT_ONCE = 500
@@ -83,57 +87,89 @@ class StateWorker:
         if now_ms() < until_at:
             raise GivenBack
         # Another replica that has taken the call may have suspended it since.
-        if now_ms() < until_at + PASS_ON_MS:
-            return await attempt.queue._pack(reply)
+        failed = reply if now_ms() < until_at + PASS_ON_MS else None
+        self._passed_on.pop(attempt.id, None)
 
         heartbeat = attempt.claimed.get("heartbeat")
         with sending_heartbeats(self._connection.node, heartbeat) if heartbeat else nullcontext():
-            reply, *changed = await self._take(attempt)
+            reply, *changed = await self._take(attempt, failed)
 
         fields = await attempt.queue._pack(reply)
         for state in changed:
             fields["keyState"] = {} if state is None else await attempt.queue._pack(state)
         return fields
 
-    async def _take(self, attempt: Attempt) -> list[Any]:
+    async def _take(self, attempt: Attempt, failed: str | None) -> list[Any]:
         """The text of the reply, followed by that of the state if it has changed."""
         connection = self._connection
         claimed = attempt.claimed
-        call = await from_text(connection, await attempt.queue._unpack(claimed))
+        call = await from_text(connection, await attempt.queue._unpack(claimed.get("undoInput", claimed)))
         if (handler := self._handlers.get(call["skill"])) is None:
             raise GivenBack
 
         stored = await attempt.queue._unpack(claimed["keyState"])
-        journal = Journal(attempt, await _load_steps(attempt), call.get("mayWait", False), handler.is_on_trial)
+        records = await _load_steps(attempt)
+        if failed is not None and UNDO_WANTED not in records:
+            return [failed]
+
+        ending = "{}" if "undoInput" in claimed else failed
+        if UNDO_BEGUN in records:
+            ending = json.loads(records[UNDO_BEGUN])["value"]
+        journal = _open_journal(handler, attempt, call, RecordedSteps(records), ending is not None)
         live = LiveWriter(attempt)
         activity(connection.name, f"← {call['name']} call {call['skill']} for {claimed['key']}")
 
-        running_journal.set(journal)
-        running = asyncio.ensure_future(self._run_handler(handler, attempt, call, stored, live))
-        ends: list[asyncio.Future[Any]] = [running, journal.suspension]
+        running = journal.start(_check_path_after(journal, self._run_handler(handler, attempt, call, stored, live)))
         try:
-            seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
-            await asyncio.wait(ends, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
-            if journal.may_wait and journal.idle.has_held.done():
-                # The deadline has moved, and the leader enforces it.
-                await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+            if ending is None:
+                return await self._run_forward(handler, journal, running, live)
+
+            await asyncio.wait([running, journal.began], return_when=asyncio.FIRST_COMPLETED)
+            await journal.order_in(None).await_replay()
+            journal.suspend({})
+            return await self._undo(journal, running, ending)
         finally:
-            journal.idle.close()
             journal.is_interrupted |= running.cancel() or running.cancelled()
-            journal.is_finished = not journal.is_interrupted
+            journal.close()
+            # The error of a handler that is only replayed, or already stopped, concerns nobody.
+            running.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
+
+    async def _run_forward(
+        self, handler: SkillHandler, journal: Journal, running: asyncio.Future[Any], live: LiveWriter
+    ) -> list[Any]:
+        attempt = journal.attempt
+        ends: list[asyncio.Future[Any]] = [running, journal.suspension, attempt.undoing]
+        seconds = attempt.claimed["leftMs"] / 1000 if "leftMs" in attempt.claimed else None
+        await asyncio.wait(ends, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+        if journal.undoables or (journal.may_wait and journal.idle.has_held.done()):
+            # The deadline may move, and the leader enforces it.
+            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
 
         if journal.suspension.done():
+            running.cancel()
             await live.flush()
-            await journal.flush()
+            await journal.check_path()
+            await journal.writer.flush()
             raise Suspended(journal.suspension.result())
-        if journal.is_interrupted:
+        # Otherwise the next attempt declares the `undo` of the steps that this one has not replayed yet.
+        if attempt.undoing.done() and not journal.order_in(None).unreached:
+            return await self._undo(journal, running, "{}")
+        if not running.done() or running.cancelled():
             raise GivenBack
 
         try:
-            return running.result()
+            return list(running.result())
         except Exception as error:
             await live.flush()
-            return [self._write_failure(handler, attempt, error)]
+            reply = self._write_failure(handler, attempt, error)
+        has_undo = journal.undoables or UNDO_WANTED in journal.records
+        return await self._undo(journal, running, reply) if has_undo else [reply]
+
+    async def _undo(self, journal: Journal, running: asyncio.Future[Any], reply: str) -> list[Any]:
+        # An undo may call another key of this state.
+        with waiting(self._count_free):
+            await undo_steps(journal, running, reply)
+        return [reply]
 
     async def _run_handler(
         self, handler: SkillHandler, attempt: Attempt, call: Message, stored: str | None, live: LiveWriter
@@ -160,7 +196,8 @@ class StateWorker:
             on_wait=self._count_free,
             on_item=live.write if handler.options.get("live") else None,
         )
-        reply = to_text(f"The output of {call['skill']}", await handler.run(request), name=connection.name)
+        output = await handler.run(request)
+        reply = to_text(f"The output of {call['skill']}", output, name=connection.name, version=handler.version)
 
         if (after := write_state(declared, task.state)) == before:
             return [reply]
@@ -174,13 +211,40 @@ class StateWorker:
             raise GivenBack
 
         data = error.data if isinstance(error, Reported) else None
-        reply = to_text("", data, name=self._connection.name, error=describe_error(error))
+        reply = to_text("", data, name=self._connection.name, version=handler.version, error=describe_error(error))
         if not isinstance(error, NewerState) and not (handler.is_on_trial and handler._judge(error)[0] == "failed"):
             return reply
 
         until_at = now_ms() + min(PASS_ON_MS, attempt.claimed.get("leftMs", math.inf) / 2)
         remember(self._passed_on, attempt.id, (reply, until_at))
         raise GivenBack
+
+
+def _open_journal(
+    handler: SkillHandler, attempt: Attempt, call: Message, recorded: RecordedSteps, is_replay_only: bool
+) -> Journal:
+    init = JournalInit(
+        attempt,
+        recorded,
+        RecordWriter(attempt, recorded, handler.skill.name, handler.version),
+        handler.skill.name,
+        errors=handler.options.get("errors", ()),
+        may_wait=call.get("mayWait", False),
+        is_strict=handler.options.get("replay") == "strict",
+        is_on_trial=handler.is_on_trial,
+        is_replay_only=is_replay_only,
+    )
+    return Journal(init)
+
+
+async def _check_path_after(journal: Journal, handling: Awaitable[list[Any]]) -> list[Any]:
+    try:
+        texts = await handling
+    except Reported:
+        await journal.check_path()
+        raise
+    await journal.check_path()
+    return texts
 
 
 def _open_task(connection: Connection, claimed: Message, call: Message) -> Task:

@@ -4,17 +4,20 @@ import asyncio
 import inspect
 import math
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Sequence
-from dataclasses import dataclass
-from typing import Any, TypeVar, overload
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, overload
 
 from .connection import Connection
-from .journal import Journal, Step, StepError, describe_failure, read_journal
+from .journal import Journal, Step, StepRequest, read_journal, running_step
 from .limiter import freeing_place
 from .running import call
+from .step_errors import Classes
 from .texts import to_text, without_none
-from .typed import misuse
+from .typed import check_options, misuse
 from .waits import ask_at_node, ask_durably, sleep_durably
-from .wire import AmpError, mask_secrets
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 Value = TypeVar("Value")
 OnItem = Callable[[Any], Awaitable[object]]
@@ -33,6 +36,20 @@ class Approval:
         return self.is_approved
 
 
+class StepOptions(TypedDict, total=False):
+    input: Any
+    """Identifies the step together with its name. The order of a dict's keys makes no difference."""
+    output: Any
+    """The result's type, if pydantic must convert it."""
+    errors: Classes
+    """The classes that its errors keep, beside the built-in ones and the skill's `errors`."""
+    undo: Callable[..., object]
+    """Reverses the step if the call fails, is cancelled or misses its deadline. It is tried up to three times.
+
+    It may take the result, and then the step's id. The result is `None` if the step was interrupted.
+    """
+
+
 class Steps:
     @property
     def _connection(self) -> Connection:
@@ -40,35 +57,42 @@ class Steps:
 
     @overload
     async def step(
-        self, name: str, function: Callable[..., Awaitable[Value]], *, input: Any = None, output: Any = None
+        self, name: str, function: Callable[..., Awaitable[Value]], **options: "Unpack[StepOptions]"
     ) -> Value: ...
     @overload
-    async def step(
-        self, name: str, function: Callable[..., Value], *, input: Any = None, output: Any = None
-    ) -> Value: ...
-    async def step(self, name: str, function: Callable[..., Any], *, input: Any = None, output: Any = None) -> Any:
+    async def step(self, name: str, function: Callable[..., Value], **options: "Unpack[StepOptions]") -> Value: ...
+    async def step(self, name: str, function: Callable[..., Any], **options: Any) -> Any:
         """In a call with a key: run a function and record its result, which later attempts get instead.
 
-        A function with a parameter gets the step's id, which is the same in each attempt. `input` identifies the step
-        together with its name. `output` is the result's type, if pydantic must convert it. Raises `StepError`.
+        A function with a parameter gets the step's id, which is the same in each attempt. Raises `StepError`.
         """
         journal = _require_journal("step", name, function)
+        output = options.pop("output", None)
+        input = options.pop("input", None)
+        check_options("`step`", options, StepOptions)
+        errors = options.get("errors", ())
+        if "undo" in options and running_step.get() is not None:
+            raise misuse("A step inside another step takes no `undo`. Give it to the outer step.")
+
+        async def undo(result: Any, id: str) -> None:
+            given = [None if result is None else _load(output, result), id]
+            await call(lambda _: options["undo"](*given[: _count_parameters(options["undo"])]), None)
 
         async def act(step: Step) -> Any:
             try:
                 made = await call(_bind(function), step.id)
-            except (AmpError, StepError):
-                raise
             except Exception as error:
-                raise StepError(type(error).__name__, mask_secrets(str(error))) from error
+                await journal.read(journal.describe_failure(error, errors), errors)
 
             # The first attempt gets a copy too, so that all attempts take the same path.
             return await journal.read(to_text(f"The result of the step {name}", _dump(output, made)))
 
-        return _load(output, await journal.run(f"the step {name}", input, act))
+        note = {"kind": "step", "name": name}
+        request = StepRequest(f"the step {name}", input, note, errors, undo if "undo" in options else None)
+        return _load(output, await journal.run(request, act))
 
     def stream_step(
-        self, name: str, function: Callable[..., Any], *, input: Any = None, output: Any = None
+        self, name: str, function: Callable[..., Any], *, input: Any = None, output: Any = None, errors: Classes = ()
     ) -> AsyncIterator[Any]:
         """Like `step`, for a function that returns an async iterable. The items are recorded at its end."""
         journal = _require_journal("stream_step", name, function)
@@ -78,9 +102,8 @@ class Steps:
             async for item in made if isinstance(made, AsyncIterable) else await made:
                 await add(_dump(output, item))
 
-        return pull_items(
-            lambda put: record_items(journal, f"the stream {name}", input, lambda one: put(_load(output, one)), produce)
-        )
+        request = StepRequest(f"the stream {name}", input, {"kind": "step", "name": name}, errors)
+        return pull_items(lambda put: record_items(journal, request, lambda one: put(_load(output, one)), produce))
 
     async def sleep(self, seconds: float) -> None:
         """In a call with a key, the sleep survives its worker, and a long one holds none."""
@@ -102,45 +125,56 @@ class Steps:
 
         timeout_ms = timeout and math.ceil(1000 * timeout)
         asked = without_none({"question": question, "options": listed, "timeoutMs": timeout_ms})
-        async with freeing_place():
-            if journal := read_journal():
-                journal.idle.expects_replay = True
-                answer = await ask_durably(journal, asked, [question, listed, None])
-            else:
+        if journal := read_journal():
+            journal.idle.expects_replay = True
+            answer = await ask_durably(journal, asked, [question, listed, None])
+        else:
+            async with freeing_place():
                 answer = await ask_at_node(self._connection, asked)
         return Approval(answer["verdict"] == "approve", answer.get("option"), answer.get("reason"))
 
 
 async def record_items(
     journal: Journal,
-    name: str,
-    input: Any,
+    request: StepRequest,
     on_item: OnItem,
     produce: Callable[[Step, OnItem, Callable[[], None]], Awaitable[object]],
 ) -> None:
     """Passes the items on as they are made, and records them when the stream ends or fails."""
+    order = journal.order_in(running_step.get())
     made: list[str] = []
+    # By the index of an item: the `order` of another step's outcome that came just before it.
+    after: dict[str, int] = {}
 
     async def add(item: Any) -> None:
+        if order.delivered != next(reversed(after.values()), 0):
+            after[str(len(made))] = order.delivered
         if len(made) >= RECORDED_ITEMS_MAX:
-            journal.stop_recording(f"a stream has more than {RECORDED_ITEMS_MAX} items")
+            journal.writer.stop(f"a stream has more than {RECORDED_ITEMS_MAX} items")
         else:
-            made.append(to_text(f"An item of {name}", item))
+            made.append(to_text(f"An item of {request.name}", item))
         await on_item(item)
 
     async def act(step: Step) -> Any:
+        step.partial = {"texts": made, "after": after}
+        # The steps that its reader takes depend on it.
+        journal.add_start(step)
         try:
             await produce(step, add, made.clear)
         except Exception as error:
-            step.is_deferred = journal.is_on_trial
-            return {"texts": made, "failure": describe_failure(error)}
-        return {"texts": made}
+            step.is_deferred = journal.init.is_on_trial
+            step.note["error"] = str(error)
+            return {**step.partial, "failure": journal.describe_failure(error, request.errors)}
+        return step.partial
 
-    record = await journal.run(name, input, act)
-    for text in record["texts"][len(made) :]:
-        await on_item(await journal.read(text))
+    async def on_replay(record: Any) -> None:
+        for index, text in enumerate(record["texts"] if record else []):
+            await order.await_delivery(record.get("after", {}).get(str(index), 0))
+            await on_item(await journal.read(text))
+
+    record = await journal.run(replace(request, on_replay=on_replay, summarize=lambda _: f"{len(made)} items"), act)
     if "failure" in record:
-        await journal.read(record["failure"])
+        await journal.read(record["failure"], request.errors)
 
 
 async def pull_items(produce: Callable[[OnItem], Awaitable[object]]) -> AsyncIterator[Any]:
@@ -191,6 +225,14 @@ def _bind(function: Callable[..., Any]) -> Callable[[str], Any]:
         # Some built-in functions, such as `time.time`, have no signature.
         return lambda _: function()
     return lambda _: function()
+
+
+def _count_parameters(function: Callable[..., Any]) -> int:
+    """Those that need a value. Some built-in functions have no signature."""
+    try:
+        return sum(one.default is one.empty for one in inspect.signature(function).parameters.values())
+    except ValueError:
+        return 0
 
 
 def _dump(output: Any, value: Any) -> Any:

@@ -70,6 +70,12 @@ class HandlerOptions(TypedDict, total=False):
     "named" is "approve", and also keeps every request that does not name the skill from running it, such as a question.
     """
 
+    replay: Literal["strict", "warn"]
+    """With `state`: what happens if a handler that runs again does not take its recorded steps.
+
+    A "strict" call stops before it acts, and continues after a rollback. The default is "warn".
+    """
+
 
 class SkillOptions(HandlerOptions, total=False):
     stream: bool
@@ -95,6 +101,8 @@ def check_options(where: str, given: Any, known: Any) -> None:
             "queue": lambda one: type(one) is int and one >= 0,
             "audience": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
             "llm": lambda one: one in ("approve", "allow", "hide", "named"),
+            "replay": lambda one: one in ("strict", "warn"),
+            "undo": callable,
             "state": lambda one: isinstance(one, State),
             "errors": lambda one: isinstance(one, list | tuple) and all(isinstance(x, type) for x in one),
         }.get(key, lambda one: isinstance(one, bool))

@@ -51,6 +51,11 @@ class Decision:
         return True
 
 
+def summarize_vote(decision: Decision) -> str:
+    cast = [f"{name}: {' '.join(choice) or 'abstains'}" for name, choice in decision.ballots.items()]
+    return f"{decision.outcome} ({', '.join(cast + [f'{name}: no ballot' for name in decision.missing])})"
+
+
 def is_vote_invitation(message: Message) -> bool:
     """Invitations to a job have a thread, and those to a coalition have terms."""
     return message["type"] == "invite" and not {"thread", "terms", "reader"} & message.keys()

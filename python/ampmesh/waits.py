@@ -7,18 +7,21 @@ from typing import Any
 from .approvals import ask_person
 from .connection import Connection
 from .idle import DELAY_MS_MAX
-from .journal import Journal, Step, running_step
+from .journal import Journal, Step, StepRequest
+from .limiter import freeing_place
 from .texts import derive_id
 from .typed import misuse
 from .wire import Message, now_ms
 
-# Repeating a shorter sleep costs less than recording it.
+# The start of a shorter sleep is not recorded, and its duration may differ between attempts.
 RECORDED_MS_MIN = 1_000
 # A suspended handler runs again from its start, which a sleep within a usual deadline does not justify.
 SUSPENDED_MS_MIN = 60_000
 SUSPENDED_WITH_DEADLINE_MS_MIN = 3_600_000
 # An upgrade may change a wait. One that changes in each attempt would never end.
 CHANGES_MAX = 3
+# The record of a wait's start is shorter than this.
+START_CHARS_MAX = 4096
 # The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question.
 NEEDS_APPROVAL = "amp/needs-approval"
 UNANSWERED = {"verdict": "deny", "reason": "nobody answered in time"}
@@ -29,34 +32,45 @@ def describe_denial(answer: Message) -> str:
 
 
 async def sleep_durably(journal: Journal, ms: int) -> None:
-    if ms < RECORDED_MS_MIN:
-        with journal.track(Step("", running_step.get())):
-            return await asyncio.sleep(ms / 1000)
+    is_timed = ms >= RECORDED_MS_MIN
 
     async def sleep(step: Step) -> None:
-        step.is_unrecorded = True
+        await (sleep_from_start(step) if is_timed else asyncio.sleep(ms / 1000))
+        # Only the winner of a race must be stored before the handler acts.
+        step.is_deferred = len(journal.idle.running) == 1
+
+    async def sleep_from_start(step: Step) -> None:
         is_long = ms >= (SUSPENDED_MS_MIN if journal.may_wait else SUSPENDED_WITH_DEADLINE_MS_MIN)
         until_at = await _record_start(journal, step, is_long) + ms
+        if until_at <= now_ms():
+            return await journal.order_in(step.parent).await_overdue(until_at)
 
         if is_long and until_at - now_ms() > RECORDED_MS_MIN:
             journal.wait(step, untilAt=until_at)
         await _sleep_until(journal, until_at)
 
-    await journal.run("sleep", ms, sleep)
+    await journal.run(StepRequest("sleep", ms if is_timed else None, {"kind": "sleep", "name": f"{ms} ms"}), sleep)
 
 
 async def ask_durably(journal: Journal, asked: Message, subject: Any, is_for_tool: bool = False) -> Message:
     """`subject` identifies the approval. Unlike the question, it must not name the replica."""
 
+    async def ask_freeing(step: Step) -> Any:
+        async with freeing_place():
+            return await ask(step)
+
     async def ask(step: Step) -> Any:
         id = derive_id(step.id, "answer")
         if id in journal.records:
-            return await journal.read(journal.records[id])
+            answer = await journal.read(journal.records[id])
+            await journal.order_in(step.parent).await_overdue(answer.get("at", 0))
+            return answer
 
         until_at = await _record_start(journal, step, True) + asked.get("timeoutMs", math.inf)
         if until_at <= now_ms():
+            await journal.order_in(step.parent).await_overdue(until_at)
             return UNANSWERED
-        if not journal.is_durable:
+        if not journal.writer.is_durable:
             return await ask_at_node(journal.connection, asked)
 
         timeout = {"timeoutMs": min(asked["timeoutMs"], DELAY_MS_MAX)} if "timeoutMs" in asked else {}
@@ -68,7 +82,8 @@ async def ask_durably(journal: Journal, asked: Message, subject: Any, is_for_too
         finally:
             answering.cancel()
 
-    return dict(await journal.run("approval", subject, ask))
+    request = StepRequest("approval", subject, {"kind": "approval", "name": asked["question"]})
+    return dict(await journal.run(request, ask_freeing))
 
 
 async def ask_at_node(connection: Connection, asked: Message) -> Message:
@@ -92,10 +107,11 @@ async def _record_start(journal: Journal, step: Step, may_suspend: bool) -> int:
     if id in journal.records:
         return int(await journal.read(journal.records[id]))
 
-    head = f'{{"place":"{step.parent.id if step.parent else ""} {journal.position}",'
-    if may_suspend and sum(text.startswith(head) for text in journal.records.values()) >= CHANGES_MAX:
+    head = f'"place":"{step.parent.id if step.parent else ""} {journal.position}",'
+    if may_suspend and sum(head in text[:START_CHARS_MAX] for text in journal.records.values()) >= CHANGES_MAX:
         raise misuse("A sleep or an approval differs each time that the handler runs. Compute it in `agent.step`.")
 
     at_ms = now_ms()
-    await journal.record(id, f'{head}"value":{at_ms}}}')
+    journal.add_start(step, f'{{{head}"value":{at_ms}}}')
+    await journal.writer.flush()
     return at_ms

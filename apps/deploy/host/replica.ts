@@ -17,6 +17,7 @@ export interface ReplicaLaunch {
   readonly home: string;
   readonly secrets: Secrets;
   readonly isOnTrial: boolean;
+  readonly version?: number | undefined;
   readonly issueProof?: IssueProof | undefined;
   readonly environment?: string | undefined;
   readonly log: (line: string) => void;
@@ -134,6 +135,7 @@ export class Replica {
             environment,
             log,
             isOnTrial: this.#isOnTrial,
+            version: this.release.version,
           });
         return;
       } catch (error) {

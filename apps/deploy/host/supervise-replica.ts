@@ -23,13 +23,14 @@ const limitsMs = { start: 180_000, drain: 600_000 } as const;
 export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
   const { folder, entries, nodes, keepDays = 0, environment = '', log, onChange } = init;
   let { isOnTrial } = init;
+  const readVariables = () => ({ ...init.readVariables(), AMPMESH_AGENT_VERSION: init.version?.toString() });
 
   function supervise(files: readonly string[]): SupervisedHost {
     const language = languageOf(files[0]!);
     const cwd = language === undefined ? dirname(files[0]!) : findProjectFolder(folder);
 
     return new SupervisedHost({
-      launch: () => describeHost(language, { cwd, env: addInstalledPrograms(folder, init.readVariables()) }),
+      launch: () => describeHost(language, { cwd, env: addInstalledPrograms(folder, readVariables()) }),
       load: () => ({ load: files }),
       start: () => ({ replica: { isOnTrial }, nodes: nodes.map(relocateNode), keepDays, environment }),
       issueProof: init.issueProof,

@@ -39,7 +39,12 @@ export async function callAsStep(
       if (!(error instanceof AmpError && error.facts.name === needsApproval)) throw error;
 
       const { question, opinions } = Object(error.facts.data);
-      const answer = await askDurably(journal, step, { question, opinions }, request.skill, true);
+      const answer = await askDurably(
+        journal,
+        step,
+        { question, opinions },
+        { subject: request.skill, isForTool: true },
+      );
       if (answer.verdict === 'approve') return sendAs('given');
       throw failureOf('The worker', request.skill, {
         kind: 'failed',
@@ -49,21 +54,30 @@ export async function callAsStep(
     }
   }
 
+  const note = { kind: isSubmitted ? 'submit' : 'call', name: request.skill };
+  // The handler regains its place within the step, so that it gets the outcomes in their recorded order.
+  const sendFreeing: typeof sendWithApproval = (...given) =>
+    context.place.freeDuring(() => sendWithApproval(...given));
   if (request.onItem === undefined)
-    return journal.run(context.step, request.skill, input, (step) =>
-      sendWithApproval(step, request, options),
+    return journal.run({ parent: context.step, name: request.skill, input, note }, (step) =>
+      sendFreeing(step, request, options),
     );
 
-  await recordItems(context, `the items of ${request.skill}`, input, request.onItem, (step, items) => {
-    function onRestart(): unknown {
-      items.clear();
-      return options.onRestart?.();
-    }
-    return sendWithApproval(
-      step,
-      { ...request, onItem: items.add },
-      { ...options, ...(options.onRestart && { onRestart }) },
-    );
-  });
+  await recordItems(
+    context,
+    { name: `the items of ${request.skill}`, input, note },
+    request.onItem,
+    (step, items) => {
+      function onRestart(): unknown {
+        items.clear();
+        return options.onRestart?.();
+      }
+      return sendFreeing(
+        step,
+        { ...request, onItem: items.add },
+        { ...options, ...(options.onRestart && { onRestart }) },
+      );
+    },
+  );
   return { name: '', value: undefined };
 }

@@ -80,7 +80,7 @@ export async function callByKey(
 ): Promise<CallOutput> {
   const { signal, onItem } = request;
   const { key = '', idempotencyKey, within, attachTo, delayMs = 0, onRestart } = options;
-  const stepId = within?.journal.isDurable ? within.step.id : undefined;
+  const stepId = within?.journal.writer.isDurable ? idOfCall(within) : undefined;
   const lastingId =
     attachTo ?? (idempotencyKey === undefined ? stepId : deriveId(skill.name, key, idempotencyKey));
   const sharedKey = options.sharedKey ?? within?.journal.init.stateKey;
@@ -183,9 +183,16 @@ export async function callByKey(
   return { name: reply.name, value: undefined };
 }
 
+/** After a retry, the id of the step still names the call that had failed. */
+function idOfCall({ journal, step }: NonNullable<CallOptions['within']>): string {
+  const retry = journal.init.recorded.retried.get(step.id);
+  return retry === undefined ? step.id : deriveId(step.id, 'retry', retry);
+}
+
 function writeHead({ agent }: Caller, request: CallRequest, options: CallOptions): KeyedHead {
   const { skill, chooser, credential, checked } = request;
   const { trace, parentSpan = '' } = startSpan(request.traceparent);
+  const awaiting = options.isSubmitted ? undefined : options.within?.journal.init;
   return {
     skill,
     chooser,
@@ -194,6 +201,7 @@ function writeHead({ agent }: Caller, request: CallRequest, options: CallOptions
     tracestate: request.tracestate,
     parentSpan,
     held: options.isSubmitted ? [] : (options.held ?? []),
+    calledBy: awaiting && { queue: awaiting.link.name!, id: awaiting.task.id },
     name: agent.name,
     mayWait: options.mayWait || undefined,
     checked: checked ? undefined : false,

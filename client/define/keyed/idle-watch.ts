@@ -65,10 +65,10 @@ export class IdleWatch {
   }
 
   #check(): void {
-    const { isDurable, init } = this.#journal;
+    const { writer, init } = this.#journal;
     const leaves = this.#listLeaves();
     const waits = leaves.flatMap(({ wait }) => wait ?? []);
-    const isIdle = isDurable && waits.length > 0 && waits.length === leaves.length;
+    const isIdle = writer.isDurable && waits.length > 0 && waits.length === leaves.length;
     const terms = { ...joinWaits(waits), pausesDeadline: isIdle && init.mayWait };
     const holds = this.mayHold && !init.isDraining() && waits.some(({ isForTool }) => isForTool);
 
@@ -83,7 +83,7 @@ export class IdleWatch {
     holders.add(this);
     if (mayWait) task.dropTimeout();
 
-    Promise.all([this.#journal.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
+    Promise.all([this.#journal.writer.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
       if (this.#isClosed || task.signal.aborted) return;
       hint(
         `A handler starts again after a tool’s approval, unless its node and the keepers run release 0.8.0: ${error}`,
@@ -107,7 +107,8 @@ export class IdleWatch {
   }
 
   #restartDeadline(): number {
-    return Date.now() + (this.#journal.init.task.leftMs ?? Infinity);
+    const { task, root } = this.#journal.init;
+    return Date.now() + (root === undefined ? (task.leftMs ?? Infinity) : queueLimits.undoMs);
   }
 }
 

@@ -1,74 +1,109 @@
-/**
- * The steps of one attempt at a call with a key. A step's id is a hash of its name, its input and the number of equal
- * steps before it. So parallel steps may begin in any order, and other code never gets this step's result.
- */
-import { AmpError, type ErrorCode, errorTable } from '../../../protocol/errors.ts';
-import { queueLimits } from '../../../protocol/queue/requests.ts';
-import { CallRefusal } from '../../calls/index.ts';
+/** The steps of one attempt at a call with a key: replays those that are recorded, and runs and records the others. */
+import { type StepNote, undoMarks } from '../../../protocol/calls/index.ts';
+import { CallRefusal, type Place } from '../../calls/index.ts';
 import type { Agent, AgentKey } from '../../connection/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
 import type { KeyedTask, QueueLink, SuspendTerms } from '../../queue/index.ts';
+import type { ErrorClass, SkillInit, StepInit } from '../types.ts';
 import { IdleWatch, type Wait } from './idle-watch.ts';
-import { deriveId, fromText, isUnsupported, toText } from './texts.ts';
+import { type NoteFields, RecordWriter } from './record-writer.ts';
+import type { RecordedSteps } from './recorded-steps.ts';
+import { describeFailure, type Failure, messageOf, rebuildError } from './step-errors.ts';
+import { StepOrder } from './step-order.ts';
+import { deriveId, fromText, toText } from './texts.ts';
+
+export interface StepRequest<Value> extends StepInit<Value> {
+  readonly parent: Step | undefined;
+  /** Identifies the step, together with `input`. */
+  readonly name: string;
+  /** Compared instead of `input`, which then only gives the id. */
+  readonly canonicalInput?: unknown;
+  /** How the history shows it. */
+  readonly note: Pick<StepNote, 'kind' | 'name' | 'undoes'>;
+  summarize?(value: Value): string | undefined;
+  /** Gets a recorded result before its turn. */
+  onReplay?(value: Value): Promise<void>;
+}
 
 export interface Step {
   readonly id: string;
   readonly parent: Step | undefined;
+  readonly note: NoteFields;
   /** Set while the step only waits, and needs no worker. */
   wait?: Wait | undefined;
-  /** Set for a step whose result is not to be stored. */
-  isUnrecorded?: boolean;
   /** Its record is sent only together with a later one. */
   isDeferred?: boolean;
+  hasStartRecord: boolean;
+}
+
+export interface Undoable {
+  readonly step: Step;
+  readonly undo: NonNullable<StepInit['undo']>;
+  /** Settles when the step's function has ended. */
+  running?: Promise<unknown>;
+  /** The step's record, unless it is unknown whether it took effect. */
+  outcome?: { readonly text: string; readonly order: number; readonly hasFailed: boolean };
 }
 
 export interface JournalInit {
+  readonly agent: Agent;
   readonly link: QueueLink;
+  readonly task: KeyedTask;
+  readonly skill: SkillInit;
+  readonly version: string | undefined;
+  readonly stateKey: AgentKey | undefined;
+  readonly recorded: RecordedSteps;
   /** The attempts that wait on this worker. They are suspended when it drains. */
   readonly holders: Set<IdleWatch>;
   readonly isDraining: () => boolean;
-  readonly agent: Agent;
-  readonly task: KeyedTask;
-  readonly stateKey: AgentKey | undefined;
-  /** The texts of the recorded steps by id. */
-  readonly records: ReadonlyMap<string, string>;
   /** The call has no fixed deadline. */
   readonly mayWait: boolean;
   /** The failures of a version on trial must not bind the replica that takes over. */
   readonly isOnTrial: boolean;
+  /** The call has ended. Its handler runs only to declare the `undo` of its recorded steps. */
+  readonly isReplayOnly: boolean;
+  /** The parent of all steps in the journal of an undo. */
+  readonly root?: string;
   readonly hint: (line: string) => void;
 }
 
-interface Failure {
-  readonly name: string;
-  readonly message: string;
-  readonly code?: ErrorCode | undefined;
-  readonly what?: string | undefined;
-}
-
-/** Ends the attempt of a handler that only waits. */
+/** Ends the attempt of a handler that only waits, or that has taken another path. */
 export class Suspension extends CallRefusal {
   terms: SuspendTerms = {};
 }
 
+/** A wrong guess stops a strict call, but costs any other only a warning. */
+const stallMs = { strict: 10_000, warn: 1_000 } as const;
+/** A stopped call is tried again after this time, because only a replica knows whether its code fits. */
+const stoppedMs = 30_000;
+
+const describeStep = ({ kind, name }: Pick<StepNote, 'kind' | 'name'>) =>
+  `${kind} "${maskSecrets(name).slice(0, 60).toWellFormed()}"`;
+
 export class Journal {
   readonly init: JournalInit;
-  readonly #counts = new Map<string, number>();
   readonly idle: IdleWatch;
-  readonly #deferred: (readonly [id: string, text: string])[] = [];
+  readonly writer: RecordWriter;
+  readonly undoables = new Map<string, Undoable>();
+  readonly #orders = new Map<string | undefined, StepOrder>();
   readonly #onSuspended = new Set<(suspension: Suspension) => void>();
-  #recordCount: number;
-  #isClosed = false;
+  readonly #isStrict: boolean;
   #suspension: Suspension | undefined;
+  /** The steps that began while recorded ones were still to come. */
+  readonly #unexpected: NoteFields[] = [];
+  #hasWarned = false;
+  /** Aborts when no further step may begin. */
+  readonly signal: AbortSignal;
   /** The number of steps that this attempt has begun. */
   position = 0;
-  /** False once a step could not be recorded. The call then keeps its worker while it waits. */
-  isDurable = true;
 
   constructor(init: JournalInit) {
     this.init = init;
+    this.signal = init.root === undefined ? init.task.halted : init.task.signal;
     this.idle = new IdleWatch(this);
-    this.#recordCount = init.records.size;
+    this.writer = new RecordWriter(init);
+    this.#isStrict = init.skill.replay === 'strict' && init.root === undefined;
+    if (this.#isStrict) this.idle.release();
   }
 
   /** Whether the attempt has ended without ending the call, so that another attempt will need the calls that it made. */
@@ -86,39 +121,36 @@ export class Journal {
   /** @throws Suspension if the attempt is suspended before the work ends */
   unlessSuspended<Value>(work: Promise<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
+      if (this.#suspension !== undefined) reject(this.#suspension);
       void work.then(resolve, reject).then(this.onSuspended(reject));
     });
   }
 
-  /** Returns or throws what was recorded for this step. Otherwise runs it, and waits until its outcome is recorded. */
-  async run<Value>(
-    parent: Step | undefined,
-    name: string,
-    input: unknown,
-    act: (step: Step) => Promise<Value>,
-  ): Promise<Value> {
-    const described = await toText(`The input of ${name}`, input);
-    const firstId = deriveId(parent?.id ?? this.init.task.id, name, described);
-    const count = this.#counts.get(firstId) ?? 0;
-    this.#counts.set(firstId, count + 1);
-    this.position += 1;
-
-    const step: Step = { id: count === 0 ? firstId : deriveId(firstId, count), parent };
-    const recorded = this.init.records.get(step.id);
-    return this.track(step, () =>
-      recorded === undefined ? this.#perform(step, name, act) : this.read<Value>(recorded),
-    );
+  /** Adapts a worker's `freeDuring` to the waits of a suspended handler, which never end. */
+  freeing(freeDuring: Place['freeDuring']): Place['freeDuring'] {
+    return (wait) => {
+      const waiting = wait();
+      void freeDuring(() => Promise.allSettled([this.unlessSuspended(waiting)]));
+      return waiting;
+    };
   }
 
-  /** Counts the step as running. After a suspension the promise never settles, so no `catch` or `finally` block acts. */
-  async track<Value>(step: Step, act: () => Promise<Value>): Promise<Value> {
+  /**
+   * Returns or throws what was recorded for this step. Otherwise runs it, and waits until its outcome is recorded.
+   * After a suspension the promise never settles, so no `catch` or `finally` block acts.
+   */
+  async run<Value>(request: StepRequest<Value>, act: (step: Step) => Promise<Value>): Promise<Value> {
+    const step = await this.#open(request);
     if (this.#suspension !== undefined) await never();
-    this.init.task.signal.throwIfAborted();
+    this.#refuseIfHalted(step);
     this.idle.running.add(step);
     this.idle.notice();
 
     try {
-      return await act();
+      const text = this.init.recorded.texts.get(step.id);
+      return await (text === undefined
+        ? this.#perform(step, request, act)
+        : this.#replay(step, request, text));
     } finally {
       this.idle.running.delete(step);
       if (this.#suspension !== undefined) await never();
@@ -126,99 +158,256 @@ export class Journal {
     }
   }
 
+  /** Stores a value of the library's own with the next record. It is no step of the handler. */
+  async remember<Value>(name: string, compute: () => Promise<Value>): Promise<Value> {
+    const id = deriveId(this.init.task.id, name, '{}');
+    const text = this.init.recorded.texts.get(id);
+    if (text !== undefined) return this.read(text);
+
+    const value = await compute();
+    this.writer.add(id, await toText(name, value));
+    return value;
+  }
+
   /** Marks a running step as waiting. The attempt is suspended as soon as all its steps wait. */
   wait(step: Step, wait: Wait): void {
     step.wait = wait;
+    this.addStart(step);
     this.idle.notice(true);
   }
 
-  async read<Value>(text: string): Promise<Value> {
+  /** Notes that the step and those around it have begun, so that later attempts must take them too. */
+  addStart(step: Step, text = '{}'): void {
+    if (step.hasStartRecord) return;
+    if (step.parent !== undefined) this.addStart(step.parent);
+    step.hasStartRecord = true;
+    this.writer.add(deriveId(step.id, 'start'), text, { ...step.note, begins: step.id });
+  }
+
+  /** The order of the steps inside `parent`, or of the handler's own. */
+  orderIn(parent: Step | undefined): StepOrder {
+    const id = parent?.id ?? this.init.root;
+    const order =
+      this.#orders.get(id) ??
+      new StepOrder(this.init.recorded.listExpected(id), {
+        stallMs: stallMs[this.#isStrict ? 'strict' : 'warn'],
+        onStall: (missing) => this.#mayContinueWithout(missing),
+      });
+    this.#orders.set(id, order);
+    return order;
+  }
+
+  async read<Value>(text: string, errors?: readonly ErrorClass[]): Promise<Value> {
     const { value, failure } = await fromText<{ failure?: Failure }>(this.init.agent, text);
     if (failure === undefined) return value as Value;
-
-    const { name, message, code, what = '' } = failure;
-    const isOwn = code !== undefined && Object.hasOwn(errorTable, code);
-    throw Object.assign(isOwn ? new AmpError(code, what, Object(value)) : new Error(), { name, message });
+    throw rebuildError(failure, value, this.#listErrors(errors));
   }
 
-  async record(id: string, text: string): Promise<void> {
-    this.#deferred.push([id, text]);
-    await this.flush();
+  describeFailure(error: unknown, errors?: readonly ErrorClass[]): Promise<string> {
+    return describeFailure(error, this.#listErrors(errors));
   }
 
-  async flush(): Promise<void> {
-    const records = this.#deferred.splice(0);
-    if (this.#isClosed || !this.isDurable) return;
+  /** Call it when the handler has ended. @throws Suspension if a strict one has left out a recorded step */
+  async checkPath(): Promise<void> {
+    if (this.init.recorded.notes.size === 0 || this.signal.aborted) return;
 
-    this.#recordCount += records.length;
-    if (this.#recordCount > queueLimits.stepsMax)
-      return this.stopRecording(`a call records at most ${queueLimits.stepsMax}`);
+    const own = this.orderIn(undefined);
+    if (this.#isStrict) return this.unlessSuspended(own.awaitReplay());
+    if (this.#suspension !== undefined && this.#unexpected.length === 0) return;
 
-    try {
-      await Promise.all(records.map(([id, text]) => this.init.task.record(id, text)));
-    } catch (error) {
-      if (!isUnsupported(error)) throw error;
-      this.stopRecording('the keepers and this agent’s node need release 0.7.0');
+    for (const { unreached } of this.#orders.values()) {
+      const [missing] = unreached.values();
+      if (missing !== undefined) this.#warnOfPath(missing);
     }
+    await this.writer.flush();
   }
 
-  stopRecording(why: string): void {
-    this.isDurable = false;
-    this.init.hint(
-      `Steps of ${this.init.agent.name} are not recorded, and may repeat after a crash: ${why}.`,
-    );
+  suspend(terms: SuspendTerms): void {
+    this.#suspension ??= Object.assign(new Suspension('unknown', 'the call is suspended'), { terms });
+    for (const listener of this.#onSuspended) listener(this.#suspension);
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.writer.isClosed = true;
     this.idle.close();
   }
 
-  async #perform<Value>(step: Step, name: string, act: (step: Step) => Promise<Value>): Promise<Value> {
+  async #open<Value>({ parent, name, input, canonicalInput, note, undo }: StepRequest<Value>): Promise<Step> {
+    const { recorded, root, task } = this.init;
+    const { id, match } = await recorded.identify(parent?.id ?? root ?? task.id, name, input, canonicalInput);
+    const order = this.orderIn(parent);
+    const isKnown = recorded.notes.has(id);
+    const step: Step = {
+      id,
+      parent,
+      hasStartRecord: isKnown,
+      note: {
+        ...note,
+        parent: parent?.id ?? root,
+        match: match === id ? undefined : match,
+        after: order.delivered,
+        leadMs: Date.now() - order.deliveredAtMs || undefined,
+        hasUndo: undo && true,
+      },
+    };
+
+    this.position += 1;
+    order.reach(id);
+    if (undo !== undefined && (isKnown || recorded.texts.has(id))) this.#addUndo(step, undo);
+    return step;
+  }
+
+  async #replay<Value>(step: Step, { errors, onReplay }: StepRequest<Value>, text: string): Promise<Value> {
+    const { order = 0, error } = this.init.recorded.notes.get(step.id) ?? {};
+    const undoable = this.undoables.get(step.id);
+    if (undoable !== undefined)
+      undoable.outcome = { text, order, hasFailed: error !== undefined || text.startsWith('{"failure"') };
+
+    try {
+      const value = await this.read<Value>(text, errors);
+      await onReplay?.(value);
+      return value;
+    } finally {
+      await this.orderIn(step.parent).awaitTurn(order);
+    }
+  }
+
+  async #perform<Value>(
+    step: Step,
+    request: StepRequest<Value>,
+    act: (step: Step) => Promise<Value>,
+  ): Promise<Value> {
+    if (this.init.isReplayOnly) await never();
+
+    const order = this.orderIn(step.parent);
+    if (order.unreached.size > 0 && !step.hasStartRecord) {
+      this.#unexpected.push(step.note);
+      // It may be a parallel step that was in flight. That is certain once the handler has taken all recorded ones.
+      if (this.#isStrict) await order.awaitReplay();
+      if (this.#suspension !== undefined) await never();
+      this.signal.throwIfAborted();
+    }
+    if (request.undo === undefined) return this.#act(step, request, act);
+
+    this.addStart(step);
+    this.#addUndo(step, request.undo);
+    await this.writer.flush();
+    this.signal.throwIfAborted();
+    const running = this.#act(step, request, act);
+    this.undoables.get(step.id)!.running = running;
+    return running;
+  }
+
+  async #act<Value>(
+    step: Step,
+    request: StepRequest<Value>,
+    act: (step: Step) => Promise<Value>,
+  ): Promise<Value> {
     let value: Value;
     let text: string;
 
     try {
       value = await act(step);
-      text = await toText(`The result of ${name}`, value);
+      text = await toText(`The result of ${request.name}`, value);
     } catch (error) {
       step.isDeferred ||= this.init.isOnTrial;
-      await this.#save(step, await describeFailure(error));
+      step.note.error = messageOf(error);
+      // A step that was aborted may have taken effect.
+      if (!this.signal.aborted) await this.#save(step, await this.describeFailure(error, request.errors));
       throw error;
     }
 
+    step.note.summary = request.summarize?.(value);
     await this.#save(step, text);
     return value;
   }
 
   async #save(step: Step, text: string): Promise<void> {
     step.wait = undefined;
-    if (step.isUnrecorded || this.#suspension !== undefined || this.init.task.signal.aborted) return;
-    if (step.isDeferred) this.#deferred.push([step.id, text]);
-    else await this.record(step.id, text);
+    if (this.#suspension !== undefined || this.init.task.signal.aborted) return;
+    if (step.parent !== undefined) this.addStart(step.parent);
+
+    const order = this.writer.add(step.id, text, step.note);
+    const undoable = this.undoables.get(step.id);
+    if (undoable !== undefined) undoable.outcome = { text, order, hasFailed: step.note.error !== undefined };
+
+    this.orderIn(step.parent).append(order);
+    try {
+      if (!step.isDeferred) await this.writer.flush();
+    } finally {
+      await this.orderIn(step.parent).awaitTurn(order);
+    }
   }
 
-  suspend(terms: SuspendTerms): void {
-    this.#suspension = Object.assign(new Suspension('unknown', 'the call is suspended'), { terms });
-    for (const listener of this.#onSuspended) listener(this.#suspension);
+  /** The first one tells the leader not to end the call without asking a worker. */
+  #addUndo<Value>(step: Step, undo: NonNullable<StepInit<Value>['undo']>): void {
+    const { task, recorded } = this.init;
+    const isFirst = this.undoables.size === 0 && !recorded.texts.has(undoMarks.wanted);
+    this.undoables.set(step.id, { step, undo: undo as Undoable['undo'] });
+    task.dropTimeout();
+    if (!isFirst) return;
+
+    this.writer.add(undoMarks.wanted, '{}');
+    if (!task.hasHistory)
+      this.writer.warn(
+        'cannot undo its steps after a cancellation or its deadline, because the keepers’ leader needs release 0.8.0',
+      );
+  }
+
+  #refuseIfHalted({ note }: Step): void {
+    if (!this.signal.aborted) return;
+    if (!this.willResume && note.kind === 'step')
+      this.init.hint(
+        `The ${describeStep(note)} did not run, because its call has ended. To reverse an earlier step, give that one an \`undo\`.`,
+      );
+    throw this.signal.reason;
+  }
+
+  #mayContinueWithout(missing: StepNote): boolean {
+    const { isReplayOnly, agent, skill, mayWait } = this.init;
+    if (isReplayOnly || this.signal.aborted) return true;
+    if (!this.#isStrict) {
+      this.#warnOfPath(missing);
+      return true;
+    }
+    if (this.writer.isClosed) return false;
+
+    const problem = this.#describePath(missing);
+    this.writer.warn(`has stopped, because ${problem}. It continues after a rollback`);
+    agent.work.begin('skill', skill.name).fail(Object.assign(new Error(problem), { code: 'AMP-1432' }));
+    this.suspend({
+      delayMs: stoppedMs,
+      pausesDeadline: mayWait,
+      problem: this.init.task.hasHistory && problem,
+    });
+    return false;
+  }
+
+  #warnOfPath(missing: StepNote): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.writer.warn(
+      `took another path and may act twice: ${this.#describePath(missing)}. \`replay: 'strict'\` stops such a call`,
+    );
+  }
+
+  #describePath(missing: StepNote): string {
+    const recorded = `${describeStep(missing)}${missing.version ? ` of version ${missing.version}` : ''}`;
+    const isChanged = this.#unexpected.some(
+      ({ kind, name }) => kind === missing.kind && name === missing.name,
+    );
+    const [instead] = this.#unexpected;
+
+    if (isChanged) return `its ${recorded} now has another input`;
+    return instead ? `it began ${describeStep(instead)} instead of ${recorded}` : `it left out ${recorded}`;
+  }
+
+  #listErrors(own: readonly ErrorClass[] = []): readonly ErrorClass[] {
+    return [...own, ...(this.init.skill.errors ?? [])];
   }
 }
 
 /** Each caller gets its own promise, so that the abandoned handler can be collected. */
 function never(): Promise<never> {
   return Promise.withResolvers<never>().promise;
-}
-
-export function describeFailure(error: unknown): Promise<string> {
-  const { name = 'Error', message = error } = Object(error);
-  const own = error instanceof AmpError ? error : undefined;
-  const failure: Failure = {
-    name: String(name === 'Error' && error instanceof Error ? error.constructor.name : name),
-    message: maskSecrets(String(message)),
-    code: own?.code,
-    what: own && maskSecrets(own.what),
-  };
-
-  // Facts that cannot be stored must not hide the error.
-  return toText('', own?.facts, { failure }).catch(() => toText('', undefined, { failure }));
 }

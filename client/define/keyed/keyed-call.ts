@@ -110,7 +110,8 @@ export class KeyedCall {
       if (followed.wait === undefined || followed.wait.fencing <= waited) continue;
 
       waited = followed.wait.fencing;
-      await onWaiting?.({ approvals: followed.wait.approvals }, followed.wait.keepsWorker === true);
+      const { approvals, problem, keepsWorker = false } = followed.wait;
+      await onWaiting?.({ approvals, ...(problem && { problem }) }, keepsWorker);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Runs one attempt at a call with a key: loads its state and steps, runs the handler, and ends or suspends the call. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import type { KeyedHead } from '../../../protocol/calls/index.ts';
+import { type KeyedHead, undoMarks } from '../../../protocol/calls/index.ts';
 import type { TaskPayload } from '../../../protocol/queue/requests.ts';
 import { hasSteps } from '../../../protocol/queue/task-record.ts';
 import { CallRefusal, describeError, type Place, ReportedError } from '../../calls/index.ts';
@@ -10,12 +10,15 @@ import { fail } from '../options.ts';
 import { isFailure, type SkillRunner, workDefaults } from '../run-skill.ts';
 import { Journal, type JournalInit, Suspension } from './journal.ts';
 import { LiveWriter } from './live-items.ts';
+import { RecordedSteps } from './recorded-steps.ts';
 import { NewerState, readState, writeState } from './stored-state.ts';
 import { fromText, isUnsupported, toText } from './texts.ts';
+import { undoSteps } from './undo-steps.ts';
 
 export interface KeyedRunnerInit {
   /** Required if a skill has state. */
   readonly stateKey: AgentKey | undefined;
+  readonly version?: string | undefined;
   readonly note: (line: string) => void;
   readonly hint: (line: string) => void;
   readonly isOnTrial?: (() => boolean) | undefined;
@@ -39,49 +42,92 @@ export function createKeyedRunner(
   { agent, link, runners, freeDuring, holders, isDraining }: KeyedRunnerParts,
   init: KeyedRunnerInit,
 ) {
-  const { stateKey, note, hint } = init;
+  const { stateKey, version, note, hint } = init;
   const passedOn = new Map<string, { readonly reply: string; readonly untilAt: number }>();
 
   async function take(task: KeyedTask): Promise<string> {
     const passed = passedOn.get(task.id);
+    if (passed !== undefined && Date.now() < passed.untilAt) return task.giveBack(givenBackMs);
     // Another replica that has taken the call may have suspended it since.
-    if (passed !== undefined && Date.now() < passed.untilAt + passOnMs)
-      return Date.now() < passed.untilAt ? task.giveBack(givenBackMs) : passed.reply;
+    const failed = passed && Date.now() < passed.untilAt + passOnMs ? passed.reply : undefined;
+    passedOn.delete(task.id);
 
     const call = await fromText<KeyedHead>(agent, task.value);
     const runner = runners.find(({ skill }) => skill.name === call.skill) ?? task.giveBack(givenBackMs);
     const records = hasSteps({ progress: task.lastProgress }) ? await loadSteps(task) : new Map();
-    const isOnTrial = init.isOnTrial?.() === true;
+    if (failed !== undefined && !records.has(undoMarks.wanted)) return failed;
+
+    const halted = records.get(undoMarks.begun);
+    const ending: string | undefined = halted ? JSON.parse(halted).value : task.isUndoing ? '{}' : failed;
     const journal = new Journal({
-      link,
-      holders,
-      isDraining,
       agent,
+      link,
       task,
       stateKey,
-      records,
+      version,
+      holders,
+      isDraining,
       hint,
-      isOnTrial,
+      skill: runner.skill,
+      recorded: new RecordedSteps(records),
+      isOnTrial: init.isOnTrial?.() === true,
+      isReplayOnly: ending !== undefined,
       mayWait: call.mayWait === true,
     });
-    const live = runner.skill.live && runner.skill.stream ? new LiveWriter(link, task, hint) : undefined;
     note(`← ${call.name} call ${call.skill} for ${task.key}`);
 
     try {
-      return await runHandler(runner, call, journal, live);
+      return await (ending === undefined
+        ? runForward(runner, call, journal)
+        : runBackward(runner, call, journal, ending));
+    } catch (error) {
+      if (!(error instanceof Suspension)) throw error;
+      await journal.writer.flush();
+      return task.suspend(error.terms);
+    } finally {
+      journal.close();
+    }
+  }
+
+  async function runForward(runner: SkillRunner, call: KeyedInput, journal: Journal): Promise<string> {
+    const { task, isOnTrial, skill, recorded } = journal.init;
+    const live = skill.live && skill.stream ? new LiveWriter(link, task, hint) : undefined;
+
+    try {
+      return await task.unlessHalted(runHandler(runner, call, journal, live));
     } catch (error) {
       if (task.signal.aborted) throw error;
       if (error instanceof CallRefusal && error.kind === 'overloaded') task.giveBack(givenBackMs);
 
       await live?.sending;
-      if (error instanceof Suspension) return await journal.flush().then(() => task.suspend(error.terms));
+      if (error instanceof Suspension || error instanceof ReportedError) await journal.checkPath();
+      if (error instanceof Suspension) throw error;
 
       const reply = await writeFailure(error);
-      const mayOthersSucceed = error instanceof NewerState || (isOnTrial && isFailure(error, runner.skill));
-      return mayOthersSucceed ? passOn(task, reply) : reply;
-    } finally {
-      journal.close();
+      const mayOthersSucceed = error instanceof NewerState || (isOnTrial && isFailure(error, skill));
+      if (mayOthersSucceed && !task.halted.aborted) return passOn(task, reply);
+      if (journal.undoables.size === 0 && !recorded.texts.has(undoMarks.wanted)) return reply;
+      // The next attempt declares the `undo` of the steps that this one has not replayed yet.
+      if (task.halted.aborted && journal.orderIn(undefined).unreached.size > 0) task.giveBack();
+
+      await undoSteps(journal, reply, { held: listHeld(call, journal), freeDuring });
+      return reply;
     }
+  }
+
+  /** Replays the handler up to its last recorded step, and then undoes its steps. */
+  async function runBackward(runner: SkillRunner, call: KeyedInput, journal: Journal, reply: string) {
+    const began = Promise.withResolvers<void>();
+    const [ended] = await Promise.allSettled([
+      Promise.race([began.promise, runHandler(runner, call, journal, undefined, began.resolve)]),
+    ]);
+    if (ended.status === 'rejected' && ended.reason.kind === 'overloaded')
+      journal.init.task.giveBack(givenBackMs);
+
+    await journal.orderIn(undefined).awaitReplay();
+    journal.suspend({});
+    await undoSteps(journal, reply, { held: listHeld(call, journal), freeDuring });
+    return reply;
   }
 
   async function runHandler(
@@ -89,9 +135,11 @@ export function createKeyedRunner(
     call: KeyedInput,
     journal: Journal,
     live: LiveWriter | undefined,
+    onBegin?: () => void,
   ) {
     const { task } = journal.init;
-    const { key = '', signal, attempt: fencing, leftMs = Infinity } = task;
+    const { signal } = journal;
+    const { key = '', attempt: fencing, leftMs = Infinity } = task;
     const declared = runner.skill.state!;
     const countFailure = (error: unknown): never => {
       if (!(error instanceof NewerState)) agent.work.begin('skill', call.skill).fail(error);
@@ -125,21 +173,20 @@ export function createKeyedRunner(
       tracestate: call.tracestate,
       emit: undefined,
       keyed: {
-        held: [...call.held, `${declared.name}/${key}`],
+        held: listHeld(call, journal),
+        onBegin,
         journal,
         onItem: live && ((item) => live.write(item)),
-        freeDuring(wait) {
-          // The waits of a suspended handler never end.
-          const waiting = wait();
-          void freeDuring(() => Promise.allSettled([journal.unlessSuspended(waiting)]));
-          return waiting;
-        },
+        freeDuring: journal.freeing(freeDuring),
       },
     });
+    if (journal.init.isReplayOnly) return '';
+    await journal.checkPath();
 
-    const reply = await toText(`The output of ${call.skill}`, output, { name: agent.name });
+    const reply = await toText(`The output of ${call.skill}`, output, { name: agent.name, version });
     const after = await writeState(declared, work.state).catch(countFailure);
     if (after !== before && runner.skill.readOnly) throw new Error('it is read-only, but changed its state');
+    signal.throwIfAborted();
     if (after !== before) task.state = after;
     return reply;
   }
@@ -165,7 +212,7 @@ export function createKeyedRunner(
   }
 
   function writeFailure(error: unknown): Promise<string> {
-    const head = { name: agent.name, error: describeError(error) };
+    const head = { name: agent.name, version, error: describeError(error) };
     // Data that cannot be sent must not hide the error.
     const data = error instanceof ReportedError ? error.data : undefined;
     return toText('', data, head).catch(() => toText('', undefined, head));
@@ -178,4 +225,8 @@ export function createKeyedRunner(
   }
 
   return take;
+}
+
+function listHeld({ held }: KeyedInput, { init }: Journal): readonly string[] {
+  return [...held, `${init.skill.state!.name}/${init.task.key}`];
 }

@@ -1,12 +1,23 @@
 /** The steps that an author wraps: a function, a stream, or the HTTP request of an LLM client. */
-import { type CallContext, runInContext } from '../call-context.ts';
+
+import { countOf } from '../../../protocol/count-of.ts';
+import { parseFrame } from '../../calls/index.ts';
+import { type CallContext, hasAmbientContext, runInContext } from '../call-context.ts';
 import { fail } from '../options.ts';
-import { pullItems } from '../pull-items.ts';
+import { pullItems, StreamLeft } from '../pull-items.ts';
 import type { StepInit, StepWork } from '../types.ts';
-import { describeFailure, type Journal, type Step } from './journal.ts';
+import type { Journal, Step, StepRequest } from './journal.ts';
+import { messageOf } from './step-errors.ts';
 import { toText } from './texts.ts';
 
 export type KeyedContext = CallContext & { readonly journal: Journal };
+
+interface RecordedItems {
+  readonly texts: readonly string[];
+  /** By the index of an item: the `order` of another step's outcome that came just before it. */
+  readonly after?: Readonly<Record<number, number>>;
+  readonly failure?: string;
+}
 
 /** For a stream that may never end. */
 const recordedItemsMax = 100_000;
@@ -25,28 +36,44 @@ export function runStep(
   context: KeyedContext,
   name: string,
   act: (step: StepWork) => unknown,
-  { input }: StepInit,
+  init: StepInit,
 ) {
-  const { journal, signal } = context;
+  const { journal, signal, step: parent } = context;
+  if (init.undo !== undefined && parent !== undefined)
+    fail(
+      'A step inside another step takes no `undo`, because later attempts skip it. Give it to the outer step.',
+    );
+  if (init.undo !== undefined && !hasAmbientContext) fail('`undo` does not work in a browser.');
 
-  return journal.run(context.step, `the step ${name}`, input, async (step) => {
-    const describe = async () => toText(`The result of the step ${name}`, await act({ id: step.id, signal }));
-    return journal.read(await inStep(context, step, describe).catch(describeFailure));
-  });
+  return journal.run(
+    { ...init, parent, name: `the step ${name}`, note: { kind: 'step', name } },
+    async (step) => {
+      const describe = async () =>
+        toText(`The result of the step ${name}`, await act({ id: step.id, signal }));
+      const text = await inStep(context, step, describe).catch((error) =>
+        journal.describeFailure(error, init.errors),
+      );
+      return journal.read(text, init.errors);
+    },
+  );
 }
 
 export function streamStep<Item>(
   context: KeyedContext,
   name: string,
   act: (step: StepWork) => AsyncIterable<Item> | Promise<AsyncIterable<Item>>,
-  { input }: StepInit,
+  { input, errors }: StepInit,
 ): AsyncGenerator<Item, void> {
   return pullItems<Item>((onItem, left) =>
-    recordItems(context, `the stream ${name}`, input, onItem, (step, { add }) =>
-      inStep(context, step, async () => {
-        const signal = AbortSignal.any([context.signal, left]);
-        for await (const item of await act({ id: step.id, signal })) await add(item);
-      }),
+    recordItems(
+      context,
+      { name: `the stream ${name}`, input, errors, note: { kind: 'step', name } },
+      onItem,
+      (step, { add }) =>
+        inStep(context, step, async () => {
+          const signal = AbortSignal.any([context.signal, left]);
+          for await (const item of await act({ id: step.id, signal })) await add(item);
+        }),
     ),
   );
 }
@@ -57,35 +84,75 @@ export function streamStep<Item>(
  */
 export async function recordItems<Item>(
   { journal, step: parent }: KeyedContext,
-  name: string,
-  input: unknown,
+  request: Pick<StepRequest<never>, 'name' | 'input' | 'note' | 'errors'>,
   onItem: (item: Item) => unknown,
   produce: (step: Step, items: { add(item: Item): Promise<void>; clear(): void }) => Promise<unknown>,
 ): Promise<void> {
-  let isReplayed = true;
+  const order = journal.orderIn(parent);
 
-  const { texts, failure } = await journal.run(parent, name, input, async (step) => {
-    const made: string[] = [];
-    isReplayed = false;
-
-    async function add(item: Item): Promise<void> {
-      if (made.length >= recordedItemsMax)
-        journal.stopRecording(`a stream has more than ${recordedItemsMax} items`);
-      else made.push(await toText(`An item of ${name}`, item));
-      await onItem(item);
+  async function onReplay({ texts, after = {} }: RecordedItems): Promise<void> {
+    for (const [index, text] of texts.entries()) {
+      await order.awaitDelivery(after[index] ?? 0);
+      await onItem(await journal.read<Item>(text));
     }
+  }
 
-    try {
-      await produce(step, { add, clear: () => void made.splice(0) });
-      return { texts: made, failure: undefined };
-    } catch (error) {
-      step.isDeferred = journal.init.isOnTrial;
-      return { texts: made, failure: await describeFailure(error) };
-    }
-  });
+  const summarize = ({ texts }: RecordedItems) => countOf(texts.length, 'item');
+  const { failure } = await journal.run<RecordedItems>(
+    { ...request, parent, onReplay, summarize },
+    async (step) => {
+      const texts: string[] = [];
+      const after: Record<number, number> = {};
+      let { delivered } = order;
+      // The steps that its reader takes depend on it.
+      journal.addStart(step);
 
-  if (isReplayed) for (const text of texts) await onItem(await journal.read<Item>(text));
-  if (failure !== undefined) await journal.read(failure);
+      async function add(item: Item): Promise<void> {
+        if (order.delivered !== delivered) after[texts.length] = order.delivered;
+        delivered = order.delivered;
+
+        if (texts.length >= recordedItemsMax)
+          journal.writer.stop(`a stream has more than ${recordedItemsMax} items`);
+        else texts.push(await toText(`An item of ${request.name}`, item));
+        await onItem(item);
+      }
+
+      try {
+        await produce(step, { add, clear: () => void texts.splice(0) });
+        return { texts, after };
+      } catch (error) {
+        step.isDeferred = journal.init.isOnTrial;
+        if (!isLeft(error)) step.note.error = messageOf(error);
+        return { texts, after, failure: await journal.describeFailure(error, request.errors) };
+      }
+    },
+  );
+
+  if (failure !== undefined) await journal.read(failure, request.errors);
+}
+
+/** Whether the reader has ended the stream. */
+const isLeft = (error: unknown) => error instanceof StreamLeft || Object(error).name === 'AbortError';
+
+/** A form's parts stand for its body, because their boundary is random. JSON stands for itself in any order of keys. */
+async function describeRequest(
+  request: Request,
+): Promise<Pick<StepRequest<never>, 'input' | 'canonicalInput'>> {
+  const { method, url, headers } = request;
+  const type = headers.get('content-type') ?? '';
+  if (type.startsWith('multipart/form-data')) {
+    const [form] = await Promise.allSettled([request.clone().formData()]);
+    if (form.status === 'fulfilled') return { input: [method, url, [...form.value]] };
+  }
+
+  const bytes = new Uint8Array(await request.clone().arrayBuffer());
+  const [json] = type.includes('json')
+    ? await Promise.allSettled([request.clone().text().then(parseFrame)])
+    : [];
+  return {
+    input: [method, url, bytes],
+    canonicalInput: json?.status === 'fulfilled' ? [method, url, json.value] : undefined,
+  };
 }
 
 /** The method, the URL and the body identify the step. The request's headers hold secrets, and are not recorded. */
@@ -94,7 +161,9 @@ export async function fetchAsStep(
   ...given: Parameters<typeof fetch>
 ): Promise<Response> {
   const request = new Request(...given);
-  const input = [request.method, request.url, new Uint8Array(await request.clone().arrayBuffer())];
+  // A path or a query may hold a token.
+  const note = { kind: 'fetch', name: `${request.method} ${new URL(request.url).origin}` };
+  const described = { name: 'fetch', note, ...(await describeRequest(request)) };
   const head = Promise.withResolvers<ResponseInit>();
   const left = new AbortController();
   let sink!: ReadableStreamDefaultController<Uint8Array>;
@@ -124,7 +193,7 @@ export async function fetchAsStep(
   }
 
   // The body is read even if the handler ignores it, because only a whole response is recorded.
-  const recorded = recordItems(context, 'fetch', input, onPart, async (step, { add }) => {
+  const recorded = recordItems(context, described, onPart, async (step, { add }) => {
     if (!request.headers.has('idempotency-key')) request.headers.set('idempotency-key', step.id);
     const response = await fetch(request, {
       signal: AbortSignal.any([request.signal, context.signal, left.signal]),
@@ -150,6 +219,6 @@ export async function fetchAsStep(
 }
 
 /** Steps inside a step get ids of their own, since they do not run again once the outer one is recorded. */
-function inStep<Value>(context: CallContext, step: Step, act: () => Value): Value {
+export function inStep<Value>(context: CallContext, step: Step, act: () => Value): Value {
   return runInContext(Object.create(context, { step: { value: step } }), act);
 }

@@ -4,18 +4,21 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
+import type { CallContext } from '../call-context.ts';
 import { fail } from '../options.ts';
 import type { Journal, Step } from './journal.ts';
 import { deriveId } from './texts.ts';
 
 export type Question = Omit<AskedApproval, 'id'>;
 
-/** Repeating a shorter sleep costs less than recording it. */
+/** The start of a shorter sleep is not recorded, and its duration may differ between attempts. */
 const recordedMsMin = 1_000;
 /** A suspended handler runs again from its start, which a sleep within a usual deadline does not justify. */
 const suspendedMsMin = { withoutDeadline: 60_000, withDeadline: 3_600_000 } as const;
 /** An upgrade may change a wait. One that changes in each attempt would never end. */
 const changesMax = 3;
+/** The record of a wait's start is shorter than this. */
+const startLengthMax = 4_096;
 
 const unanswered: PersonAnswer = { verdict: 'deny', reason: 'nobody answered in time' };
 
@@ -26,52 +29,83 @@ export const describeDenial = ({ reason }: PersonAnswer) =>
   `a person denied it${reason ? `: ${reason}` : ''}`;
 
 export function sleepDurably(journal: Journal, parent: Step | undefined, ms: number, signal: AbortSignal) {
-  if (ms < recordedMsMin || ms === Infinity)
-    return journal.track({ id: '', parent }, () => sleep(ms, signal));
+  const isTimed = ms >= recordedMsMin && ms < Infinity;
+  const request = {
+    parent,
+    name: 'sleep',
+    input: isTimed ? ms : undefined,
+    note: { kind: 'sleep', name: `${ms} ms` },
+  };
 
-  return journal.run(parent, 'sleep', ms, async (step) => {
-    step.isUnrecorded = true;
+  return journal.run(request, async (step) => {
+    await (isTimed ? sleepFromStart(step) : sleep(ms, signal));
+    // Only the winner of a race must be stored before the handler acts.
+    step.isDeferred = journal.idle.running.size === 1;
+  });
+
+  async function sleepFromStart(step: Step): Promise<void> {
     const isLong = ms >= suspendedMsMin[journal.init.mayWait ? 'withoutDeadline' : 'withDeadline'];
     const untilAt = (await recordStart(journal, step, isLong)) + ms;
-    if (untilAt <= Date.now()) return;
+    if (untilAt <= Date.now()) return journal.orderIn(parent).awaitOverdue(untilAt);
 
     if (isLong && untilAt - Date.now() > recordedMsMin) journal.wait(step, { untilAt });
     await sleep(untilAt - Date.now(), signal, (wake) => journal.onSuspended(wake));
-  });
+  }
 }
 
-/** @param subject identifies the approval. Unlike the question, it must not name the replica. */
+export interface AskInit {
+  /** Identifies the approval. Unlike the question, it must not name the replica. */
+  readonly subject?: unknown;
+  readonly isForTool?: boolean;
+  readonly place?: CallContext['place'] | undefined;
+}
+
 export function askDurably(
   journal: Journal,
   parent: Step | undefined,
   asked: Question,
-  subject: unknown = [asked.question, asked.options ?? null, asked.opinions ?? null],
-  isForTool = false,
+  init: AskInit,
 ): Promise<PersonAnswer> {
-  const { agent, records, task } = journal.init;
+  const {
+    subject = [asked.question, asked.options ?? null, asked.opinions ?? null],
+    isForTool,
+    place,
+  } = init;
+  const { signal } = journal;
+  const request = {
+    parent,
+    name: 'approval',
+    input: subject,
+    note: { kind: 'approval', name: asked.question },
+  };
+  return journal.run(request, (step) => place?.freeDuring(() => ask(step)) ?? ask(step));
 
-  return journal.run(parent, 'approval', subject, async (step) => {
+  async function ask(step: Step): Promise<PersonAnswer> {
     const id = deriveId(step.id, 'answer');
-    const answer = records.get(id);
-    if (answer !== undefined) return journal.read<PersonAnswer>(answer);
-
-    const untilAt = (await recordStart(journal, step, true)) + (asked.timeoutMs ?? Infinity);
-    if (untilAt <= Date.now()) return unanswered;
-    if (!journal.isDurable) return askAtNode(agent, asked, task.signal);
+    const text = journal.init.recorded.texts.get(id);
+    const answer = text === undefined ? undefined : await journal.read<PersonAnswer & { at?: number }>(text);
+    const untilAt = answer
+      ? (answer.at ?? 0)
+      : (await recordStart(journal, step, true)) + (asked.timeoutMs ?? Infinity);
+    if (answer !== undefined || untilAt <= Date.now()) {
+      await journal.orderIn(parent).awaitOverdue(untilAt);
+      return answer ?? unanswered;
+    }
+    if (!journal.writer.isDurable) return askAtNode(journal.init.agent, asked, signal);
 
     const timeoutMs = asked.timeoutMs && Math.min(asked.timeoutMs, queueLimits.delayMsMax);
     journal.wait(step, { untilAt, approval: { ...asked, id, timeoutMs }, isForTool });
     if (isForTool && journal.idle.mayHold) {
-      const given = await waitFor<string | undefined>({ signal: task.signal }, (resolve, reject) => {
+      const given = await waitFor<string | undefined>({ signal }, (resolve, reject) => {
         journal.idle.awaitAnswer(id).then(resolve, reject);
         return [journal.onSuspended(reject)];
       });
       if (given !== undefined) return journal.read<PersonAnswer>(given);
     }
 
-    await sleep(untilAt - Date.now(), task.signal, (wake) => journal.onSuspended(wake));
+    await sleep(untilAt - Date.now(), signal, (wake) => journal.onSuspended(wake));
     return unanswered;
-  });
+  }
 }
 
 /** Asks in the approval queue of the agent's node, and waits in memory. */
@@ -92,18 +126,22 @@ export async function askAtNode(agent: Agent, asked: Question, signal: AbortSign
 
 /** Returns when the first attempt reached this wait. */
 async function recordStart(journal: Journal, step: Step, maySuspend: boolean): Promise<number> {
-  const { records } = journal.init;
+  const records = journal.init.recorded.texts;
   const id = deriveId(step.id, 'start');
   const known = records.get(id);
   if (known !== undefined) return journal.read<number>(known);
 
-  const head = `{"place":"${step.parent?.id ?? ''} ${journal.position}",`;
-  if (maySuspend && [...records.values()].filter((text) => text.startsWith(head)).length >= changesMax)
+  const head = `"place":"${step.parent?.id ?? ''} ${journal.position}",`;
+  if (
+    maySuspend &&
+    [...records.values()].filter((text) => text.slice(0, startLengthMax).includes(head)).length >= changesMax
+  )
     fail(
       'A sleep or an approval differs each time that the handler runs. Compute its time or text in `self.step`.',
     );
 
   const atMs = Date.now();
-  await journal.record(id, `${head}"value":${atMs}}`);
+  journal.addStart(step, `{${head}"value":${atMs}}`);
+  await journal.writer.flush();
   return atMs;
 }

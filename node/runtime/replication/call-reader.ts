@@ -108,6 +108,7 @@ export function createCallReader(
       agent,
       name,
       owner: owner?.did ?? agent,
+      isSameAgent: (other) => core.instances.find(agent)?.identity === core.instances.identityOf(other),
       role,
       isPersonal,
       isNodeOperator: caller.role === 'operator',

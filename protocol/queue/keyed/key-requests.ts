@@ -40,7 +40,7 @@ export function eraseKey(book: KeyedQueue, { key, after }: QueueWith<'erase'>, a
 
   if (after === undefined) {
     const open = book.line.open.values().filter((task) => task.key === key);
-    for (const task of [...open]) book.stop(task, 'cancelled', atMs);
+    for (const task of [...open]) book.stopWithoutUndo(task, atMs);
 
     count = listKeys(book, { key }).items.length;
     rows.saveState(key, {});

@@ -3,12 +3,15 @@
  * do not hold the key, and the quarantine. Only the leader runs it. Its rows remain valid for a leader of release 0.6.0.
  */
 
+import { readKeyedHead, undoMarks } from '../../calls/index.ts';
 import { MinHeap } from '../min-heap.ts';
 import type { EndedState, QueueRows } from '../queue-rows.ts';
 import { type Claimer, type ClaimTerms, type Part, QueueStateMachine } from '../queue-state.ts';
 import { queueLimits } from '../requests.ts';
 import { indefiniteAt } from '../task-order.ts';
 import { hasSteps, type ReportAnswer, type TaskClaimed, type TaskRecord } from '../task-record.ts';
+import { listedCallsMax } from './history-requests.ts';
+import { prepareRetry } from './prepare-retry.ts';
 import { Quarantine } from './quarantine.ts';
 import { StepRows } from './step-rows.ts';
 
@@ -17,12 +20,17 @@ export interface KeyedQueueInit {
   isOpen(call: { readonly queue: string; readonly id: string }): boolean;
   /** Called when a call begins to wait, continues or ends. */
   onChange(task: TaskRecord): void;
+  onEnter(task: TaskRecord, atMs: number): void;
+  /** Cancels a call that a handler of this queue has made. */
+  cancelInner(call: { readonly queue: string; readonly id: string }, atMs: number): void;
 }
 
 export class KeyedQueue extends QueueStateMachine {
   readonly steps: StepRows;
   /** The calls that wait for a person or for another call. */
   readonly blocked = new Set<TaskRecord>();
+  /** The ids of the latest calls that have failed or taken steps under this leader. */
+  readonly latelyEnded = new Set<string>();
   readonly #quarantine = new Quarantine();
   readonly #delayed = new MinHeap<string>();
   readonly #init: KeyedQueueInit;
@@ -31,6 +39,7 @@ export class KeyedQueue extends QueueStateMachine {
     super(name, rows);
     this.steps = new StepRows(rows);
     this.#init = init;
+    rows.removeSteps = (task) => void (hasSteps(task) && this.steps.removeOfCall(task));
   }
 
   /** A delayed call is stored as its own predecessor, so that no leader gives it the key before its time. */
@@ -41,6 +50,7 @@ export class KeyedQueue extends QueueStateMachine {
   override enter(task: TaskRecord, atMs: number): void {
     super.enter(task, atMs);
     this.#quarantine.enter(task);
+    this.#init.onEnter(task, atMs);
     if (task.blockedBy !== undefined) this.#delayed.push(task.dueAt, task.id);
     if (task.wait !== undefined) this.#trackWait(task);
   }
@@ -61,23 +71,37 @@ export class KeyedQueue extends QueueStateMachine {
     this.rows.savePayload(task.id, 'state', { long: this.rows.readState(task.key!).long });
   }
 
+  protected override describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
+    const claimed = Object.assign(super.describeClaimed(task, atMs), { hasHistory: true } as const);
+    if (task.undoing === undefined) return claimed;
+    return {
+      ...claimed,
+      value: '{}',
+      long: undefined,
+      undoInput: { value: claimed.value, long: claimed.long },
+    };
+  }
+
   override renew(said: Part<'renew'>, worker: string, atMs: number): ReportAnswer {
     const task = this.findHeld(said, worker);
     if (task?.probationMs !== undefined && atMs - task.lease!.startedAt >= task.probationMs)
       this.#quarantine.endProbation(task);
-    return super.renew(said, worker, atMs);
+    return { ...super.renew(said, worker, atMs), isUndoing: task?.undoing && true };
   }
 
   record(said: Part<'record'>, worker: string): ReportAnswer {
     const task = this.findHeld(said, worker);
     if (task === undefined) return this.answerLate(said, worker);
     // Workers stop at the limit. The margin is for repeated requests.
-    if (++task.lease!.step > 2 * queueLimits.stepsMax) return { id: task.id, refused: 'outdated' };
+    if (++task.lease!.step > 2 * queueLimits.recordsMax) return { id: task.id, refused: 'outdated' };
+
+    // A leader of release 0.7.0 forgets a call without its steps, and its idempotency key may be used again.
+    if (!hasSteps(task) && task.fingerprint !== undefined) this.steps.removeOfCall(task);
 
     this.steps.save(task, said.step, said);
     if (hasSteps(task) && task.lossCount === undefined) this.rows.sealIfFull();
     else this.#saveProgress(task);
-    return { id: task.id };
+    return { id: task.id, isUndoing: task.undoing && true };
   }
 
   /** Ends the attempt of a call that waits, unless it keeps its worker. The call keeps its key. */
@@ -93,14 +117,27 @@ export class KeyedQueue extends QueueStateMachine {
     const task = this.findHeld(said, agent);
     if (task === undefined) return this.answerLate(said, agent, 'released');
 
-    const { approvals: wanted = [], calls = [], delayMs } = said;
+    if (this.#hasMissedUndo(task, undoMarks.begun)) return this.#runAgain(task, atMs);
+
+    const { approvals: wanted = [], calls = [], delayMs, problem } = said;
     const known = new Map(task.wait?.approvals.map((one) => [one.id, one]));
     const approvals = wanted
       .filter(({ id }) => !this.steps.has(task, id))
       .map((one) => known.get(one.id) ?? { ...one, at: atMs });
     const heldBy = said.keepsWorker && approvals.length + calls.length > 0 ? task.fencing : undefined;
     const serial = Math.max(task.fencing, (task.wait?.serial ?? 0) + 1);
-    task.wait = { approvals, calls, worker: agent, name: task.lease!.name, node, isPersonal, heldBy, serial };
+    task.wait = {
+      approvals,
+      calls,
+      worker: agent,
+      name: task.lease!.name,
+      node,
+      isPersonal,
+      heldBy,
+      serial,
+      problem,
+    };
+    task.hasWaited = true;
     if (said.pausesDeadline === true) task.deadlineAt = undefined;
     else this.#resumeDeadline(task, atMs);
 
@@ -121,15 +158,27 @@ export class KeyedQueue extends QueueStateMachine {
 
   /** Stores a person's answer as the step that the approval names, and lets the call continue. */
   answer(task: TaskRecord, approval: string, answer: object, atMs: number): void {
-    this.steps.save(task, approval, { value: JSON.stringify({ value: answer }) });
+    this.steps.save(task, approval, { value: JSON.stringify({ value: { ...answer, at: atMs } }) });
     task.wait = { ...task.wait!, approvals: task.wait!.approvals.filter(({ id }) => id !== approval) };
     task.progress = { hasSteps: true };
     this.#wake(task, atMs);
   }
 
   override finish(said: Part<'finish'>, worker: string, atMs: number): ReportAnswer {
-    const task = said.keyState && this.findHeld(said, worker);
+    const task = this.findHeld(said, worker);
     if (task === undefined) return super.finish(said, worker, atMs);
+    if (this.#hasMissedUndo(task, undoMarks.ended)) return this.#runAgain(task, atMs);
+
+    if (task.undoing !== undefined) {
+      this.endAttempt(task, { end: 'done' }, atMs);
+      this.end(task, task.undoing, atMs);
+      return { id: task.id };
+    }
+
+    if (said.keyState === undefined) {
+      this.#noteFailure(task, said.value);
+      return super.finish(said, worker, atMs);
+    }
 
     if (task.isRead === true) {
       const error = 'the caller declared it read-only, but it changed its state';
@@ -138,6 +187,55 @@ export class KeyedQueue extends QueueStateMachine {
 
     const replaced = said.keyState?.long && this.rows.readState(task.key!).long?.sha256;
     return { ...super.finish(said, worker, atMs), replaced };
+  }
+
+  /** A call whose steps have an `undo` stays open, and keeps its key and its worker, until they are undone. */
+  override stop(task: TaskRecord, state: 'cancelled' | 'dead', atMs: number): void {
+    const hasUndo = task.endedAt === undefined && hasSteps(task) && this.steps.has(task, undoMarks.wanted);
+    if (!hasUndo || (task.undoing !== undefined && state === 'dead')) return super.stop(task, state, atMs);
+    if (task.undoing !== undefined) return;
+
+    const { calls = [] } = task.wait ?? {};
+    task.undoing = state;
+    task.hasWaited = true;
+    task.wait &&= { ...task.wait, approvals: [], calls: [], problem: undefined };
+    this.setDeadline(task, atMs + queueLimits.undoMs);
+    this.#wake(task, atMs);
+    for (const call of calls) this.#init.cancelInner(call, atMs);
+  }
+
+  stopWithoutUndo(task: TaskRecord, atMs: number): void {
+    super.stop(task, 'cancelled', atMs);
+  }
+
+  /** Ends a call that has not begun, with an error for its caller. */
+  refuse(task: TaskRecord, message: string, atMs: number): void {
+    const name = 'The keepers';
+    const value = JSON.stringify({ name, error: { kind: 'invalid', message } });
+    const fencing = ++task.fencing;
+    task.attempts = [
+      ...task.attempts,
+      { fencing, worker: '', name, startedAt: atMs, endedAt: atMs, end: 'done' },
+    ];
+    this.rows.savePayload(task.id, `result-${fencing}`, { value });
+    this.#noteFailure(task, value);
+    this.end(task, 'done', atMs);
+  }
+
+  /** Runs a call again that has stopped or has not succeeded. Returns the reason if that is not possible. */
+  retry(task: TaskRecord, ticket: string, atMs: number): string | undefined {
+    if (task.wait?.problem !== undefined) return void this.#wake(task, atMs);
+    if (task.endedAt === undefined) return `is still ${task.state}`;
+    if (task.state === 'done' && task.failure === undefined) return 'has not failed';
+
+    const hasLostSteps = hasSteps(task) && this.steps.list(task, undefined).next().done;
+    if (hasLostSteps || (task.isRetained && !task.isArchived)) return 'has no history any more';
+
+    if (hasSteps(task)) prepareRetry(this.steps, task);
+    this.#quarantine.acquit(task);
+    const fresh = { ...task, failure: undefined, blockedBy: undefined, hasWaited: true } as const;
+    this.restart(fresh, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
+    return undefined;
   }
 
   override tick(atMs: number): void {
@@ -181,14 +279,42 @@ export class KeyedQueue extends QueueStateMachine {
     if (task.wait !== undefined) task.wait = undefined;
     if (task.isRead === true) this.rows.removePayload(task.id, 'state');
 
+    if (task.undoing !== undefined) task.undoing = undefined;
+
     super.end(task, state, atMs);
-    if (hasSteps(task)) this.steps.removeOfCall(task);
+    if (hasSteps(task) || state === 'dead' || task.failure !== undefined) this.latelyEnded.add(task.id);
+    if (this.latelyEnded.size > listedCallsMax)
+      this.latelyEnded.delete(this.latelyEnded.values().next().value!);
     this.#init.onChange(task);
   }
 
   #resumeDeadline(task: TaskRecord, atMs: number): void {
     if (task.deadlineAt === undefined && task.deadlineMs !== undefined)
-      this.setDeadline(task, atMs + task.deadlineMs);
+      this.setDeadline(task, atMs + (task.undoing ? queueLimits.undoMs : task.deadlineMs));
+  }
+
+  /** Whether the worker has reported before it learned that it must undo the steps. */
+  #hasMissedUndo(task: TaskRecord, mark: string): boolean {
+    return task.undoing !== undefined && !this.steps.has(task, mark);
+  }
+
+  #runAgain(task: TaskRecord, atMs: number): ReportAnswer {
+    this.endAttempt(task, { end: 'stopped' }, atMs);
+    this.waitAgain(task, atMs);
+    return { id: task.id, refused: 'stopped' };
+  }
+
+  #noteFailure(task: TaskRecord, reply: unknown): void {
+    const error =
+      typeof reply === 'string' && reply.includes('"error":') ? readKeyedHead(reply).error : undefined;
+    if (error === undefined) return;
+
+    const { message } = Object(error);
+    task.failure = (typeof message === 'string' ? message : '')
+      .slice(0, queueLimits.errorLengthMax)
+      .toWellFormed();
+    task.failureCount += 1;
+    this.rows.head.totals.errors += 1;
   }
 
   #saveProgress(task: TaskRecord): void {
@@ -213,7 +339,7 @@ export class KeyedQueue extends QueueStateMachine {
   }
 
   #trackWait(task: TaskRecord): void {
-    const { approvals, calls } = task.wait!;
+    const { approvals = [], calls = [] } = task.wait ?? {};
     if (approvals.length + calls.length > 0) this.blocked.add(task);
     else this.blocked.delete(task);
   }

@@ -7,9 +7,11 @@ import type { QueueStateMachine } from '../queue-state.ts';
 import type { TaskRecord } from '../task-record.ts';
 import { answerApproval, listApprovals } from './approval-requests.ts';
 import { AwaitedAnswers } from './awaited-answers.ts';
+import { showHistory } from './history-requests.ts';
 import { eraseKey, listKeys } from './key-requests.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { LiveStreams } from './live-streams.ts';
+import { WaitCycles } from './wait-cycles.ts';
 
 /** A call with a key that has ended, for metrics and OpenTelemetry. */
 export interface EndedKeyedCall {
@@ -39,6 +41,7 @@ export class KeyedService {
   /** The latest replies to `approve` by ticket, for a node that sends its request again. */
   readonly #approved = new Map<string, Checked<QueueAnswer>>();
   readonly #answers: AwaitedAnswers;
+  readonly #cycles = new WaitCycles((name) => this.#findQueue(name));
   readonly streams: LiveStreams;
 
   constructor(parts: KeyedServiceParts) {
@@ -50,11 +53,24 @@ export class KeyedService {
   tick(atMs: number): void {
     this.streams.tick(atMs);
     this.#answers.tick(atMs);
+    this.#cycles.tick(atMs);
+  }
+
+  #findQueue(name: string): KeyedQueue | undefined {
+    const { book } = this.#parts.queues.get(name) ?? {};
+    return book instanceof KeyedQueue ? book : undefined;
   }
 
   openQueue(name: string, rows: QueueRows): KeyedQueue {
     return new KeyedQueue(name, rows, {
       isOpen: ({ queue, id }) => this.#parts.queues.get(queue)?.book.line.open.has(id) === true,
+      onEnter: (task, atMs) => this.#cycles.enter(task, atMs),
+      cancelInner: ({ queue, id }, atMs) => {
+        const book = this.#findQueue(queue);
+        const inner = book?.line.open.get(id);
+        if (inner !== undefined && inner.sharedWith === rows.readStateOwner())
+          book!.stop(inner, 'cancelled', atMs);
+      },
       onChange: (task) => {
         this.streams.notify(task);
         if (task.endedAt !== undefined) this.#parts.onEnded(describeEnded(task, rows));
@@ -114,6 +130,8 @@ export class KeyedService {
           'with.id',
         );
       }
+      case 'history':
+        return showHistory(book, call, request.with);
       case 'keys':
         return judgeOwner(book, call) ?? accept(listKeys(book, request.with));
       case 'erase':

@@ -95,7 +95,9 @@ export class LiveStreams {
       chunks: page.items as string[],
       hasEnded: task.endedAt !== undefined,
       hasWaited: task.wait !== undefined || task.after !== undefined,
-      wait: isWaiting ? { fencing: task.wait!.serial ?? task.fencing, approvals, keepsWorker } : undefined,
+      wait: isWaiting
+        ? { fencing: task.wait!.serial ?? task.fencing, approvals, keepsWorker, problem: task.wait!.problem }
+        : undefined,
     };
   }
 

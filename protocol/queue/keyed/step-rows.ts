@@ -41,6 +41,10 @@ export class StepRows {
     }
   }
 
+  remove(task: TaskRecord, step: string): void {
+    this.#rows.removePayload(idOfSteps(task), `step-${step}`);
+  }
+
   removeOfCall(task: TaskRecord): void {
     this.#remove(`${idOfSteps(task)}/`);
   }

@@ -1,0 +1,82 @@
+/** Sends the records of one attempt to the keepers, each with its note. */
+import type { StepNote } from '../../../protocol/calls/index.ts';
+import { queueLimits } from '../../../protocol/queue/requests.ts';
+import { maskSecrets } from '../../mask-secrets.ts';
+import type { JournalInit } from './journal.ts';
+import { deriveId, isUnsupported } from './texts.ts';
+
+export type NoteFields = Omit<StepNote, 'order' | 'at' | 'by' | 'version'>;
+
+const noteTextLengthMax = 300;
+
+function shorten(given: string | undefined): string | undefined {
+  if (given === undefined) return undefined;
+  const text = maskSecrets(given);
+  return (text.length > noteTextLengthMax ? `${text.slice(0, noteTextLengthMax)}…` : text).toWellFormed();
+}
+
+export class RecordWriter {
+  readonly #init: JournalInit;
+  readonly #deferred: (readonly [id: string, text: string])[] = [];
+  #count: number;
+  isClosed = false;
+  /** False once a step could not be recorded. The call then keeps its worker while it waits. */
+  isDurable = true;
+
+  constructor(init: JournalInit) {
+    this.#init = init;
+    this.#count = init.recorded.texts.size;
+  }
+
+  /** Adds a record to those that the next `flush` sends. Returns its `order`. */
+  add(id: string, text: string, fields?: NoteFields): number {
+    const { agent, version, recorded } = this.#init;
+    const order = ++recorded.lastOrder;
+    if (!this.isDurable) return order;
+
+    const about = fields && {
+      ...fields,
+      name: shorten(fields.name),
+      error: shorten(fields.error),
+      summary: shorten(fields.summary),
+      order,
+      at: Date.now(),
+      by: agent.name,
+      version,
+    };
+    const rest = text === '{}' ? '}' : `,${text.slice(1)}`;
+    this.#deferred.push([id, about ? `{"about":${JSON.stringify(about)}${rest}` : text]);
+    if (++this.#count > queueLimits.recordsMax)
+      this.stop(`a call has at most ${queueLimits.recordsMax} records`);
+    return order;
+  }
+
+  /** Writes a line to the agent's log and the call's history, once for each call. */
+  warn(text: string): void {
+    const { task, skill, recorded, hint } = this.#init;
+    const id = deriveId(task.id, 'warning', text);
+    if (recorded.texts.has(id)) return;
+
+    hint(`The call of ${skill.name} for "${task.key}" ${text}. See "ampmesh why ${task.id}".`);
+    this.add(id, '{}', { kind: 'warning', name: text });
+  }
+
+  async flush(): Promise<void> {
+    const records = this.#deferred.splice(0);
+    if (this.isClosed || !this.isDurable) return;
+
+    try {
+      await Promise.all(records.map(([id, text]) => this.#init.task.record(id, text)));
+    } catch (error) {
+      if (!isUnsupported(error)) throw error;
+      this.stop('the keepers and this agent’s node need release 0.7.0');
+    }
+  }
+
+  stop(why: string): void {
+    this.isDurable = false;
+    this.#init.hint(
+      `Steps of ${this.#init.agent.name} are not recorded, and may repeat after a crash: ${why}.`,
+    );
+  }
+}

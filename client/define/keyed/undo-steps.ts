@@ -1,0 +1,93 @@
+/** Reverses the steps of a call that has failed, was cancelled or has missed its deadline, by the rules of workflows. */
+import { undoMarks } from '../../../protocol/calls/index.ts';
+import type { Place } from '../../calls/index.ts';
+import { within } from '../../connection/index.ts';
+import { Journal, type Undoable } from './journal.ts';
+import { messageOf } from './step-errors.ts';
+import { inStep, type KeyedContext } from './steps.ts';
+import { deriveId, toText } from './texts.ts';
+import { sleepDurably } from './waits.ts';
+
+const triesMax = 3;
+const pauseMs = 1_000;
+/** How long a running step may ignore its signal, before it is undone all the same. */
+const runningMsMax = 60_000;
+
+/**
+ * @param reply what the caller gets afterwards. It is stored first, so that no later attempt goes forward again.
+ * @throws Suspension if an `undo` waits
+ */
+export async function undoSteps(
+  forward: Journal,
+  reply: string,
+  { held, freeDuring }: Pick<KeyedContext, 'held'> & Pick<Place, 'freeDuring'>,
+): Promise<void> {
+  const { task, recorded } = forward.init;
+  const undoables = [...forward.undoables.values()];
+  task.halt();
+  forward.idle.close();
+  forward.writer.add(undoMarks.begun, await toText('', reply));
+  await forward.writer.flush();
+  await within(Promise.allSettled(undoables.map(({ running }) => running)), runningMsMax);
+  forward.close();
+
+  const root = deriveId(task.id, 'undo', recorded.retries.length);
+  const journal = new Journal({
+    ...forward.init,
+    root,
+    mayWait: true,
+    isOnTrial: false,
+    isReplayOnly: false,
+  });
+  const place = { freeDuring: journal.freeing(freeDuring) };
+  const context = {
+    journal,
+    held,
+    place,
+    signal: journal.signal,
+    deadlineAt: Infinity,
+    traceparent: undefined,
+    isOver: false,
+  };
+  const orderOf = ({ outcome }: Undoable) => outcome?.order ?? Number.MAX_SAFE_INTEGER;
+
+  try {
+    for (const [id, { hasUndo, error, name }] of recorded.notes)
+      if (hasUndo && error === undefined && !forward.undoables.has(id))
+        journal.writer.warn(`did not undo the step "${name}", because its handler no longer takes that step`);
+
+    for (const one of undoables.sort((a, b) => orderOf(a) - orderOf(b)).reverse())
+      if (one.outcome?.hasFailed !== true) await journal.unlessSuspended(undoStep(context, one));
+    // The leader needs this record even from a call that has too many.
+    if (task.hasHistory) await task.record(undoMarks.ended, '{}');
+  } finally {
+    await journal.writer.flush().finally(() => journal.close());
+  }
+}
+
+async function undoStep(context: KeyedContext, { step, undo, outcome }: Undoable): Promise<void> {
+  const { journal, signal } = context;
+  const { name } = step.note;
+  const request = {
+    parent: undefined,
+    name: 'undo',
+    input: step.id,
+    note: { kind: 'undo', name, undoes: step.id },
+  };
+  const result = outcome && (await journal.read(outcome.text));
+  const work = { id: deriveId(step.id, 'undo'), stepId: step.id, signal };
+
+  for (let tries = 1; ; tries++) {
+    try {
+      return await journal.run(
+        request,
+        async (own) => void (await inStep(context, own, () => undo(result, work))),
+      );
+    } catch (error) {
+      signal.throwIfAborted();
+      if (tries === triesMax)
+        return journal.writer.warn(`did not undo the step "${name}": ${messageOf(error)}`);
+      await sleepDurably(journal, undefined, tries * pauseMs, signal);
+    }
+  }
+}

@@ -1,0 +1,78 @@
+/** Shows what has happened in a call. The steps belong to the agent, so its caller sees only their kinds and states. */
+import { readKeyedHead, readStepNote, type StepNote } from '../../calls/index.ts';
+import { accept, type Checked, refuse } from '../../errors.ts';
+import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from '../queue-call.ts';
+import type { QueueWith, TaskPayload } from '../requests.ts';
+import { isStateOwner } from '../state-queues.ts';
+import type { CallShown, StepShown, TaskRecord } from '../task-record.ts';
+import type { KeyedQueue } from './keyed-queue.ts';
+
+/** Of the calls that wait, and of those that have ended. */
+export const listedCallsMax = 50;
+const resultLengthMax = 4_000;
+
+export function showHistory(
+  book: KeyedQueue,
+  call: QueueCall,
+  { id, after }: QueueWith<'history'>,
+): Checked<QueueAnswer> {
+  const hasDetails = mayForAll(call, 'show') || isStateOwner(book, call);
+  const isVisible = (task: TaskRecord | undefined): task is TaskRecord =>
+    task !== undefined && (hasDetails || maySee(call, task));
+  const page = new AnswerPage();
+
+  if (id === undefined) {
+    const waiting = book.line.open.values().filter((task) => task.hasWaited && isVisible(task));
+    const ended = [...book.latelyEnded].reverse().map((one) => book.rows.findEnded(one));
+    for (const task of [...waiting.take(listedCallsMax), ...ended.filter(isVisible)])
+      if (!page.isFull) page.add(showCall(book, { ...task, attempts: [] }, hasDetails));
+    return accept({ items: page.items });
+  }
+
+  const task = book.find(id);
+  if (!isVisible(task))
+    return refuse('AMP-2002', `There is no task ${id} in the queue ${book.name}.`, 'with.id');
+  if (after === undefined) page.add(showCall(book, task, hasDetails));
+
+  for (const { step, ...payload } of book.steps.list(task, after)) {
+    const note = readStepNote(payload.value);
+    const shown =
+      note && (hasDetails ? { note, text: readResult(payload, note) } : { note: hideDetails(note) });
+    page.add({ step, ...shown } satisfies StepShown);
+    if (page.isFull) return accept({ items: page.items, next: step });
+  }
+  return accept({ items: page.items });
+}
+
+function showCall({ rows }: KeyedQueue, task: TaskRecord, hasDetails: boolean): CallShown {
+  const asText = (value: unknown) => (typeof value === 'string' ? value : undefined);
+  const { skill, name } = readKeyedHead(rows.readPayload(task.id, 'input').value);
+  const { version } = readKeyedHead(rows.readPayload(task.id, `result-${task.fencing}`).value);
+  return {
+    task,
+    hasDetails,
+    skill: asText(skill) ?? task.queue,
+    caller: asText(name) ?? task.owner,
+    version: asText(version),
+  };
+}
+
+function hideDetails(note: StepNote): StepNote {
+  return {
+    ...note,
+    name: '',
+    summary: undefined,
+    match: undefined,
+    error: note.error === undefined ? undefined : '',
+  };
+}
+
+/** The record without its note. The fields of an error are not shown. */
+function readResult({ value, long }: TaskPayload, { error, begins, summary }: StepNote): string | undefined {
+  if ((error ?? begins ?? summary) !== undefined) return undefined;
+  if (long !== undefined) return `(${long.bytes} bytes)`;
+
+  const start = String(value).indexOf(',"value":');
+  const text = start < 0 ? '{}' : `{${String(value).slice(start + 1)}`;
+  return text.length > resultLengthMax ? `${text.slice(0, resultLengthMax).toWellFormed()}…` : text;
+}

@@ -1,0 +1,127 @@
+"""Declares how a call with a key records the methods of an agent. A test fails for a method without a declaration."""
+
+import asyncio
+import dataclasses
+import functools
+import inspect
+import os
+import sys
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any, TypeVar, cast
+
+from .journal import Step, StepRequest, read_journal, running_journal
+from .node import Node
+from .typed import Part, Topic
+from .values import FileData, show
+
+Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
+
+# These call the journal, or another method that does.
+RECORDED_BY_ITSELF = {
+    *("call", "stream", "submit", "tool", "mesh_tool", "step", "stream_step", "approval", "sleep", "llm"),
+    "form_coalition",
+}
+# These set the agent up, or open an interface of its connection.
+NEVER_RECORDED = {"skill", "source", "can", "contributes", "serves", "run", "serve", "drain", "did", "queue", "board"}
+
+
+def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Method], Method]:
+    """Records an `async` method as one step, which its arguments identify. It may return data and our dataclasses."""
+
+    def wrap(method: Method) -> Method:
+        signature = inspect.signature(method)
+
+        @functools.wraps(method)
+        async def run(*given: Any, **named: Any) -> Any:
+            if (journal := read_journal()) is None:
+                return await method(*given, **named)
+            if (loop := journal.suspension.get_loop()) is not asyncio.get_running_loop():
+                # A regular handler runs in a thread.
+                return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(run(*given, **named), loop))
+
+            async def act(step: Step) -> Any:
+                # The calls that the method makes are no steps of their own.
+                token = running_journal.set(None)
+                try:
+                    result = await method(*given, **named)
+                finally:
+                    running_journal.reset(token)
+                step.note["summary"] = "" if result is None else summarize(result)
+                return _pack(result)
+
+            async def on_replay(packed: Any) -> None:
+                if on_text := named.get("on_text"):
+                    on_text(_unpack(packed, journal.connection.node).text)
+
+            (_, owner), *arguments = signature.bind(*given, **named).arguments.items()
+            input = {key: _describe(one) for key, one in arguments if key != "timeout" and one is not None}
+            label = next(iter(input.values()), "")
+            note = {"kind": kind, "name": label if isinstance(label, str) else ""}
+            request = StepRequest(f"agent.{kind}", [getattr(owner, "_space", None), input], note, on_replay=on_replay)
+            return _unpack(await journal.run(request, act), journal.connection.node)
+
+        vars(run)["is_recorded"] = True
+        return cast(Method, run)
+
+    return wrap
+
+
+def _describe(value: Any) -> Any:
+    if isinstance(value, Part):
+        return [value.skill.name, _describe(value.input)]
+    if hasattr(value, "model_dump"):
+        return _describe(value.model_dump())
+    if isinstance(value, Topic) or hasattr(value, "did"):
+        # The DID of an instance would differ between replicas.
+        return getattr(value, "name", None) or getattr(value, "did", None)
+    if isinstance(value, Mapping):
+        return {str(key): _describe(one) for key, one in value.items()}
+    if isinstance(value, list | tuple):
+        return [_describe(one) for one in value]
+    if isinstance(value, set | frozenset):
+        return sorted(map(_describe, value), key=str)
+    if value is None or isinstance(value, str | int | float | bytes | FileData):
+        return value
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    return None if callable(value) or hasattr(value, "__next__") else str(value)
+
+
+def _pack(value: Any) -> Any:
+    """Each container becomes a list of its class and its content."""
+    kind = f"{type(value).__module__}:{type(value).__name__}"
+    if isinstance(value, Node):
+        return ["node", None]
+    if isinstance(value, dict):
+        return ["dict", {key: _pack(one) for key, one in value.items()}]
+    if isinstance(value, list | tuple):
+        return [kind, [_pack(one) for one in value], getattr(value, "__dict__", {})]
+    if dataclasses.is_dataclass(value):
+        return [kind, {one.name: _pack(getattr(value, one.name)) for one in dataclasses.fields(value)}]
+    return value
+
+
+def _unpack(packed: Any, node: Node) -> Any:
+    if not isinstance(packed, list):
+        return packed
+
+    kind, content, *attributes = packed
+    if kind == "node":
+        return node
+    if isinstance(content, dict):
+        fields = {key: _unpack(one, node) for key, one in content.items()}
+        return fields if kind == "dict" else _find_class(kind)(**fields)
+
+    items = _find_class(kind)(_unpack(one, node) for one in content)
+    for key, one in attributes[0].items():
+        setattr(items, key, one)
+    return items
+
+
+def _find_class(kind: str) -> Any:
+    """A record can name only a list, a tuple or a dataclass of this package."""
+    module, _, name = kind.partition(":")
+    found = getattr(sys.modules.get(module), name, None) if module.split(".")[0] in ("ampmesh", "builtins") else None
+    if isinstance(found, type) and (issubclass(found, list | tuple) or dataclasses.is_dataclass(found)):
+        return found
+    raise TypeError(f"A recorded result has the unknown class {kind}.")
