@@ -9,4 +9,6 @@
  *
  * @module ampmesh/testing
  */
+
+export type { TestDeployInit, TestDeployment } from './test-deployment.ts';
 export { type TestMesh, type TestMeshInit, testMesh } from './test-mesh.ts';

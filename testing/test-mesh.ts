@@ -17,6 +17,7 @@ import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approv
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
+import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
 import { runVirtually, type VirtualWorld } from './virtual-world.ts';
 
@@ -44,7 +45,9 @@ export interface TestMesh {
     node: number,
     ...agents: Agents
   ): Promise<Started<Agents>>;
-  /** Crashes a node. Its agents move to the next one. */
+  /** Starts replicas that share one identity, as `ampmesh deploy` does. */
+  deploy(agent: AgentDefinition, init?: TestDeployInit): Promise<TestDeployment>;
+  /** Crashes a node. Its replicas end with it, and its other agents move to the next node. */
   kill(node: number): Promise<void>;
   /** Starts a killed node from its disk. */
   restart(node: number): Promise<void>;
@@ -128,16 +131,32 @@ async function openMesh(
   let startedCount = 0;
   let stateKey: Promise<AgentKey> | undefined;
 
-  async function start(agents: readonly AgentDefinition[], chooseNode: () => number) {
-    const twice = agents.find((one) => running.get(one?.name)?.signal.aborted === false);
-    if (twice !== undefined) fail(`An agent named ${twice.name} is already running.`);
+  const hosted = new Map<RunningAgent, number>();
+
+  function checkNames(agents: readonly AgentDefinition[]): void {
+    const twice = [...running.values()].find(
+      ({ name, signal }) => !signal.aborted && agents.some((one) => one?.name === name),
+    );
+    if (twice !== undefined)
+      fail(`An agent named ${twice.name} is already running. For replicas, use \`deploy\` once.`);
+  }
+
+  /** @param asReplica the options that make it an instance */
+  async function start(
+    agents: readonly AgentDefinition[],
+    chooseNode: () => number,
+    asReplica?: StartAgentsInit,
+  ) {
+    if (asReplica === undefined) checkNames(agents);
     if (agents.some((one) => hasState(one ?? {}))) stateKey ??= createAgentKey();
     const started = await startAgents(agents, {
+      ...asReplica,
       stateKey: await stateKey,
       llm,
       track,
       async connect(name) {
         const first = chooseNode();
+        if (asReplica !== undefined) return { key: await createAgentKey(), nodes: [addresses[first]!] };
         keys.set(name, keys.get(name) ?? (await createAgentKey()));
         return { key: keys.get(name)!, nodes: [...addresses.slice(first), ...addresses.slice(0, first)] };
       },
@@ -153,8 +172,35 @@ async function openMesh(
       },
       onError: (_, error) => abort(error),
     });
-    for (const agent of started) running.set(agent.name, agent);
+    for (const agent of started) running.set(agent.did, agent);
     return started as never;
+  }
+
+  async function deploy(agent: AgentDefinition, init: TestDeployInit): Promise<TestDeployment> {
+    checkOptions('deploy', init, {
+      replicas: z.union([z.int().min(1).max(100), z.array(z.int()).min(1)]).optional(),
+    });
+    checkNames([agent]);
+    const isRunning = (node: number) => placeOf(node).peer !== undefined;
+    const up = [...addresses.keys()].filter(isRunning);
+    const { replicas = up } = init;
+    const nodes =
+      typeof replicas === 'number'
+        ? Array.from({ length: replicas }, (_, at) => up[at % up.length]!)
+        : replicas;
+    if (!nodes.every(isRunning)) fail('`deploy` takes only nodes that are running.');
+
+    async function startReplica(version: AgentDefinition, node: number, own: StartAgentsInit) {
+      const [replica]: [RunningAgent] = await start([version], () => node, own);
+      hosted.set(replica, node);
+      return replica;
+    }
+    return deployReplicas({ mesh: user.agent.mesh, isRunning, start: startReplica, step }, agent, nodes);
+  }
+
+  function kill(node: number): void {
+    crash(placeOf(node).index);
+    for (const [replica, own] of hosted) if (own === node) replica.agent.close();
   }
 
   /** Changes the network, and lets the nodes notice. */
@@ -210,7 +256,8 @@ async function openMesh(
         'startOn',
         start(agents, () => placeOf(node).index),
       ),
-    kill: (node) => change('kill', () => crash(placeOf(node).index)),
+    deploy: (agent, init = {}) => step('deploy', deploy(agent, init)),
+    kill: (node) => change('kill', () => kill(node)),
     restart: (node) =>
       change('restart', () =>
         placeOf(node).peer === undefined ? world.boot(node) : fail(`Node ${node} is running.`),

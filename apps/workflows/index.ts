@@ -8,6 +8,13 @@
  *   const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
  */
 
+export {
+  type CallHistory,
+  describeCall,
+  listRecentCalls,
+  listStateQueues,
+  readCallHistory,
+} from './call-history.ts';
 export { listApprovalWarnings, listIgnoredApprovals } from './definition/approval-gates.ts';
 export { type CheckFlowInit, checkFlow, checkRules, FlowMistakes } from './definition/check-flow.ts';
 export { mustAdvice, mustForm } from './definition/constraints.ts';

@@ -5,7 +5,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
+import { isStateQueue, scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { describePartRule, type RuleFlags, readRuleFlags } from '../access/rule-flags.ts';
 import { describeUnknownNames } from '../check-names.ts';
@@ -23,7 +23,7 @@ import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
-import { addKeyCommands } from '../jobs/state-keys.ts';
+import { addKeyCommands, listStateKeys } from '../jobs/state-keys.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
@@ -158,7 +158,10 @@ export function addQueueCommand(program: Command): void {
     )
     .action(serveCommand);
   add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
-    new Option('--state <state>', 'list only tasks in this state').choices(taskStates),
+    new Option(
+      '--state <state>',
+      'list only tasks in this state. "failed" lists dead letters, and calls whose handler has failed',
+    ).choices([...taskStates, 'failed']),
   );
   add('show <queue> <id>', 'show a task with its attempts and errors', async ({ queue, id, flags }) =>
     printTask(await queue.show(id), flags),
@@ -204,7 +207,7 @@ export function addQueueCommand(program: Command): void {
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
     }),
   );
-  add('retry <queue> [id]', 'retry a task', retry).option(
+  add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry).option(
     '--dead',
     'apply the command to all tasks that have failed permanently (dead letters)',
   );
@@ -290,7 +293,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   const tasks: TaskRecord[] = [];
   for (const state of flags.state === undefined ? taskStates : [flags.state]) {
     let count = 0;
-    for await (const task of queue.list(state)) {
+    for await (const task of listInState(queue, state)) {
       if (flags.json === true) print(json(task));
       else if (++count > shownMax) break;
       else tasks.push(task);
@@ -302,10 +305,29 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   printTasks(tasks, flags);
 }
 
+/** A call that has failed is `done`, because its result is the error. */
+async function* listInState(queue: Queue, state: QueuedState | 'failed'): AsyncIterable<TaskRecord> {
+  yield* queue.list(state === 'failed' ? 'dead' : state);
+  if (state !== 'failed' || !isStateQueue(queue.name)) return;
+  for await (const task of queue.list('done')) if (task.failure !== undefined) yield task;
+}
+
+/** The owner of a state may retry the calls of others. */
+async function retryTask({ agent, queue }: Asked, id: string): ReturnType<Queue['retry']> {
+  for (const owner of isStateQueue(queue.name) ? await listStateKeys() : []) {
+    try {
+      return await agent.queue(queue.name, { owner }).retry(id);
+    } catch (error) {
+      if (!['AMP-2002', 'AMP-1212'].includes(Object(error).code)) throw error;
+    }
+  }
+  return queue.retry(id);
+}
+
 async function retry(asked: Asked): Promise<void> {
   let hasFiles = false;
   await changeTasks(asked, async (id) => {
-    const task = await asked.queue.retry(id);
+    const task = await retryTask(asked, id);
     hasFiles ||= task.input.files !== undefined;
     return task;
   });

@@ -131,11 +131,11 @@ export function addWhyCommand(program: Command): void {
   program
     .command('why [message]')
     .summary(
-      'show why the agents of the last answer were chosen, where a sentence came from, or which messages led to a result',
+      'show why the agents of the last answer were chosen, where a sentence came from, which messages led to a result, or what happened in a call or workflow run',
     )
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh why\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why "30 vacation days"\n',
+      'Examples:\n  ampmesh why\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why <call or workflow run id>\n  ampmesh why "30 vacation days"\n',
     )
     .option(
       '--node <name|url>',
@@ -173,7 +173,15 @@ async function showWhy(id: string | undefined, flags: WhyFlags): Promise<void> {
     /^[\da-f]{8}-[\da-f-]+$/i.test(id) || (!/\s/.test(id) && !existsSync(join(flags.out, 'job.json')));
   if (!isId) return explainSentence(id, flags.out, flags.json === true);
   const nodes = findNodes(flags, 'operator');
-  const { steps, missing } = await gatherWhy(nodes, id);
+  const chain = await gatherWhy(nodes, id).catch(async (error: unknown) => {
+    if (!['AMP-1403', 'AMP-1212'].includes(Object(error).code) || !(await hasKeepers(nodes))) throw error;
+
+    const { explainRun } = await import('../workflows/explain-run.ts');
+    if (!(await explainRun(id, flags))) throw error;
+  });
+  if (!chain) return;
+
+  const { steps, missing } = chain;
   const ids = steps.flatMap((step) => (step.event === undefined || step.isRepeated ? [] : [step.id]));
   const texts = flags.full === true ? await readFullTexts(nodes, ids) : new Map<string, string>();
   if (missing.length > 0) note(...missing);
@@ -185,6 +193,14 @@ async function showWhy(id: string | undefined, flags: WhyFlags): Promise<void> {
     else print(describeStep(step));
     if (flags.json !== true && text !== undefined) print(block(text, `${'  '.repeat(step.depth + 1)}│ `));
   }
+}
+
+/** A request to a mesh that has no keepers would make its nodes choose some. */
+async function hasKeepers(nodes: readonly NodeAccess[]): Promise<boolean> {
+  const answers = await Promise.allSettled(
+    nodes.map((node) => readView<{ keepers?: unknown }>(node, '/status')),
+  );
+  return answers.some((one) => one.status === 'rejected' || one.value.keepers !== undefined);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Formats tasks and jobs for the terminal. */
 import { describeTaskState, showMoment } from '../../client/queue/index.ts';
-import type { TaskPayload } from '../../protocol/queue/requests.ts';
+import { isStateQueue, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
 import { json, note, print, table } from '../screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
@@ -20,7 +20,7 @@ export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): vo
       task.id,
       showMoment(task.addedAt),
       shortenState(describeTaskState(task)),
-      task.label ?? '',
+      task.label ?? (isStateQueue(task.queue) ? task.key! : ''),
     ]);
     print(table(['id', 'added', 'state', 'what'], rows));
     if (tasks.map(describeTaskState).some((state) => shortenState(state) !== state))
@@ -52,7 +52,7 @@ export function printTask(
     files: names(task.input),
     ...(facts ?? {
       value: showValue(task.input),
-      progress: task.progress,
+      ...(isStateQueue(task.queue) ? { history: `ampmesh why ${task.id}` } : { progress: task.progress }),
       result: task.result && showValue(task.result),
     }),
     made: names(task.result),

@@ -56,7 +56,7 @@ function withState([state = '', key]: readonly string[], flags: KeyFlags, act: K
 }
 
 /** A machine may have one state key for each project and environment. */
-async function listStateKeys(): Promise<readonly AgentKey[]> {
+export async function listStateKeys(): Promise<readonly AgentKey[]> {
   if (process.env.AMPMESH_STATE_KEY) return [await readStateKey()];
 
   const files = globSync('state*.key', { cwd: homeFolder('agents') });

@@ -13,6 +13,8 @@ export interface Peer {
   /** The name of the skill, if the capability is one from `defineSkill`. */
   readonly skill: string | undefined;
   readonly score: number;
+  /** The lasting DID of a deployed agent. Once this instance has stopped, calls and votes go to another. */
+  readonly instanceOf?: Did;
 }
 
 export interface FindAgentsInit {
@@ -57,8 +59,9 @@ export async function findAgents(
   const peers = [...Map.groupBy(near, keyOf).values()]
     .map(([best]) => best!)
     .slice(0, limit)
-    .map(({ agent: did, capability, record, score }) => ({
+    .map(({ agent: did, capability, record, score, identity }) => ({
       did,
+      ...(identity && { instanceOf: identity }),
       name: known.get(did)?.name ?? did,
       description: record.text,
       skill: record.tags?.some((tag) => tag.split('~')[0] === `skill:${capability}`) ? capability : undefined,

@@ -117,9 +117,7 @@ export function createSelf(
     tool: (skill, options) => toFrameworkTool(caller, skill as SkillInit, options) as never,
     formCoalition: async (options) => readParts(options, await doPartsOnce(options)) as never,
     async decide(options: VoteInit<string>) {
-      const result = await waitForOthers((own) =>
-        holdVote(own, options, definition.onBallot !== undefined, hint),
-      );
+      const result = await waitForOthers((own) => holdVote(own, options, definition.onBallot !== undefined));
       note(`the vote ends: ${result.outcome}`);
       return result as never;
     },

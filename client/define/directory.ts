@@ -16,6 +16,7 @@ import {
   findAgents,
   identityOf,
   isAddressed,
+  listServing,
   onePerAgent,
   type Peer,
   type Peers,
@@ -185,6 +186,8 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const wanted = readAddress(ref);
       const all = await listReplicas(skill, isRetry);
       const named = all.filter((one) => isAddressed(one, wanted));
+      const instances = all.filter((one) => isAddressed(one, Object(ref).instanceOf));
+      if (instances.length > 0 && (isRetry || named.length === 0)) return instances;
       if (new Set(named.map(identityOf)).size === 1) return named;
       const { did, name } = await directory.resolve(ref);
       return [all.find((one) => one.did === did) ?? { did, name, readsText: false }];
@@ -216,7 +219,11 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const wanted = readAddress(ref);
       if (typeof wanted !== 'string') fail('Name an agent by its name, its DID or one result of `find`.');
       if (isDid(wanted)) {
-        const [known] = onePerAgent(await readSurely(agent, signal, () => agent.listAgents([wanted])));
+        // A recorded result of `find` can outlive its instance.
+        const listed = await readSurely(agent, signal, () =>
+          agent.listAgents([Object(ref).instanceOf ?? wanted]),
+        );
+        const known = listServing(listed).find(({ did }) => did === wanted) ?? onePerAgent(listed)[0];
         return { did: known?.did ?? wanted, name: known?.name ?? wanted, identity: known?.identity };
       }
       const all = await poll(listAll, (some) => some.some((one) => isAddressed(one, wanted)));

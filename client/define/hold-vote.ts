@@ -1,15 +1,17 @@
 /** A vote among named agents, in a space of its own. */
 
 import * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
 import { faultMax } from '../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../protocol/consensus/roster.ts';
 import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { votersMax } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { identityOf } from '../connection/index.ts';
+import { identityOf, makeId } from '../connection/index.ts';
 import { decide, findCount } from '../decisions/index.ts';
 import { connectSpace } from '../space/index.ts';
 import type { Caller } from './call-skills.ts';
+import { awaitLostVoter, replaceVoters, type Voter, voteMark } from './lost-voters.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
 import type { VoteInit, VoteResult } from './types.ts';
 
@@ -20,6 +22,8 @@ const shape = {
   rule: z.enum(['majority', 'two-thirds', 'unanimity', 'approval', 'ranked', 'byzantine']).optional(),
   timeoutMs: milliseconds.optional(),
 };
+
+const roundsMax = 3;
 
 /** The method through which `console.log` and `self.log` print an object. */
 export const printedForm = Symbol.for('nodejs.util.inspect.custom');
@@ -34,25 +38,69 @@ export const noBallotHandler = 'it has no `onBallot` handler';
 
 /** @param canVote whether the caller has a handler for its own ballot */
 export async function holdVote(
-  { agent, directory, signal }: Caller,
+  caller: Caller,
   init: VoteInit<string>,
   canVote: boolean,
-  hint: (line: string) => void,
 ): Promise<VoteResult> {
   checkOptions('decide', init, shape);
-  const { question, options, rule = 'majority', timeoutMs: deadlineMs = 30_000 } = init;
+  const { agent, directory } = caller;
   const agents = Map.groupBy(await Promise.all(init.voters.map(directory.resolve)), identityOf);
-  const names = new Map([...agents.values()].map(([first]) => [first!.did, first!.name]));
-  if (new Set(names.values()).size < names.size)
-    for (const [did, name] of names) names.set(did, `${name} ${did}`);
-  const voters = [...names.keys()];
+  const chosen = [...agents.values()].map(([first]) => first!);
+  const areNamesUnique = new Set(chosen.map(({ name }) => name)).size === chosen.length;
+  const voters = areNamesUnique ? chosen : chosen.map((one) => ({ ...one, name: `${one.name} ${one.did}` }));
   if (voters.length > votersMax) fail(`A vote has at most ${votersMax} \`voters\`, not ${voters.length}.`);
-  if (names.has(agent.did) && !canVote) fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
+  if (voters.some(({ did }) => did === agent.did) && !canVote)
+    fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
+
+  return (voters.some(({ identity }) => identity) ? holdRounds : holdRound)(caller, init, voters);
+}
+
+async function holdRounds(
+  caller: Caller,
+  init: VoteInit<string>,
+  first: readonly Voter[],
+): Promise<VoteResult> {
+  const id = makeId();
+  const lost = new Set<Did>();
+  let voters = first;
+
+  for (let count = 1; count < roundsMax; count++) {
+    const ended = new AbortController();
+    const own = { ...caller, signal: AbortSignal.any([caller.signal, ended.signal]) };
+    const round = holdRound(own, init, voters, id);
+    const listSilent = ({ outcome, missing }: VoteResult) =>
+      voters.flatMap(({ did, name }) => (outcome === 'undecided' && missing.includes(name) ? did : []));
+    // A host may be lost shortly before the deadline, when its instance still counts as online.
+    const afterRound = round
+      .then(listSilent, (error): Did[] => Object(error).facts?.absent ?? [])
+      .then((silent) =>
+        silent.length === 0 ? undefined : replaceVoters(own, voters, lost, count === 1 ? silent : []),
+      );
+
+    const next = await Promise.race([afterRound, awaitLostVoter(own, voters, lost)]).finally(() =>
+      ended.abort(),
+    );
+    if (next === undefined) return round;
+    caller.note('asks another replica for a lost ballot');
+    voters = next;
+  }
+  return holdRound(caller, init, voters, id);
+}
+
+async function holdRound(
+  { agent, signal, hint }: Caller,
+  init: VoteInit<string>,
+  named: readonly Voter[],
+  id?: string,
+): Promise<VoteResult> {
+  const { question, options, rule = 'majority', timeoutMs: deadlineMs = 30_000 } = init;
+  const names = new Map(named.map(({ did, name }) => [did, name]));
+  const voters = [...names.keys()];
   // An invitation to itself opens the space if nobody else votes.
   const others = voters.length === 1 ? voters : voters.filter((did) => did !== agent.did);
   const { space, refused } = await connectSpace(agent, others, {
     goal: question,
-    ext: { [voteOnlyMark]: true },
+    ext: { [voteOnlyMark]: true, ...(id && { [voteMark]: id }) },
   });
   try {
     const [did, reason] = [...refused].find(([, why]) => why !== 'no-answer') ?? [];

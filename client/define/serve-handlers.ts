@@ -7,6 +7,7 @@ import { declineMark, jobMessage } from '../../protocol/job/messages.ts';
 import { type Delivered, type DeliveredOf, openTopic } from '../connection/index.ts';
 import { answerBallots, answerInvitation, isVoteInvitation, type Question } from '../decisions/index.ts';
 import { noBallotHandler } from './hold-vote.ts';
+import { CastBallots } from './lost-voters.ts';
 import { checkOptions, fail } from './options.ts';
 import { isOwnTurn } from './run-once.ts';
 import { parse } from './schema.ts';
@@ -21,6 +22,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
   const { runOnce = [] } = definition;
   const { agent } = self;
   const skills = serveSkills(definition, self, init);
+  const ballots = new CastBallots<Promise<readonly string[] | undefined>>();
   const running = new Set<Promise<unknown>>();
 
   /** Runs a handler, so that its error is reported and a shutdown waits for it. */
@@ -78,6 +80,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
   }
 
   function receive(message: Delivered): void {
+    if (message.type === 'invite') ballots.noteInvitation(message);
     if (isVoteInvitation(agent, message))
       answerInvitation(
         agent,
@@ -95,7 +98,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     // A handler that fails abstains, so that the requester does not wait for it.
     answerBallots(
       agent,
-      (question) => guard(() => vote(question)),
+      (question) => ballots.castOnce(question, () => guard(() => vote(question))),
       (problem) => note(`could not vote: ${problem.message}`),
     ),
     ...topics.map(({ topic: { name, schema }, handler }) =>

@@ -69,6 +69,21 @@ function toClaim({
   return { ...head, subject, predicate, value, support, dispute, lacks, similarity, score };
 }
 
+const identities = new WeakMap<Agent, string | undefined>();
+
+/** Whether this agent, or another of its instances, has made the claim. */
+async function isOwnClaim(agent: Agent, signal: AbortSignal, { author, identity }: Known): Promise<boolean> {
+  if (author === agent.did || identity === undefined) return author === agent.did;
+
+  // An agent can get its identity while it runs.
+  if (identities.get(agent) === undefined)
+    identities.set(
+      agent,
+      (await readSurely(agent, signal, () => agent.listAgents([agent.did])))[0]?.identity,
+    );
+  return identities.get(agent) === identity;
+}
+
 export function openGraph(
   agent: Agent,
   signal: AbortSignal,
@@ -95,7 +110,8 @@ export function openGraph(
       const filter = { space, types, subject, predicate, statuses: standingStatuses };
       const asked = { type: 'query', what: 'graph', filter, limit: caughtUpMax };
       const earlier = isValue ? (await readSurely(agent, signal, () => agent.askNode(asked))).items : [];
-      const own = (earlier as Known[]).filter(({ author }) => author === agent.did);
+      const own: Known[] = [];
+      for (const known of earlier as Known[]) if (await isOwnClaim(agent, signal, known)) own.push(known);
       const same = own.find(
         ({ body }) => body.text === said && toCanonicalJson(body.value ?? null) === toCanonicalJson(value),
       );
@@ -196,7 +212,13 @@ export function watchClaims(
     listener(kind, toClaim(known));
   }
   function see(known: Known, isNew: boolean, wasFact: boolean): void {
-    if (isNew && known.author !== agent.did && known.status !== 'retracted') report('claim', known);
+    const isNews = isNew && known.author !== agent.did && known.status !== 'retracted';
+    if (isNews && known.identity === undefined) report('claim', known);
+    else if (isNews)
+      isOwnClaim(agent, signal, known).then(
+        (isOwn) => isOwn || report('claim', known),
+        (error: AmpError) => signal.aborted || agent.report(error),
+      );
     if (!wasFact && known.status === 'fact') report('fact', known);
   }
   async function catchUp(): Promise<void> {

@@ -1,10 +1,14 @@
 /** Runs defined agents as the program of a scenario. */
 import type { ProgramContext } from '../../protocol/study.ts';
-import { startAgents } from './start-agents.ts';
+import { type AgentKey, createAgentKey } from '../connection/index.ts';
+import { hasState, startAgents } from './start-agents.ts';
 import type { AgentDefinition } from './types.ts';
 
 /** Time for all nodes to start and for capabilities to spread. */
 const warmUpMs = 5_000;
+
+/** Each run loads this module again, and its nodes share it. */
+let stateKey: Promise<AgentKey> | undefined;
 
 /** Called once per node. The agents are spread over the nodes in turn, and a handler's error ends the run. */
 export async function simulateAgents(
@@ -12,10 +16,12 @@ export async function simulateAgents(
   context: ProgramContext,
 ): Promise<void> {
   const { index, agentCount, nodes, measure, model } = context;
+  if (all.some(hasState)) stateKey ??= createAgentKey();
   await startAgents(
     all.filter((_, at) => at % agentCount === index),
     {
       nodes,
+      stateKey: stateKey && (await stateKey),
       measure,
       llm: async ({ model: name = 'default', ...request }) => (await model(name)(request)).text,
       beforeStart: () => new Promise((resolve) => setTimeout(resolve, warmUpMs)),

@@ -17,6 +17,8 @@ export interface Attestation extends Pick<AttestationBody, 'stance' | 'confidenc
 
 /** A knowledge graph entity with its status and provenance. */
 export interface Known {
+  /** The lasting DID of the author, if that is an instance of a deployed or autoscaled agent. */
+  readonly identity?: string;
   readonly id: string;
   readonly author: string;
   readonly body: Claim;

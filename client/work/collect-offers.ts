@@ -16,6 +16,8 @@ import {
 export interface ReceivedOffer {
   /** The agent that offers. */
   readonly did: Did;
+  /** Its lasting DID, if it is deployed. Once this instance has stopped, calls and votes go to another. */
+  readonly instanceOf?: Did;
   readonly name: string;
   readonly offer: string;
   readonly confidence: number;
@@ -57,6 +59,7 @@ export async function collectOffers(
     const { from, name = from, offer = '', confidence } = message;
     offers.set(message.delivery?.identity ?? from, {
       did: from as Did,
+      ...(message.delivery?.identity && { instanceOf: message.delivery.identity as Did }),
       name,
       offer: typeof offer === 'string' ? offer : JSON.stringify(offer),
       confidence,

@@ -8,9 +8,11 @@ import {
   type ClaimConflict,
   type EntityNode,
   type EntityStatus,
+  entityId,
   isLive,
   type Resolution,
 } from './graph-entity.ts';
+import { type AttestationBody, type RetractionBody, readRetraction } from './graph-entry.ts';
 import {
   type EntitySelection,
   type EntityTable,
@@ -19,7 +21,7 @@ import {
   polarSubjectOf,
   valueTextOf,
 } from './graph-store.ts';
-import { type FactVerdict, type Policy, type PolicyFacts, weigh } from './policy.ts';
+import { type FactVerdict, isSameAgent, type Policy, type PolicyFacts, weigh } from './policy.ts';
 
 const oppositeSimilarityDefault = 0.85;
 /** The statuses that the other sides of a conflict decide between. */
@@ -48,6 +50,7 @@ interface ValueGroup {
 
 /** The parts of the graph view that conflict detection needs. */
 export interface ConflictSource {
+  readonly attestations: Groups<WrittenEntity<AttestationBody>>;
   readonly nodes: EntityTable;
   readonly store: GraphStore;
   readonly policy: Policy;
@@ -188,22 +191,35 @@ export class ConflictIndex {
     );
   }
 
-  /**
-   * Whether another instance of the claim's agent has later claimed a different value. That instance cannot sign a retraction
-   * for the author.
-   */
+  /** The retraction of a claim by another instance of its agent, which is stored as an attestation. */
+  findRetraction({ author, key }: EntityNode): RetractionBody | undefined {
+    const { policyFacts, attestations } = this.view;
+    if (policyFacts.instanceOf?.(author) === undefined) return undefined;
+
+    const [first] = [...attestations.get(entityId(author, key)).values()]
+      .filter(
+        (one) =>
+          readRetraction(one.body.retraction) && isSameAgent(policyFacts, author, one.author, one.mark.at),
+      )
+      .sort((a, b) => compareText(a.author, b.author));
+    return first?.body.retraction;
+  }
+
+  /** Whether another instance of the claim's agent has retracted it, or has later claimed a different value. */
   isReplaced(node: EntityNode): boolean {
     const { policyFacts, nodes } = this.view;
     const identity = policyFacts.instanceOf?.(node.author)?.identity;
     if (identity === undefined) return false;
+    if (this.findRetraction(node) !== undefined) return true;
 
     return this.membersOf(this.groupOf(node), { writtenAfterMs: node.mark.at }).some((id) => {
       const other = nodes.get(id)!;
       if (other.author === node.author) return false;
 
-      const instance = policyFacts.instanceOf?.(other.author);
-      const isSameAgent = instance?.identity === identity && other.mark.at < (instance.endedAtMs ?? Infinity);
-      return isSameAgent && valueTextOf(other) !== valueTextOf(node);
+      return (
+        isSameAgent(policyFacts, node.author, other.author, other.mark.at) &&
+        valueTextOf(other) !== valueTextOf(node)
+      );
     });
   }
 

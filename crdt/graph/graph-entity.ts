@@ -67,6 +67,8 @@ export interface ClaimConflict {
 
 /** An entity as queries return it. */
 export interface FoundEntity {
+  /** The lasting DID of the author, if that is an instance of a deployed or autoscaled agent. */
+  readonly identity?: Did;
   readonly id: string;
   readonly author: Did;
   readonly body: EntityBody;

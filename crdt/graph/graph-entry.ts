@@ -99,6 +99,8 @@ export type AttestationBody = {
   readonly model?: string;
   /** Digest of the content attested: a later change of the entity does not inherit it. See `contentDigest`. */
   readonly content?: string;
+  /** From another instance of the claim's agent, which cannot sign the author's own retraction. */
+  readonly retraction?: { readonly reason?: string };
   readonly at?: number;
 };
 

@@ -41,6 +41,7 @@ import {
   type CountedAttestation,
   defaultPolicy,
   type FactVerdict,
+  isSameAgent,
   judgeClaim,
   type Policy,
   type PolicyFacts,
@@ -64,6 +65,8 @@ interface Before {
 
 /** The key in groups that hold a single value. */
 const only = '';
+/** Stored with each owner, so that a view from a release that counted support differently is judged again. */
+const countingVersion = 2;
 
 export class GraphView {
   readonly store: GraphStore;
@@ -132,7 +135,7 @@ export class GraphView {
 
   private describeOwner(author: Did): string {
     const instance = this.world.instanceOf(author);
-    return [this.world.ownerOf(author), instance?.identity, instance?.endedAtMs].join(' ');
+    return [this.world.ownerOf(author), instance?.identity, instance?.endedAtMs, countingVersion].join(' ');
   }
 
   /** Marks every claim whose status depends on other authors. */
@@ -369,12 +372,27 @@ export class GraphView {
   private countable(node: EntityNode, attestations: Attestations): CountedAttestation[] {
     const digest = this.contentOf(node);
     const list: CountedAttestation[] = [];
-    for (const { author, body } of attestations.values()) {
+    for (const { author, body } of this.dropChangedStances(attestations)) {
       if (body.content !== undefined && digest !== undefined && body.content !== digest) continue;
       const { stance, confidence = 1, model, evidence = [] } = body;
       list.push({ author, stance, confidence, model, evidence });
     }
     return list.sort((a, b) => compareText(a.author, b.author));
+  }
+
+  /** An agent has one stance: the latest that one of its instances has taken. */
+  private dropChangedStances(attestations: Attestations): WrittenEntity<AttestationBody>[] {
+    const byAgent = Map.groupBy(
+      attestations.values(),
+      ({ author }) => this.world.instanceOf(author)?.identity ?? author,
+    );
+
+    return [...byAgent.values()].flatMap((own) => {
+      const [latest] = own
+        .filter(({ author, mark }) => isSameAgent(this.world, author, author, mark.at))
+        .sort((a, b) => b.mark.at - a.mark.at || compareText(a.author, b.author));
+      return latest === undefined ? own : own.filter(({ body }) => body.stance === latest.body.stance);
+    });
   }
 
   /** An entity with its provenance, or `undefined`. */
@@ -391,9 +409,12 @@ export class GraphView {
     const attestations = [...all.values()]
       .map(({ author, body, mark }) => ({ author, stance: body.stance, epoch: mark.epoch, seq: mark.seq }))
       .sort((a, b) => compareText(a.author, b.author));
+    const retraction = node.retraction?.body ?? this.conflicts.findRetraction(node);
+    const identity = this.world.instanceOf(node.author)?.identity;
     return {
       id,
       author: node.author,
+      ...(identity === undefined ? {} : { identity }),
       body: node.body,
       status: node.status,
       at: createdAt(node.body, node.mark),
@@ -405,7 +426,7 @@ export class GraphView {
       isAuthorForked: this.forks.has(node.author),
       provenance: node.mark,
       attestations,
-      ...(node.retraction === undefined ? {} : { retraction: { reason: node.retraction.body.reason } }),
+      ...(retraction === undefined ? {} : { retraction: { reason: retraction.reason } }),
       ...(certificate === undefined ? {} : { certificate }),
       ...(node.cutOff === undefined ? {} : { cutOff: node.cutOff }),
     };

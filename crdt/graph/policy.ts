@@ -3,7 +3,9 @@
  * replica reaches the same result.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { compareText } from '../../protocol/bytes.ts';
 import type { Stance } from './graph-entry.ts';
+import { weighIndependent } from './independent-support.ts';
 
 export interface Policy {
   /** Independent supporters needed, or the sum of their weights. */
@@ -114,10 +116,13 @@ function counts(policy: Policy, facts: PolicyFacts, claimant: Did, one: CountedA
   return policy.independence?.owner !== true || facts.ownerOf(one.author) !== facts.ownerOf(claimant);
 }
 
-/**
- * Returns the total weight of independent attestations. Those that share an owner, LLM or piece of evidence, directly
- * or transitively, form one group that counts as its heaviest member.
- */
+/** Whether `writer` was another instance of the agent of `author` at that time. */
+export function isSameAgent(facts: PolicyFacts, author: Did, writer: Did, atMs: number): boolean {
+  const instance = facts.instanceOf?.(writer);
+  return instance?.identity === identityOf(facts, author) && atMs < (instance.endedAtMs ?? Infinity);
+}
+
+/** Returns the greatest weight of attestations that are all independent of each other. */
 export function weigh(
   policy: Policy,
   facts: PolicyFacts,
@@ -125,25 +130,16 @@ export function weigh(
 ): number {
   if (attestations.length === 0) return 0;
   const { owner, model, evidence } = policy.independence ?? {};
-  const groupOf = attestations.map((_, i) => i);
-  const find = (i: number): number => (groupOf[i] === i ? i : find(groupOf[i]!));
-  const seen = new Map<string, number>();
-  const link = (mark: string, i: number) => {
-    const other = seen.get(mark);
-    if (other === undefined) seen.set(mark, i);
-    else groupOf[find(i)] = find(other);
-  };
-  attestations.forEach((one, i) => {
-    const instance = facts.instanceOf?.(one.author);
-    if (instance !== undefined) link(`i:${instance.identity}`, i);
-    if (owner) link(`o:${facts.ownerOf(one.author)}`, i);
-    if (model && one.model !== undefined) link(`m:${one.model}`, i);
-    if (evidence) for (const piece of one.evidence) link(`e:${piece}`, i);
-  });
-  const heaviest = new Map<number, number>();
-  attestations.forEach((one, i) => {
-    const weight = policy.quorum.by === 'count' ? 1 : (policy.weights?.[one.author] ?? 1);
-    heaviest.set(find(i), Math.max(heaviest.get(find(i)) ?? 0, weight));
-  });
-  return [...heaviest.values()].reduce((sum, weight) => sum + weight, 0);
+  const weights = policy.quorum.by === 'count' ? undefined : policy.weights;
+  const sorted = attestations.toSorted((a, b) => compareText(a.author, b.author));
+
+  return weighIndependent(
+    sorted.map((one) => ({
+      weight: weights?.[one.author] ?? weights?.[identityOf(facts, one.author)] ?? 1,
+      agent: `i:${identityOf(facts, one.author)}`,
+      owner: owner ? `o:${facts.ownerOf(one.author)}` : undefined,
+      model: model && one.model !== undefined ? `m:${one.model}` : undefined,
+      evidence: evidence ? one.evidence.map((piece) => `e:${piece}`) : [],
+    })),
+  );
 }

@@ -27,6 +27,7 @@ export interface Sensed {
   readonly location: string;
   readonly kind: string;
   readonly amount: number;
+  /** One for each agent. Of several instances, it is the last that has deposited. */
   readonly authors: readonly Did[];
 }
 
@@ -86,8 +87,10 @@ export class TraceView {
   private onChange: (() => void) | undefined;
   private readonly hasOwnRule: boolean;
   private readonly strengthAt: (body: TraceBody, nowMs: number) => number;
+  private readonly identityOf: (author: Did) => Did;
 
-  constructor(rule?: TraceRule) {
+  constructor(rule?: TraceRule, identityOf = (author: Did) => author) {
+    this.identityOf = identityOf;
     this.hasOwnRule = rule !== undefined;
     this.strengthAt = rule
       ? ({ at, ...trace }, nowMs) => rule({ ...trace, ageMs: Math.max(0, nowMs - at) })
@@ -226,8 +229,10 @@ export class TraceView {
     // Sort first, because floating-point sums depend on the order and must be equal on all replicas.
     marks.sort((a, b) => compareText(a.author, b.author) || compareText(a.key, b.key));
     const byKind = new Map<string, { amount: number; authors: Did[] }>();
-    for (const { author, body } of marks) {
-      const strength = this.strengthAt(body, nowMs);
+    for (const own of Map.groupBy(marks, ({ author, key }) => this.identityOf(author) + key).values()) {
+      const { author, body } = own.reduce((last, one) => (one.body.at > last.body.at ? one : last));
+      const total = own.reduce((sum, one) => sum + this.strengthAt(one.body, nowMs), 0);
+      const strength = own.length === 1 ? total : Math.max(-traceAmountMax, Math.min(traceAmountMax, total));
       if (Math.abs(strength) < vanishedBelow) continue;
       const sum = byKind.get(body.kind) ?? { amount: 0, authors: [] };
       sum.amount += strength;

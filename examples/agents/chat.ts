@@ -8,6 +8,7 @@ export const chat = defineSkill({
   state,
   stream: true,
   live: true,
+  replay: 'strict',
 });
 
 export const assistant = defineAgent({

@@ -42,6 +42,8 @@ export const pageRoutes = {
   'GET /page/lessons': ask,
   'GET /page/boards': ask,
   'GET /page/boards/:name': ask,
+  'GET /page/calls': ask,
+  'GET /page/calls/:id': ask,
   'GET /page/flows': ask,
   'GET /page/flows/:id': ask,
   'GET /page/spaces': ask,

@@ -1,6 +1,7 @@
 /** Joins a node's own approval queue with the approvals of calls with a key, which the keepers store. */
 import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
+import type { CallApproval } from '../../protocol/queue/task-record.ts';
 import type { PendingApproval } from './decisions/index.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
@@ -31,8 +32,10 @@ export async function answerAnyApproval(
   if (reply === undefined || reply.refusal?.code === 'AMP-1005') return peer.approvals.answer(id, answer);
   if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };
 
-  peer.events.note({ kind: 'approval-given', id, ...answer });
-  return accept(reply.items?.[0] as PendingApproval);
+  const approval = reply.items?.[0] as PendingApproval & Pick<CallApproval, 'call'>;
+  // The question and the key stay in the call's history, which `queue erase` reaches.
+  peer.events.note({ kind: 'approval-given', id, ...answer, call: approval.call });
+  return accept(approval);
 }
 
 /** Asks nothing in a mesh that has no queues, because that would make its nodes choose keepers. */

@@ -130,6 +130,8 @@ export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
   /** Why a call has failed. Its state is `done`, because its result is the error. */
   failure?: string | undefined;
   hasWaited?: true | undefined;
+  /** A step's result is stored as a file. */
+  hasStepFiles?: true | undefined;
   /** The state in which a call ends once its steps are undone. */
   undoing?: 'cancelled' | 'dead' | undefined;
 }
@@ -162,6 +164,8 @@ export interface CallFollowed {
 export interface CallApproval extends Pick<AskedApproval, 'id' | 'question' | 'opinions'> {
   readonly options: readonly string[];
   readonly why: string;
+  /** The id of the call that waits. */
+  readonly call?: string;
   readonly from: string;
   readonly fromName: string;
   readonly at: number;

@@ -24,9 +24,10 @@ from .handlers import Handlers
 from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
 from .journal import StepRequest, read_journal
-from .keys import read_agent_key
+from .keys import Key, read_agent_key
 from .limiter import Limiter, freeing_place
 from .llm import call_llm, call_llm_until_answered
+from .lost_voters import hold_rounds
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
 from .queues import Queue, QueuedTask
@@ -42,8 +43,17 @@ from .streaming import Listeners
 from .tasks import Task, Tasks
 from .texts import without_none
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
-from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation, summarize_vote
-from .wire import AmpError, Content, Message, as_text, log, now_ms, remember
+from .votes import (
+    CastBallots,
+    Decision,
+    Rule,
+    answer_ballot,
+    answer_invitation,
+    decide,
+    is_vote_invitation,
+    summarize_vote,
+)
+from .wire import AmpError, Content, Message, as_text, log, new_id, now_ms, remember
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -91,12 +101,15 @@ class Agent(Handlers, Steps):
         """Set by the host of a replica. It announces the proof that the agent is an instance."""
         self.name, self._description, self._failover = name, description, failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
+        self._key: Key | None = None
+        """Set for a replica in a test."""
         self._script: Callable[[str], str] | None = None
         self._threshold, self._at_once = threshold, at_once
         self._skills: list[Capability] = []
         self._seen: dict[str, None] = {}
         self._queue_workers: list[tuple[str, Callable[[QueuedTask], Any]]] = []
         self._asking: list[str] = []
+        self._ballots = CastBallots()
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
     def skill(
@@ -241,7 +254,8 @@ class Agent(Handlers, Steps):
         first = [] if self._certify else capabilities
         mesh_name = qualify("agent", self.name)
         join = {"type": "join", "name": mesh_name, "capabilities": first, "threshold": 0}
-        connection = Connection(self._find, join, self._hear, read_agent_key(mesh_name) if self._failover else None)
+        key = self._key or (read_agent_key(mesh_name) if self._failover else None)
+        connection = Connection(self._find, join, self._hear, key)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
         for one in self._typed:
@@ -384,11 +398,17 @@ class Agent(Handlers, Steps):
         if not voters:
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
         peers = [await resolve(self._connection, voter) for voter in voters]
-        names = dict({one.identity or one.did: (one.did, one.name) for one in peers}.values())
-        if self.did in names and "on_ballot" not in self._handlers:
+        distinct = list({one.identity or one.did: one for one in peers}.values())
+        if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
+        vote = new_id() if any(one.identity for one in distinct) else None
+
+        async def hold(chosen: list[Peer]) -> Decision:
+            names = {one.did: one.name for one in chosen}
+            return await decide(self._connection, question, options, names, rule, timeout, who is None, vote)
+
         async with freeing_place():
-            return await decide(self._connection, question, options, names, rule, timeout, who is None)
+            return await hold_rounds(self._connection, distinct, hold)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
         """A plain function that asks the mesh, to pass as a tool to an LLM framework. `budget` applies to each call."""
@@ -548,10 +568,11 @@ class Agent(Handlers, Steps):
                 if not (self._tasks.is_working() and message["query"] in self._asking):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
+                self._ballots.note_invitation(message)
                 refusal = None if voter else "it has no `on_ballot` handler"
                 spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:
-                spawn(answer_ballot(self._connection, message, voter))
+                spawn(answer_ballot(self._connection, message, self._ballots.once(space, voter)))
             case "invite" if space not in self._seats and (
                 skill := self._bidder.offered.get(message.get("thread", ""))
             ):

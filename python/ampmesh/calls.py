@@ -5,7 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Mapping
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .connection import Connection
@@ -28,6 +28,8 @@ class Offer:
     did: str = ""
     """The agent that offers. An `on_broadcast` handler leaves `did` and `name` out."""
     name: str = ""
+    instance_of: str | None = field(default=None, repr=False, compare=False)
+    """The lasting DID of the agent."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +53,8 @@ async def collect_offers(connection: Connection, text: str, seconds: float | Non
         log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
     latest = {identify_sender(one): one for one in replies}.values()
     offers = [
-        Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", "")) for one in latest
+        Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""), identify_sender(one))
+        for one in latest
     ]
     return sorted(offers, key=lambda offer: -offer.confidence)
 

@@ -8,7 +8,7 @@ from typing import Any, Protocol, TypeVar
 
 from .connection import Connection
 from .environment import is_own_environment, read_address, skill_tag
-from .instances import identity_of, is_addressed, one_per_agent
+from .instances import identity_of, is_addressed, list_serving, one_per_agent
 from .typed import Skill, misuse, suggest
 from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log
 
@@ -194,7 +194,12 @@ async def resolve(connection: Connection, ref: AgentRef) -> Peer:
     if not isinstance(wanted, str):
         raise misuse("Name an agent by its name, its DID or one result of `find`.")
     if wanted.startswith("did:key:"):
-        return next(map(_to_peer, one_per_agent(await list_agents(connection, [wanted]))), Peer(wanted, wanted))
+        # A recorded result of `find` can outlive its instance.
+        listed = await list_agents(
+            connection, [getattr(ref, "identity", None) or getattr(ref, "instance_of", None) or wanted]
+        )
+        own = [one for one in list_serving(listed) if one["did"] == wanted]
+        return next(map(_to_peer, own or one_per_agent(listed)), Peer(wanted, wanted))
     known = await _poll(lambda: list_agents(connection), lambda some: any(is_addressed(one, wanted) for one in some))
     named = one_per_agent([one for one in known if is_addressed(one, wanted)])
     online = [one for one in named if one["isOnline"]]

@@ -8,6 +8,7 @@ from typing import Any, Literal, get_args
 
 from .connection import Connection
 from .directory import SIMILARITY_MIN
+from .instances import is_own_claim
 from .memory import Listed, Memory
 from .recording import recorded
 from .traces import TraceWatch
@@ -102,7 +103,7 @@ class Graph:
             earlier = (await self._connection.request(type="query", what="graph", filter=wanted, limit=1000))["items"]
         elif predicate is not None or value is not None:
             log.warning(PARTIAL_VALUE_HINT)
-        own = [one for one in earlier if one["author"] == self._connection.did]
+        own = [one for one in earlier if await is_own_claim(self._connection, one)]
         if len(own) == 1 and (own[0]["body"]["text"], own[0]["body"].get("value")) == (text, value):
             activity(self._connection.name, f"has already claimed: {text}")
             if own[0]["status"] == "fact":
@@ -238,7 +239,14 @@ async def watch_claims(connection: Connection, listener: Callable[[str, Claim], 
         for kind, holds in (("claim", is_new), ("fact", before != "fact" and known["status"] == "fact")):
             if holds and f"{kind} {known['id']}" not in seen:
                 remember(seen, f"{kind} {known['id']}", None)
-                listener(kind, _to_claim(known))
+                if kind == "claim" and "identity" in known:
+                    connection.spawn(report_unless_own(known))
+                else:
+                    listener(kind, _to_claim(known))
+
+    async def report_unless_own(known: Message) -> None:
+        if not await is_own_claim(connection, known):
+            listener("claim", _to_claim(known))
 
     def on_change(change: Message) -> None:
         if "entity" in change:

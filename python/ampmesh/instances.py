@@ -49,3 +49,11 @@ async def is_own_turn(connection: Connection, event: str) -> bool:
 
     dids: list[str] = [one["did"] for one in list_serving(await list_named(own["identity"]))]
     return connection.did == min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest())
+
+
+async def is_own_claim(connection: Connection, known: Message) -> bool:
+    """Whether this agent, or another of its instances, has made the claim."""
+    if known["author"] == connection.did or "identity" not in known:
+        return bool(known["author"] == connection.did)
+    found = await connection.request(type="query", what="agents", filter={"agents": [connection.did]})
+    return any(one.get("identity") == known["identity"] for one in found["items"])

@@ -22,6 +22,15 @@ def _encode(data: bytes) -> str:
     return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
 
 
+def encode_did(public: bytes) -> str:
+    """did:key is the multicodec prefix of Ed25519 and the public key, in base58btc."""
+    number, digits = int.from_bytes(b"\xed\x01" + public, "big"), ""
+    while number:
+        number, digit = divmod(number, 58)
+        digits = BASE58[digit] + digits
+    return f"did:key:z{digits}"
+
+
 def _read_or_create(name: str, create: Callable[[], bytes]) -> bytes:
     file = home() / "agents" / name
     if not file.exists():
@@ -70,12 +79,7 @@ class Key:
             raise AmpError("AMP-1502", "`failover` and `state` need a library: pip install cryptography") from None
         self._key = Ed25519PrivateKey.from_private_bytes(secret)
         self.public = self._key.public_key().public_bytes_raw()
-        # did:key is the multicodec prefix of Ed25519 and the public key, in base58btc.
-        number, digits = int.from_bytes(b"\xed\x01" + self.public, "big"), ""
-        while number:
-            number, digit = divmod(number, 58)
-            digits = BASE58[digit] + digits
-        self.did = f"did:key:z{digits}"
+        self.did = encode_did(self.public)
         self.seq = 0
         """The number of the latest attachment record."""
 
@@ -87,6 +91,11 @@ class Key:
             raise AmpError("AMP-1101", "The node asked for a signature over unexpected data.")
         self.seq = max(self.seq, record["seq"])
         return {"type": "signature", "request": request["request"], "signature": _encode(self._key.sign(data))}
+
+    def sign(self, domain: str, fields: Message) -> str:
+        """Signs the canonical JSON of fields that hold no fractions."""
+        text = json.dumps(fields, ensure_ascii=False, sort_keys=True, separators=(",", ":"))
+        return _encode(self._key.sign(f"{domain}\n{text}".encode()))
 
     def permit(self, mesh: str, agent: str) -> Message:
         """Lets the agent act for this key in queues."""

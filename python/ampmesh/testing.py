@@ -16,7 +16,7 @@ import shlex
 import shutil
 import subprocess
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any, Literal, TypeVar, overload
@@ -27,6 +27,7 @@ from .agent import Agent, start_agents
 from .directory import count_listed, list_agents
 from .graph import SENSE_SECONDS
 from .node import Node
+from .testing_replicas import Deployment
 from .typed import misuse
 from .wire import AmpError, log
 
@@ -51,6 +52,7 @@ class Mesh:
         self._processes: list[subprocess.Popen[bytes]] = []
         self._nodes: list[Node] = []
         self._agents: list[Agent] = []
+        self._deployments: list[Deployment] = []
         self._stack = AsyncExitStack()
 
     async def start(self, *agents: Agent) -> None:
@@ -61,11 +63,35 @@ class Mesh:
     async def start_on(self, node: int, *agents: Agent) -> None:
         await self._start(dict.fromkeys(agents, self._checked(node)))
 
+    async def deploy(self, make: Callable[[], Agent], *, replicas: int | Sequence[int] | None = None) -> Deployment:
+        """Start replicas that share one identity. `make` returns a new agent each time.
+
+        `replicas` is a count, or the node of each replica. By default, each running node gets one.
+        """
+        running = list(filter(self._is_running, range(self._count)))
+        if isinstance(replicas, int):
+            replicas = [running[at % len(running)] for at in range(replicas)]
+        nodes = running if replicas is None else list(replicas)
+        if not nodes or not all(map(self._is_running, nodes)):
+            raise misuse("`deploy` takes at least one replica, and only nodes that are running.")
+
+        self._deployments.append(deployment := Deployment(self, make, nodes))
+        self._stack.push_async_callback(deployment._end_on)
+        await deployment._start_on(nodes)
+        return deployment
+
+    def _is_running(self, node: int) -> bool:
+        return self._processes[self._checked(node)].poll() is None
+
     async def kill(self, node: int) -> None:
-        """`kill -9` a node. Returns when its agents with `failover=True` have moved to the next one."""
+        """`kill -9` a node with its replicas. Returns when its agents with `failover=True` have moved on."""
         moving = [one for one in self._agents if one._failover and one._connection.node == self._nodes[node]]
         self._processes[self._checked(node)].kill()
         self._processes[node].wait()
+        for deployment in self._deployments:
+            await deployment._end_on(node)
+
+        moving = [one for one in moving if one._joined]
         await self.until(lambda: all(one._connection.node != self._nodes[node] for one in moving))
         await self.until(lambda: self._is_spread(moving))
 
@@ -108,16 +134,21 @@ class Mesh:
             raise misuse("Set `mesh.llm` to answer `agent.llm`.")
         return self.llm(prompt)
 
-    async def _start(self, places: dict[Agent, int]) -> None:
+    async def _start(self, places: dict[Agent, int], of_replica: AsyncExitStack | None = None) -> None:
         for agent, at in places.items():
-            if not isinstance(agent, Agent) or agent.name in [one.name for one in self._agents]:
-                raise misuse("`start` takes agents with different names, as in start(first, second).")
+            taken = [one.name for one in self._agents if not (of_replica and one._certify == agent._certify)]
+            if not isinstance(agent, Agent) or agent.name in taken:
+                raise misuse(
+                    "`start` takes agents with different names, as in start(first, second). For replicas, use `deploy`."
+                )
             nodes = (self._nodes[at:] + self._nodes[:at])[: None if agent._failover else 1]
             self._stack.callback(setattr, agent, "_find", agent._find)
             self._stack.callback(setattr, agent, "_script", None)
             agent._find, agent._script = nodes.copy, self._answer
             self._agents.append(agent)
-        await start_agents(self._stack, list(places), lambda: self.until(lambda: self._is_spread(list(places))))
+        await start_agents(
+            of_replica or self._stack, list(places), lambda: self.until(lambda: self._is_spread(list(places)))
+        )
         if starting := [one._starting for one in places if one._starting]:
             await asyncio.wait(starting, timeout=BEGIN_SECONDS)
 

@@ -8,12 +8,14 @@ from typing import Any, Literal, get_args
 
 from .connection import Connection
 from .running import call
-from .wire import AmpError, Message, activity, log, new_id, now_ms
+from .wire import AmpError, Message, activity, log, new_id, now_ms, remember
 
 Rule = Literal["majority", "two-thirds", "unanimity", "weighted", "approval", "ranked", "byzantine"]
 
 # In a large space, the node then sends this agent no lists of members or voters.
 VOTE_ONLY = {"amp/vote-only": True}
+# In an invitation: an id that all rounds of one vote share.
+VOTE_MARK = "amp/vote"
 SECONDS_PER_VOTER = 0.02
 INVITATION_SECONDS = 3
 # Time after the deadline for the outcome to arrive.
@@ -49,6 +51,27 @@ class Decision:
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")
         return True
+
+
+class CastBallots:
+    """Lets a voter's handler run once for all rounds of a vote."""
+
+    def __init__(self) -> None:
+        self._votes: dict[str, str] = {}
+        self._choices: dict[str, asyncio.Future[Any]] = {}
+
+    def note_invitation(self, invite: Message) -> None:
+        if vote := invite.get("ext", {}).get(VOTE_MARK):
+            remember(self._votes, invite["space"], str(vote))
+
+    def once(self, space: str, function: Callable[[Ballot], Any]) -> Callable[[Ballot], Any]:
+        async def choose(ballot: Ballot) -> Any:
+            if (key := f"{vote} {ballot}") not in self._choices:
+                remember(self._choices, key, asyncio.ensure_future(call(function, ballot)))
+            return await asyncio.shield(self._choices[key])
+
+        vote = self._votes.get(space)
+        return choose if vote else function
 
 
 def summarize_vote(decision: Decision) -> str:
@@ -104,6 +127,7 @@ async def decide(
     rule: Rule,
     seconds: float,
     must_all_vote: bool,
+    vote: str | None = None,
 ) -> Decision:
     """`names` has the voters' names by DID. With `must_all_vote`, a voter that refuses is an error."""
     if isinstance(options, str):
@@ -113,7 +137,8 @@ async def decide(
     if len(set(names.values())) < len(names):
         names = {did: f"{name} {did}" for did, name in names.items()}
     space = new_id()
-    absent = await _invite(connection, space, question, [did for did in names if did != connection.did] or [*names])
+    invited = [did for did in names if did != connection.did] or [*names]
+    absent = await _invite(connection, space, question, invited, {**VOTE_ONLY, **({VOTE_MARK: vote} if vote else {})})
     try:
         joined = [did for did in names if did not in absent]
         silent = list(absent.values()).count("no-answer")
@@ -122,7 +147,9 @@ async def decide(
             raise AmpError("AMP-1857", f"{names[did]} does not vote: {absent[did]}. Leave it out of `voters`.")
         if len(joined) <= silent:
             reasons = "; ".join(set(absent.values()))
-            raise AmpError("AMP-1857", f"Only {len(joined)} of {len(names)} voters joined: {reasons}.")
+            raise AmpError(
+                "AMP-1857", f"Only {len(joined)} of {len(names)} voters joined: {reasons}.", {"absent": [*absent]}
+            )
         asked = {"type": "decide", "decision": new_id(), "space": space, "question": question, "rule": rule}
         terms = {"options": list(options), "voters": joined, "deadlineAt": now_ms() + round(seconds * 1000)}
         decided = await connection.decision({**asked, **terms}, seconds + GRACE_SECONDS)
@@ -164,7 +191,7 @@ def _is_upheld(rule: Rule, outcome: str, choices: list[list[str]], voter_count: 
             return 2 * sum(map(bool, choices)) > voter_count
 
 
-async def _invite(connection: Connection, space: str, goal: str, voters: Sequence[str]) -> dict[str, str]:
+async def _invite(connection: Connection, space: str, goal: str, voters: Sequence[str], ext: Message) -> dict[str, str]:
     """Returns the agents that did not join, with their reasons."""
     absent = dict.fromkeys(voters, "no-answer")
     answered = asyncio.Event()
@@ -182,7 +209,7 @@ async def _invite(connection: Connection, space: str, goal: str, voters: Sequenc
     connection.listeners.add(on_message)
     try:
         for did in voters:
-            await connection.send(type="invite", to=did, space=space, goal=goal, ext=VOTE_ONLY)
+            await connection.send(type="invite", to=did, space=space, goal=goal, ext=ext)
         with suppress(asyncio.TimeoutError):
             await asyncio.wait_for(answered.wait(), INVITATION_SECONDS + SECONDS_PER_VOTER * len(voters))
     finally:

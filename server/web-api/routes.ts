@@ -20,6 +20,7 @@ import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
 import { listAssistants, listLessons } from './assistants.ts';
 import { listBoards, showBoard } from './boards.ts';
+import { listCalls, showCall } from './calls.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
 import { showDeployments } from './deployments.ts';
@@ -95,6 +96,8 @@ export function openPageIntegration(
     'GET /page/swarms': listSearches,
     'GET /page/swarms/:id': (viewer, { params, query }) =>
       showSwarm(viewer, String(params.id), query.attempt),
+    'GET /page/calls': (viewer) => listCalls(observability, viewer),
+    'GET /page/calls/:id': (viewer, { params }) => showCall(observability, viewer, String(params.id)),
     'GET /page/flows': (viewer) => listFlowRuns(observability, viewer),
     'GET /page/flows/:id': (viewer, { params }) => showFlowRun(observability, viewer, String(params.id)),
     'GET /page/spaces': (viewer) => listMemories(observability, viewer),

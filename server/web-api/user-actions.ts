@@ -46,6 +46,7 @@ export const actSchema = z.discriminatedUnion('act', [
   askAct,
   answerAct,
   z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
+  z.object({ act: z.literal('retry'), queue: f.line, call: f.line }),
   z.object({ act: z.literal('pass'), item: f.messageId }),
   z.object({ act: z.enum(['stop', 'join', 'delete']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
@@ -144,6 +145,8 @@ export async function perform(
     case 'approve':
     case 'deny':
       return (await flowsOfViewer(viewer)).answer(wanted.run, wanted.question, wanted.act, wanted.text);
+    case 'retry':
+      return void (await agent.queue(wanted.queue).retry(wanted.call));
     case 'skill':
       if (!hasRight(viewer.access, 'join'))
         throw new AmpError('AMP-1212', 'This token does not have the permission "join".');

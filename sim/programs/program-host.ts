@@ -1,5 +1,6 @@
 /** Runs an ordinary `ampmesh/client` program in a simulation, with virtual time and seeded randomness. */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
@@ -63,8 +64,10 @@ export class ProgramHost {
       'timers/promises': { setTimeout: sleep },
       crypto: { ...crypto, webcrypto: crypto },
       perf_hooks: { performance },
-      // Without this function the client stores no agent secrets in the user's home folder, as in a browser.
-      process: { getBuiltinModule: undefined },
+      // Without other modules the client stores no agent secrets in the user's home folder, as in a browser.
+      process: {
+        getBuiltinModule: (id: string) => (id === 'node:async_hooks' ? { AsyncLocalStorage } : undefined),
+      },
     });
     this.#main = exports.default as (context: ProgramContext) => unknown;
   }

@@ -1,5 +1,6 @@
-/** Workflow runs: in a list, and one with its steps and what it asks of a person. */
+/** Workflow runs and calls with a key: in a list, and one with its steps and what it asks of a person. */
 import { h } from 'preact';
+import type { ShownCall } from '../../server/web-api/calls.ts';
 import type { ListedRuns, ShownRun } from '../../server/web-api/flows.ts';
 import { FileList } from './parts/agent-files.ts';
 import { costText, counted, momentText } from './parts/format.ts';
@@ -44,50 +45,80 @@ function drawRunState(state: string) {
 const spentText = ({ tasks, cost }: ShownRun['spent']) =>
   `${counted(tasks, 'task')}${cost > 0 ? `, cost ${costText(cost)}` : ''}`;
 
-export function FlowsCard() {
-  const { value = [], error } = usePolled<ListedRuns>('page/flows', 5_000);
+const headings = { flows: ['Workflow runs', 'Workflow'], calls: ['Recent durable calls', 'Call'] } as const;
+
+export function FlowsCard({ of }: { readonly of: keyof typeof headings }) {
+  const [title, column] = headings[of];
+  const { value = [], error } = usePolled<ListedRuns>(`page/${of}`, 5_000);
   const [runs, more] = useFirst(value, 5);
   if (runs.length === 0 && error === undefined) return null;
   const rows = runs.map(({ id, label, flow, state, addedAt }) => [
-    pageLink(`flows/${encodeURIComponent(id)}`, flow || label),
+    pageLink(`${of}/${encodeURIComponent(id)}`, flow || label),
     drawRunState(state),
     momentText(addedAt),
   ]);
-  return card('Workflow runs', failure(error), rowsTable(['Workflow', 'State', 'Started'], rows), more);
+  return card(title, failure(error), rowsTable([column, 'State', 'Started'], rows), more);
 }
 
-export function FlowRunView({ id }: { readonly id: string }) {
-  const { value: run, error } = usePolled<ShownRun>(`page/flows/${id}`, 2_000);
+export function FlowRunView({ id, of }: { readonly id: string; readonly of: keyof typeof headings }) {
+  const { value: run, error } = usePolled<ShownRun | ShownCall>(`page/${of}/${id}`, 2_000);
   if (run === undefined) return loading(error);
-  const steps = run.steps.map(({ name, kind, state, by, spent, reason, text, files }) =>
-    li(
-      { key: name },
-      div(
-        'row',
-        strong(name),
-        stateBadge(state),
-        small(kind, by.length > 0 && ` · by ${by.join(', ')} · ${spentText(spent)}`),
-      ),
-      reason && para('quiet', reason),
-      h(Prose, { text }),
-      h(FileList, { files: files.map((file) => ({ ...file, from: '' })) }),
-    ),
-  );
+
+  const isFlow = 'flow' in run;
+  const details = isFlow
+    ? spentText(run.spent)
+    : `called by ${run.caller}${versionText(run.versions.join(', then '))}`;
   return [
     div(
       '',
       pageLink('jobs', '← Jobs'),
-      h1('', run.flow || run.label),
+      h1('', (isFlow && run.flow) || run.label),
       para(
         'row',
         drawRunState(run.state),
-        small(`Started ${momentText(run.addedAt)} · ${spentText(run.spent)}`),
-        run.reason,
+        small(`Started ${momentText(run.addedAt)} · ${details}`),
+        isFlow && run.reason,
       ),
     ),
     failure(error),
-    run.questions.map((question) => drawQuestion(decodeURIComponent(id), question)),
-    card('Steps', ul('list', steps)),
+    isFlow
+      ? run.questions.map((question) => drawQuestion(decodeURIComponent(id), question))
+      : drawCallNotices(decodeURIComponent(id), run),
+    card('Steps', ul('list', run.steps.map(drawStep))),
+  ];
+}
+
+const versionText = (version: string | undefined) => (version ? ` · version ${version}` : '');
+
+function drawStep(step: (ShownRun | ShownCall)['steps'][number], index: number) {
+  const { name, kind, state, by, reason, text } = step;
+  const isFlow = 'spent' in step;
+  const details = isFlow ? ` · ${spentText(step.spent)}` : versionText(step.version);
+
+  return li(
+    { key: index },
+    div(
+      'row',
+      strong(name),
+      stateBadge(state),
+      small(kind, by.length > 0 && ` · by ${by.join(', ')}${details}`),
+    ),
+    reason && para('quiet', reason),
+    isFlow ? h(Prose, { text }) : text && para('said', text),
+    isFlow && h(FileList, { files: step.files.map((file) => ({ ...file, from: '' })) }),
+  );
+}
+
+function drawCallNotices(call: string, { queue, warnings, mayRetry }: ShownCall) {
+  return [
+    warnings.length > 0 &&
+      tonedCard(
+        'warning',
+        'Notices',
+        warnings.map((text) => para('', text)),
+      ),
+    mayRetry &&
+      h(ActForm, { buttons: { retry: 'Retry' }, onSend: () => doAct({ act: 'retry', queue, call }) }),
   ];
 }
 

@@ -89,7 +89,8 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     card('Ask the mesh', h(AskForm, null)),
     h(SwarmsCard, null),
     now.me.may.includes('join') && h(BoardsCard, null),
-    now.me.may.includes('operate') && h(FlowsCard, null),
+    now.me.may.includes('operate') && h(FlowsCard, { of: 'flows' }),
+    now.me.may.includes('operate') && h(FlowsCard, { of: 'calls' }),
     card(
       'Asked or worked on at this node',
       labelled('Filter by text, requester or state', { type: 'search', onInput }),

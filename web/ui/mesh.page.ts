@@ -87,7 +87,7 @@ function Shell({ place }: { readonly place: string }) {
 function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
   if (section === 'chat') return id ? h(ChatView, { now, id }) : h(NewChat, { now });
   if (section === 'shared') return h(SharedView, { now });
-  if (section === 'flows' && id) return h(FlowRunView, { id });
+  if ((section === 'flows' || section === 'calls') && id) return h(FlowRunView, { id, of: section });
   if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
   if (section === 'swarms' && id) return h(SwarmPage, { now, id });
   if (section === 'search') return h(SearchView, { me: now.me.did });

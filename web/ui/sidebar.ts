@@ -19,7 +19,14 @@ const themeKey = 'ampmesh-theme';
 /** The permission that each page needs. */
 export const pageRights: Readonly<Record<string, Right>> = {
   ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
-  ...{ assistants: 'ask', boards: 'join', swarms: 'ask', flows: 'operate', access: 'operate' },
+  ...{
+    assistants: 'ask',
+    boards: 'join',
+    swarms: 'ask',
+    flows: 'operate',
+    calls: 'operate',
+    access: 'operate',
+  },
 };
 
 export function applyTheme(): void {

@@ -74,6 +74,12 @@ export class InstanceTable {
     return this.find(agent, atMs)?.identity ?? (agent as Did);
   }
 
+  /** Whether `agent` is now an instance of the identity to which `other` belongs or belonged. */
+  mayActFor(agent: string, other: string): boolean {
+    const identity = this.find(agent)?.identity;
+    return identity !== undefined && identity === this.#instances.get(other)?.identity;
+  }
+
   /** Takes a proof from a record that `agent` has signed. Returns false if it is invalid or outdated. */
   admit(agent: Did, given: unknown): boolean {
     const { mesh, keys, clock } = this.#parts;

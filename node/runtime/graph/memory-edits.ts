@@ -103,7 +103,14 @@ function prepareAttestation(
   if (node === undefined)
     return refuse('AMP-1706', `There is no entity ${String(attestation.target)} here.`, 'attestation.target');
   const content = contentDigest(node, (text) => toHex(core.keys.hash(utf8(text))));
-  const edit = attestEdit({ at: core.clock.nowMs(), content, ...attestation });
+  // The new attestation may replace the one that retracts the claim.
+  const retraction = graph.view.conflicts.findRetraction(node);
+  const edit = attestEdit({
+    at: core.clock.nowMs(),
+    content,
+    ...attestation,
+    ...(retraction && { retraction }),
+  });
   return edit.ok
     ? accept({ edits: [edit.value], entity: String(attestation.target) })
     : under('attestation', edit.refusal);
@@ -127,9 +134,16 @@ function prepareRelation(
 function prepareRetraction(
   core: PeerCore,
   agent: LocalAgent,
-  { replica }: MemorySpace,
+  { replica, graph }: MemorySpace,
   { entity, reason }: EdgeMessageOf<'retract'>,
 ): Checked<Prepared> {
+  const { author = agent.did } = graph.view.nodes.get(entity) ?? {};
+  if (author !== agent.did && core.instances.mayActFor(agent.did, author)) {
+    const retraction = reason === undefined ? {} : { reason };
+    const edit = attestEdit({ target: entity, stance: 'abstain', at: core.clock.nowMs(), retraction });
+    return edit.ok ? accept({ edits: [edit.value], entity }) : edit;
+  }
+
   const own = entity.startsWith(`${agent.did}/`) ? entity.slice(agent.did.length + 1) : undefined;
   const key = own?.startsWith('r/') ? own : `e/${own}`;
   if (own === undefined || replica.find(agent.did, key) === undefined)

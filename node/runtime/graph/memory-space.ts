@@ -190,7 +190,10 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       ...(id === 'commons' ? commonsBudget : {}),
     },
   );
-  const traces = new TraceView(components.traceRule);
+  const traces = new TraceView(
+    components.traceRule,
+    (author) => core.instances.all.get(author)?.identity ?? author,
+  );
   const classic = new ClassicView();
   const documents = new DocumentStore();
   const waiting = new Map<string, (outcome: EditOutcome) => void>();

@@ -108,7 +108,7 @@ export function createCallReader(
       agent,
       name,
       owner: owner?.did ?? agent,
-      isSameAgent: (other) => core.instances.find(agent)?.identity === core.instances.identityOf(other),
+      isSameAgent: (other) => core.instances.mayActFor(agent, other),
       role,
       isPersonal,
       isNodeOperator: caller.role === 'operator',

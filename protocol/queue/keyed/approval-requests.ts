@@ -47,7 +47,14 @@ function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: num
 
       for (const { timeoutMs = Infinity, options = [], ...asked } of wait.approvals) {
         const why = `the key "${task.key}" of ${book.name} waits`;
-        const approval: CallApproval = { ...asked, options, why, from: wait.worker, fromName: wait.name };
+        const approval: CallApproval = {
+          ...asked,
+          options,
+          why,
+          call: task.id,
+          from: wait.worker,
+          fromName: wait.name,
+        };
         if (atMs < asked.at + timeoutMs) yield { book, task, approval };
       }
     }

@@ -99,7 +99,8 @@ export class KeyedQueue extends QueueStateMachine {
     if (!hasSteps(task) && task.fingerprint !== undefined) this.steps.removeOfCall(task);
 
     this.steps.save(task, said.step, said);
-    if (hasSteps(task) && task.lossCount === undefined) this.rows.sealIfFull();
+    if (said.long !== undefined) task.hasStepFiles = true;
+    if (hasSteps(task) && task.lossCount === undefined && said.long === undefined) this.rows.sealIfFull();
     else this.#saveProgress(task);
     return { id: task.id, isUndoing: task.undoing && true };
   }
@@ -282,6 +283,8 @@ export class KeyedQueue extends QueueStateMachine {
     if (task.undoing !== undefined) task.undoing = undefined;
 
     super.end(task, state, atMs);
+    // Only a retry would need them.
+    if (task.hasStepFiles && state === 'done' && task.failure === undefined) this.steps.removeFiles(task);
     if (hasSteps(task) || state === 'dead' || task.failure !== undefined) this.latelyEnded.add(task.id);
     if (this.latelyEnded.size > listedCallsMax)
       this.latelyEnded.delete(this.latelyEnded.values().next().value!);

@@ -1,4 +1,5 @@
 /** The recorded steps of calls. They are stored under their key, so that erasing finds those whose call is gone. */
+import { readStepNote } from '../../calls/index.ts';
 import { idOfState, type QueueRows } from '../queue-rows.ts';
 import type { TaskPayload } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
@@ -43,6 +44,18 @@ export class StepRows {
 
   remove(task: TaskRecord, step: string): void {
     this.#rows.removePayload(idOfSteps(task), `step-${step}`);
+  }
+
+  /** Keeps only the notes of the steps whose results are files. */
+  removeFiles(task: TaskRecord): void {
+    for (const { step, value, long } of this.list(task, undefined)) {
+      if (long === undefined) continue;
+
+      const about = readStepNote(value);
+      this.remove(task, step);
+      if (about) this.save(task, step, { value: JSON.stringify({ about, value: `(${long.bytes} bytes)` }) });
+      this.#rows.sealIfFull();
+    }
   }
 
   removeOfCall(task: TaskRecord): void {

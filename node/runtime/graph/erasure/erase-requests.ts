@@ -35,7 +35,8 @@ export class EraseRequests {
     const { core, storedTexts, openStored, write } = this.#parts;
     const place = entryOfEntity(entity);
     const isAuthor = place.author === agent.did;
-    const allowed = isAuthor ? accept(undefined) : this.#checkOperator(agent);
+    const isOwn = isAuthor || core.instances.mayActFor(agent.did, place.author);
+    const allowed = isOwn ? accept(undefined) : this.#checkOperator(agent);
     if (!allowed.ok) return done(allowed);
 
     // The history of a small space is read from the committed log.
@@ -58,7 +59,7 @@ export class EraseRequests {
         if (!ok) core.countIgnored('memory', 'erased-entry-not-deleted');
       });
 
-    write(agent, openStored('commons' as SpaceId)!, [erasureEdit(core, id, entity, !isAuthor)], (outcome) => {
+    write(agent, openStored('commons' as SpaceId)!, [erasureEdit(core, id, entity, !isOwn)], (outcome) => {
       if (!outcome.ok) return done(refuse(outcome.code, `Not erased: ${outcome.reason}.`));
       core.turn.afterCommit(() => this.#confirm(id, entity, isPlain, (report) => done(accept(report))));
     });

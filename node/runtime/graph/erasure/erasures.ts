@@ -22,7 +22,7 @@ const keyPrefix = 'z/';
 const expiredAtOnce = 256;
 /** A timer may stand still while its machine sleeps. */
 const expiryCheckMs = 60_000;
-/** An erasure may arrive before the record that makes its signer an operator. */
+/** An erasure may arrive before the record that makes its signer an operator, or an instance of the claim's agent. */
 const undecided = { max: 10_000, retryMs: 10_000 };
 
 /** An operator's erasure is signed by an operator node. The author's own needs only the signature of its frame. */
@@ -31,7 +31,7 @@ const erasureSchema = z.object({
   entity: z.string().max(384),
   operator: z.object({ node: f.did, sig: z.string().max(86) }).optional(),
 });
-type Erasure = z.infer<typeof erasureSchema>;
+type Erasure = z.infer<typeof erasureSchema> & { readonly writer?: Did };
 
 export interface ErasuresComponents {
   readonly core: PeerCore;
@@ -74,7 +74,8 @@ export class Erasures {
         continue;
 
       if (erasure.entity.startsWith(`${author}/`)) this.#erase(erasure);
-      else if (this.#isSigned(erasure)) this.#eraseIfByOperator(erasure);
+      else if (this.#isSigned(erasure)) this.#eraseIfAllowed(erasure);
+      else if (erasure.operator === undefined) this.#eraseIfAllowed({ ...erasure, writer: author });
       else this.#parts.core.countIgnored('memory', 'erasure-not-allowed');
     }
   }
@@ -88,9 +89,13 @@ export class Erasures {
     );
   }
 
-  #eraseIfByOperator(erasure: Erasure): void {
+  #eraseIfAllowed(erasure: Erasure): void {
     const { core, tokens } = this.#parts;
-    if (tokens.operators.has(erasure.operator!.node)) return this.#erase(erasure);
+    const { operator, writer, entity } = erasure;
+    const isAllowed = operator
+      ? tokens.operators.has(operator.node)
+      : core.instances.mayActFor(writer!, entity.split('/')[0]!);
+    if (isAllowed) return this.#erase(erasure);
     if (this.#undecided.length >= undecided.max) return core.countIgnored('memory', 'erasure-not-allowed');
 
     this.#undecided.push(erasure);
@@ -98,7 +103,7 @@ export class Erasures {
 
     const dueAtMs = core.clock.nowMs() + undecided.retryMs;
     core.timers.apply('erasures', { type: 'set-timer', timer: 'undecided', dueAtMs }, () => {
-      for (const one of this.#undecided.splice(0)) this.#eraseIfByOperator(one);
+      for (const one of this.#undecided.splice(0)) this.#eraseIfAllowed(one);
     });
   }
 

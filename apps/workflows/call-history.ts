@@ -1,0 +1,160 @@
+/** Reads the history of a call with a key, as the entries and steps that a workflow run has. */
+
+import type { Agent, QueueInit } from '../../client/index.ts';
+import { describeTaskState, QueueLink } from '../../client/internal.ts';
+import { readPastId, type StepNote } from '../../protocol/calls/index.ts';
+import { parseJsonObject } from '../../protocol/json.ts';
+import { isStateQueue } from '../../protocol/queue/requests.ts';
+import type { CallShown, QueueStats, StepShown, TaskRecord } from '../../protocol/queue/task-record.ts';
+import { outputText } from './definition/placeholders.ts';
+import type { StepReport } from './flow-report.ts';
+import type { FlowEntry } from './running/flow-journal.ts';
+
+export interface CallStep extends Pick<StepReport, 'name' | 'state' | 'by' | 'reason'> {
+  /** The method of `self`. */
+  readonly kind: string;
+  readonly text: string;
+  readonly version: string | undefined;
+}
+
+export interface CallHistory extends CallShown {
+  readonly label: string;
+  readonly state: string;
+  /** Of the code that took its steps and ended it. */
+  readonly versions: readonly string[];
+  readonly steps: readonly CallStep[];
+  readonly entries: readonly FlowEntry[];
+  readonly warnings: readonly string[];
+  readonly mayRetry: boolean;
+}
+
+type Noted = StepShown & { readonly note: StepNote };
+
+/** The queue does not have the call, is closed to the viewer, or has a leader without histories. */
+const isAbsent = (error: unknown) =>
+  ['AMP-2002', 'AMP-1212', 'AMP-1005', 'AMP-1009'].includes(Object(error).code);
+
+export const describeCall = ({ skill, task }: CallShown) => `${skill} for ${task.key}`;
+
+export async function listStateQueues(agent: Agent, init: QueueInit): Promise<readonly string[]> {
+  const all = await Array.fromAsync(new QueueLink(agent, undefined, init).page<QueueStats>('stats', {}));
+  return all.map(({ queue }) => queue).filter(isStateQueue);
+}
+
+/** The calls that wait, and the latest that have failed or taken steps. */
+export async function listRecentCalls(link: QueueLink): Promise<readonly CallShown[]> {
+  return (await readItems(link, undefined)) as CallShown[];
+}
+
+/** Returns `undefined` if the queue has no such call for this viewer. */
+export async function readCallHistory(link: QueueLink, id: string): Promise<CallHistory | undefined> {
+  const [call, ...records] = (await readItems(link, id)) as [CallShown?, ...StepShown[]];
+  if (call === undefined) return undefined;
+
+  const { task, version } = call;
+  const noted = records
+    .filter((one): one is Noted => one?.note !== undefined)
+    .sort((a, b) => a.note.order - b.note.order);
+  const warnings = noted.flatMap(({ note }) =>
+    note.kind === 'warning' && note.name ? `It ${note.name}.` : [],
+  );
+  if (!call.hasDetails)
+    warnings.push('Only the state’s owner and operators see the names and results of its steps.');
+  if (task.isRetained && !task.isArchived) warnings.push('Its history has expired.');
+  else if (noted.length === 0 && task.progress !== undefined)
+    warnings.push('It has records without a history, such as those of release 0.7.0.');
+
+  return {
+    ...call,
+    label: describeCall(call),
+    state: describeTaskState(task),
+    versions: [...new Set([...noted.map(({ note }) => note.version), version].flatMap((one) => one ?? []))],
+    steps: listSteps(noted, task),
+    entries: noted.flatMap(toEntry),
+    warnings,
+    mayRetry: hasFailed(task) || task.wait?.problem !== undefined,
+  };
+}
+
+async function readItems(link: QueueLink, id: string | undefined): Promise<unknown[]> {
+  try {
+    return await Array.fromAsync(link.page('history', { id }));
+  } catch (error) {
+    if (isAbsent(error)) return [];
+    throw error;
+  }
+}
+
+const hasFailed = ({ state, failure }: TaskRecord) =>
+  state === 'dead' || state === 'cancelled' || failure !== undefined;
+
+function listSteps(noted: readonly Noted[], task: TaskRecord): CallStep[] {
+  const undos = new Map(
+    noted.flatMap(({ note }) => (note.undoes && !note.begins ? [[note.undoes, note] as const] : [])),
+  );
+  // An outcome replaces the start of its step, and keeps its place.
+  const steps = new Map<string, CallStep>();
+
+  for (const record of noted) {
+    const { kind, name, begins, error, hasUndo, by, version } = record.note;
+    if (kind === 'warning' || kind === 'undo') continue;
+
+    const past = readPastId(record.step);
+    const id = begins ?? past?.id ?? record.step;
+    const undo = undos.get(id);
+
+    function findState(): CallStep['state'] {
+      if (undo !== undefined) return undo.error === undefined ? 'undone' : 'not undone';
+      if (error !== undefined) return 'failed';
+      if (hasUndo && hasFailed(task)) return 'not undone';
+      if (begins === undefined) return 'done';
+      return task.endedAt === undefined && past === undefined ? 'waiting' : 'stopped';
+    }
+
+    const reason = (undo?.error ?? error) || undefined;
+    steps.set(`${past?.retry} ${id}`, {
+      kind,
+      name: name || kind,
+      state: findState(),
+      by: [by],
+      version,
+      reason,
+      text: describeResult(record),
+    });
+  }
+  return [...steps.values()];
+}
+
+function toEntry(record: Noted): FlowEntry | [] {
+  const { kind, name, at, begins, error } = record.note;
+  const head = { key: name || kind, at };
+  if (kind === 'warning') return { key: kind, at, type: 'said', text: name };
+  if (begins !== undefined) return [];
+  if (kind === 'undo') return { ...head, type: 'undone', problem: error };
+  if (error !== undefined) return { ...head, type: 'step', state: 'failed', reason: error };
+
+  const { verdict, option, reason, by = '' } = Object(readResult(record));
+  if (kind !== 'approval' || verdict === undefined)
+    return { ...head, type: 'step', state: 'done', output: describeResult(record) };
+  return { ...head, type: 'decided', isApproved: verdict === 'approve', text: option ?? reason ?? '', by };
+}
+
+/** A long result is cut, and then stays a text. */
+function readResult({ text = '{}' }: Noted): unknown {
+  const parsed = parseJsonObject(text);
+  return parsed.ok ? parsed.value.value : text.replace(/^\{"value":/, '');
+}
+
+function describeResult(record: Noted): string {
+  const { kind, summary } = record.note;
+  const value = summary ?? readResult(record) ?? '';
+  if (typeof value !== 'object' || kind === 'step') return outputText(value);
+
+  const fields = Object(value);
+  if (kind === 'call' || kind === 'submit')
+    return [fields.name, outputText(fields.value ?? '')].filter(Boolean).join(': ');
+  if (kind !== 'approval') return outputText(fields.result ?? '');
+
+  const verdict = `${fields.verdict === 'approve' ? 'approved' : 'denied'}${fields.by ? ` by ${fields.by}` : ''}`;
+  return [verdict, fields.option, fields.reason].filter(Boolean).join(': ');
+}

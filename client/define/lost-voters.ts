@@ -1,0 +1,79 @@
+/**
+ * A vote fixes its voters' keys before the first ballot. So if an instance is lost, the vote is held again with another
+ * instance in its place. The other voters repeat their ballots, and only the last round counts.
+ */
+import type { Did } from '../../protocol/brand.ts';
+import { type AttachedAgent, type DeliveredOf, listServing, sleep } from '../connection/index.ts';
+import type { Question } from '../decisions/index.ts';
+import type { Caller } from './call-skills.ts';
+import { readSurely } from './reconnect.ts';
+
+export type Voter = Pick<AttachedAgent, 'did' | 'name' | 'identity'>;
+
+/** In an invitation: an id that all rounds of one vote share. */
+export const voteMark = 'amp/vote';
+
+/** Nodes send no event when another node's agent goes offline. */
+const pollMs = 1_000;
+const rememberedMax = 1_000;
+
+/**
+ * Replaces the instances that are offline or `silent`, and adds them to `lost`.
+ * Returns `undefined` if there is none that can be replaced.
+ */
+export async function replaceVoters(
+  { agent, signal }: Caller,
+  voters: readonly Voter[],
+  lost: Set<Did>,
+  silent: readonly Did[] = [],
+): Promise<readonly Voter[] | undefined> {
+  const identities = voters.flatMap(({ identity }) => identity ?? []);
+  const listed = await readSurely(agent, signal, () => agent.listAgents(identities));
+  const byIdentity = Map.groupBy(listed, ({ identity }) => identity);
+
+  const next = voters.map((voter) => {
+    const instances = byIdentity.get(voter.identity) ?? [];
+    const own = instances.find(({ did }) => did === voter.did);
+    if (own?.isOnline && !silent.includes(voter.did)) return voter;
+
+    const others = listServing(instances.filter((one) => one !== own && one.isOnline && !lost.has(one.did)));
+    const other = others.find(({ node }) => node !== own?.node) ?? others[0];
+    if (other === undefined) return voter;
+
+    lost.add(voter.did);
+    return { ...voter, did: other.did };
+  });
+  return next.some((one, at) => one !== voters[at]) ? next : undefined;
+}
+
+/** Resolves with the next round's voters, as soon as one of these is lost. */
+export async function awaitLostVoter(caller: Caller, voters: readonly Voter[], lost: Set<Did>) {
+  for (;;) {
+    await sleep(pollMs, caller.signal);
+    const next = await replaceVoters(caller, voters, lost);
+    if (next !== undefined) return next;
+  }
+}
+
+/** Lets a voter's handler run once for all rounds of a vote. */
+export class CastBallots<Choice> {
+  readonly #votes = new Map<string | undefined, string>();
+  readonly #choices = new Map<string, Choice>();
+
+  noteInvitation({ space, ext }: DeliveredOf<'invite'>): void {
+    if (typeof ext?.[voteMark] === 'string') remember(this.#votes, space, ext[voteMark]);
+  }
+
+  castOnce({ space, from, question, options, rule }: Question, choose: () => Choice): Choice {
+    if (!this.#votes.has(space)) return choose();
+
+    const key = JSON.stringify([this.#votes.get(space), from, question, options, rule]);
+    if (!this.#choices.has(key)) remember(this.#choices, key, choose());
+    return this.#choices.get(key)!;
+  }
+}
+
+function remember<Key, Value>(known: Map<Key, Value>, key: Key, value: Value): void {
+  known.set(key, value);
+  if (known.size > rememberedMax) known.delete(known.keys().next().value!);
+}

@@ -1,0 +1,82 @@
+/** Replicas in the test mesh, with the proofs that the hosts of a deployment would issue. */
+import { createAgentKey } from '../client/connection/index.ts';
+import {
+  type AgentDefinition,
+  fail,
+  type RunningAgent,
+  type StartAgentsInit,
+} from '../client/define/index.ts';
+import { describeProof, digestIssuer, signGrant, signInstance } from '../protocol/instance-proof.ts';
+
+export interface TestDeployInit {
+  /** A count, or the node of each replica. @default one on each running node */
+  readonly replicas?: number | readonly number[];
+}
+
+export interface TestDeployment {
+  /** The replicas that run now. */
+  readonly replicas: readonly RunningAgent[];
+  /** Starts the next version on the nodes that run, and then stops this one. An earlier definition is a rollback. */
+  upgrade(agent: AgentDefinition): Promise<void>;
+  /** Ends a replica at once, as `kill -9` does, and starts another in its place. */
+  crash(replica: { readonly did: string }): Promise<void>;
+}
+
+export interface DeploymentParts {
+  readonly mesh: string;
+  isRunning(node: number): boolean;
+  start(agent: AgentDefinition, node: number, init: StartAgentsInit): Promise<RunningAgent>;
+  /** Reports a promise that the test does not await. */
+  step<Value>(method: string, work: Promise<Value>): Promise<Value>;
+}
+
+export async function deployReplicas(
+  parts: DeploymentParts,
+  first: AgentDefinition,
+  nodes: readonly number[],
+): Promise<TestDeployment> {
+  const owner = await createAgentKey();
+  const terms = { mesh: parts.mesh, environment: '', deployment: 'test', serial: 1 };
+  const grant = await signGrant(owner, { ...terms, issuers: [digestIssuer(owner.did)] });
+  const certify = async (name: string, did: string) => [
+    describeProof(await signInstance(owner, grant, name, did)),
+  ];
+  const nodeOf = new Map<RunningAgent, number>();
+  const listReplicas = () => [...nodeOf.keys()].filter(({ signal }) => !signal.aborted);
+  let current = first;
+  let version = 1;
+
+  async function startOn(wanted: readonly number[]): Promise<void> {
+    const running = wanted.filter(parts.isRunning);
+    const started = await Promise.all(
+      running.map((node) => parts.start(current, node, { certify, version: String(version) })),
+    );
+    for (const [at, replica] of started.entries()) nodeOf.set(replica, running[at]!);
+  }
+
+  async function upgrade(next: AgentDefinition): Promise<void> {
+    if (next?.name !== first.name) fail(`\`upgrade\` takes an agent that is also named ${first.name}.`);
+    const old = listReplicas();
+    current = next;
+    version += 1;
+
+    await startOn(nodes);
+    await Promise.all(old.map((replica) => replica.stop()));
+  }
+
+  async function crash(given: { readonly did: string }): Promise<void> {
+    const replica =
+      listReplicas().find(({ did }) => did === given?.did) ?? fail('`crash` takes one of the `replicas`.');
+    replica.agent.close();
+    await startOn([nodeOf.get(replica)!]);
+  }
+
+  await startOn(nodes);
+  return {
+    get replicas() {
+      return listReplicas();
+    },
+    upgrade: (next) => parts.step('upgrade', upgrade(next)),
+    crash: (replica) => parts.step('crash', crash(replica)),
+  };
+}
