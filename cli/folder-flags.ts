@@ -20,6 +20,7 @@ export interface FolderFlags {
   readonly files?: boolean;
   readonly exclude?: readonly string[];
   readonly include?: string;
+  readonly unmask?: string;
   readonly keepLog?: string;
   readonly summary?: SummaryKind;
   readonly convert?: readonly string[];
@@ -67,6 +68,10 @@ export function addFolderFlags(command: Command): Command {
       '--include <kinds>',
       'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), or none. "ampmesh add" includes the first three if a new folder has them',
     )
+    .option(
+      '--unmask <fields>',
+      'do not mask these fields, whose names only suggest credentials. Give names or table.column, separated by commas, or none',
+    )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
       new Option(
@@ -101,10 +106,22 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
       flags.exclude &&
       (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
     include: flags.include === undefined ? undefined : readInclusions(flags.include),
+    unmask: readUnmasked(flags.unmask),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };
+}
+
+/** @throws AmpError AMP-1502 */
+function readUnmasked(given: string | undefined): string[] | undefined {
+  const fields = given === 'none' ? [] : given?.split(',').map((field) => field.trim());
+  if (fields?.some((field) => field === '' || field.includes('*')))
+    throw new AmpError(
+      'AMP-1502',
+      '--unmask takes names such as sync_token or orders.token, without wildcards.',
+    );
+  return fields;
 }
 
 function readInclusions(given: string): Inclusion[] {

@@ -23,7 +23,19 @@ import { listGiven, refuseFlag } from './add-server.ts';
 
 type SourceFlags = FolderFlags & ShareFlags & { readonly mcp?: string; readonly env: readonly string[] };
 
-const ownFlags = ['source', 'mcp', 'name', 'with', 'readers', 'hosted', 'timeout', 'env', 'force', 'json'];
+const ownFlags = [
+  'source',
+  'mcp',
+  'name',
+  'with',
+  'readers',
+  'hosted',
+  'unmask',
+  'timeout',
+  'env',
+  'force',
+  'json',
+];
 const shellSigns = ['|', '&&', '||', ';', '>', '<', '2>&1'];
 const trialWindowMs = 60_000;
 
@@ -68,7 +80,7 @@ export async function addSource(
 }
 
 async function readSettings(source: readonly string[], flags: SourceFlags) {
-  const { with: audience, readers, hosted } = await readFolderFlags(flags);
+  const { with: audience, readers, hosted, unmask } = await readFolderFlags(flags);
   const { with: _, timeout, ...serverFlags } = flags;
   const server = flags.mcp === undefined ? undefined : (await readToolShare(flags.mcp, serverFlags)).settings;
   const timeoutMs = readSpanMs('--timeout', timeout);
@@ -80,6 +92,7 @@ async function readSettings(source: readonly string[], flags: SourceFlags) {
     with: audience,
     readers,
     hosted,
+    unmask,
   };
 }
 

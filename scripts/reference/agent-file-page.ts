@@ -20,6 +20,7 @@ const descriptions: Descriptions = {
     'Whose LLM agents may read a private folder, besides those of its owner and of the person who asks.',
   'knowledge.hosted': 'If `false`, agents with a hosted model may not read the private folder.',
   'knowledge.exclude': 'Files that are not shared, as patterns of a `.gitignore` file.',
+  'knowledge.unmask': 'Fields that are not masked as credentials, each as `name` or `table.column`.',
   'knowledge.keepLogDays': 'How long the access log is kept. The default is 90.',
   'knowledge.converters':
     'Commands by file extension that read those files. See [converters](file-formats.md#converters).',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { onTestFinished } from 'vitest';
-import { listSources } from '../../apps/documents/client/index.ts';
+import { askSource, listSources } from '../../apps/documents/client/index.ts';
 import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
@@ -28,7 +28,7 @@ import {
   serveModel,
   startAgents,
 } from '../../client/index.ts';
-import { hasWhole } from '../../protocol/sources/index.ts';
+import { hasWhole, type SourceRequest } from '../../protocol/sources/index.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
@@ -185,5 +185,15 @@ export async function startSourceMesh(mesh = nodesInProcess()) {
     };
   }
 
-  return { mesh, asker, prompts, kinds, share, command, run, startLlm, ask, folderOf };
+  /** Sends one request to every source. */
+  async function request(asked: SourceRequest) {
+    const { sources } = await listSources(asker, {});
+    const answers = await Promise.all(sources.map((source) => askSource(asker, source, asked, {})));
+    return answers.map((answer) => {
+      if (answer === undefined || 'reason' in answer) throw new Error(`No answer: ${answer?.reason}`);
+      return answer;
+    });
+  }
+
+  return { request, mesh, asker, prompts, kinds, share, command, run, startLlm, ask, folderOf };
 }

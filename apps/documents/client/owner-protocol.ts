@@ -216,6 +216,7 @@ export async function answerRequest(
     ...one,
     passageCount: files?.count(one.file),
     version: files?.version?.(one.file),
+    ...source.describeLog?.(one.file),
   }));
   const isNarrowed = (init.names ?? init.about ?? init.path ?? init.since ?? init.until) !== undefined;
   const passages = notes?.annotate(own, isNarrowed ? undefined : text).slice(0, init.limit) ?? own;

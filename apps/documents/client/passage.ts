@@ -145,6 +145,10 @@ export interface DocumentSource {
   readonly records?: ((request: SourceRequest, scope?: RecordScope) => Promise<SourceReply>) | undefined;
   /** Changes whenever a document is added, edited or deleted. */
   version(): string;
+  /** What a hit in a log that is read in place says about its file. */
+  readonly describeLog?:
+    | ((file: string) => { title: string; version: string; passageCount: number } | undefined)
+    | undefined;
   /** Files that could not be read, and so are not searched. */
   unreadCount?(): number;
   /** Files that wait to be indexed, and so are not searched yet. */

@@ -16,6 +16,7 @@ import {
   type UnreadFile,
 } from '../client/index.ts';
 import type { FolderRecords } from '../records/folder-records.ts';
+import { isMaskingCurrent, needsMasking, recordMasking } from './check-masking.ts';
 import { describeWithheld } from './describe-withheld.ts';
 import { extractDocument, readerStamp } from './extract/extract-document.ts';
 import { type Converters, extractionLimits } from './extract/extracted.ts';
@@ -43,6 +44,7 @@ export interface FolderIndexInit {
   readonly extract?: typeof extractDocument | undefined;
   readonly converters?: Converters | undefined;
   readonly exclude?: readonly string[] | undefined;
+  readonly unmask?: readonly string[] | undefined;
   /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
   readonly openEmbedder?: ((signal: AbortSignal) => Promise<PassageEmbedder>) | undefined;
   /** The index has caught up with the folder's text, or with its embeddings. */
@@ -196,6 +198,7 @@ export class FolderIndex {
         `leaves out recycle bins, conflict copies and libraries: ${listing.excluded.slice(0, 5).join(', ')}${listing.excluded.length > 5 ? ' and more' : ''}. --exclude '!NAME' shares one.`,
       );
     if (!this.#isChecked) await this.#checkStored(files);
+    if (this.#stopped.signal.aborted) return false;
     const { converters, extract = extractDocument } = this.#init;
     const version = `${indexVersion}.${readerStamp(converters)}`;
     const isNamed = readNamedPaths(this.#init.exclude);
@@ -219,6 +222,7 @@ export class FolderIndex {
         extract(file, content, {
           skipsHidden: true,
           masksCredentials: !isNamed(file),
+          unmask: this.#init.unmask,
           converters,
           signal: this.#stopped.signal,
         }),
@@ -244,6 +248,7 @@ export class FolderIndex {
     for (const { file, reason } of notices) this.#report(`${file} ${reason}.`);
     if (this.#hasRead && hasSameRecords && removed.length + changed.length === 0) return isWatched;
     index.vectors.prune();
+    recordMasking(index, this.#init);
     this.#hasRead = true;
     this.#firstRead.resolve();
     this.#wakeEmbedder.resolve();
@@ -272,14 +277,18 @@ export class FolderIndex {
   async #checkStored(files: readonly ListedFile[]): Promise<void> {
     const { index, earlierIndex } = this.#init;
     const listed = new Map(files.map((one) => [one.file, one]));
-    for (const [file, stamp] of index.stamps())
+    const isMasked = isMaskingCurrent(index, this.#init);
+    for (const [file, stamp] of index.stamps()) {
       if (!isStillValid(stamp, listed.get(file))) index.remove(file);
+      else if (!isMasked || stamp.includes('-unmasked')) await this.#checkMasking(file);
+      if (this.#stopped.signal.aborted) return;
+    }
     this.#isChecked = true;
     this.pendingCount = files.length - index.stamps().size;
     try {
-      for (const _ of earlierIndex === undefined ? [] : importEarlierIndex(earlierIndex, index, listed)) {
+      for (const file of earlierIndex === undefined ? [] : importEarlierIndex(earlierIndex, index, listed)) {
         this.pendingCount -= 1;
-        await yieldTurn();
+        await this.#checkMasking(file);
         if (this.#stopped.signal.aborted) return;
       }
     } catch (error) {
@@ -287,6 +296,12 @@ export class FolderIndex {
         `cannot use the index of its earlier release, and reads all files again: ${reasonOf(error)}`,
       );
     }
+  }
+
+  async #checkMasking(file: string): Promise<void> {
+    const { index, exclude } = this.#init;
+    if (!readNamedPaths(exclude)(file) && (await needsMasking(index, file, this.#init))) index.remove(file);
+    await yieldTurn();
   }
 
   /** Whether every listed file has been read at least once. */

@@ -168,9 +168,12 @@ export class PassageIndex {
 
   /** Changes when the file does, or the archive that holds it. */
   versionOf(file: string): string | undefined {
-    const sql = 'SELECT stamp FROM documents JOIN files USING (source) WHERE file = ? LIMIT 1';
-    const [row] = this.db.all<{ stamp: string }>(sql, file);
-    return row && hash('sha256', row.stamp).slice(0, 12);
+    const sql =
+      'SELECT stamp, unread, digest FROM documents JOIN files USING (source) WHERE file = ? LIMIT 1';
+    const [row] = this.db.all<Record<'stamp' | 'unread' | 'digest', string>>(sql, file);
+    // Notes that were made under other rules of masking must lapse.
+    const masking = row?.unread.includes('"hasCredentials"') ? row.digest : '';
+    return row && hash('sha256', row.stamp + masking).slice(0, 12);
   }
 
   /** A digest of all indexed text. */

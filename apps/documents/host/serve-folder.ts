@@ -14,6 +14,7 @@ import type { Inclusion } from '../records/inclusions.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
 import { openDailyBudget } from './daily-budget.ts';
+import { summariseMasked } from './describe-masked.ts';
 import { describeShare } from './describe-share.ts';
 import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from './erase-text.ts';
 import type { Converters } from './extract/extracted.ts';
@@ -45,6 +46,8 @@ export interface Knowledge {
   readonly exclude?: readonly string[] | undefined;
   /** If set, logs are read in place instead of being indexed, and these further records are shared. */
   readonly include?: readonly Inclusion[] | undefined;
+  /** Fields that are not masked, although their names suggest credentials: `name` or `table.column`. */
+  readonly unmask?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
@@ -84,7 +87,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   if (recovery === undefined && isPrivate() && index.size === 0) makeErasing(index.db);
   const records =
     knowledge.include &&
-    openFolderRecords({ ...knowledge, agentFolder: seat.folder, onProblem: warn }, knowledge.include);
+    openFolderRecords(
+      { ...knowledge, agentFolder: seat.folder, onProblem: warn, onMasked: onChange },
+      knowledge.include,
+    );
   const ready = Promise.withResolvers<void>();
   let version = index.version();
   let stamps = index.stamps();
@@ -106,9 +112,12 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     // The files of an empty folder may be on their way to another one. Text from a private folder is erased at once.
     if (hasRead && folderIndex.pendingCount === 0 && (index.size > 0 || isPrivate())) notes.prune();
     const hasPassages = index.size > 0;
-    const counts = [describeShare(index.size, index.files(), unread), ...(records?.describe() ?? [])].join(
-      ', ',
-    );
+    const masked = index.unread().flatMap((notice) => ('hasCredentials' in notice ? notice.file : []));
+    const counts = [
+      describeShare(index.size, index.files(), unread),
+      ...(records?.describe() ?? []),
+      ...summariseMasked([...masked, ...(records?.listMasked() ?? [])]),
+    ].join(', ');
     announceRecords(
       agent,
       store,
@@ -169,6 +178,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     folder: knowledge.folder,
     converters: knowledge.converters,
     exclude: knowledge.exclude,
+    unmask: knowledge.unmask,
     index,
     records,
     earlierIndex: join(seat.folder, 'documents-1.db'),
@@ -212,6 +222,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       await folderIndex.untilSearchable();
       return records?.hasRecords() ? records.answer(request, scope) : { records: [] };
     },
+    describeLog: records?.describeLog,
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
     files,
     notes,

@@ -1,9 +1,10 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
 
-import { open, readFile, realpath } from 'node:fs/promises';
+import { lstat, open, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
-import { maskCredentials } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../host/release/credentials.ts';
 import { checkContent } from '../../host/release/release-files.ts';
+import { readNamedPaths } from '../../host/release/withheld.ts';
 import {
   chunkBytes,
   type DocumentSource,
@@ -17,11 +18,17 @@ import type { FolderRecords } from '../records/folder-records.ts';
 import type { FolderIndex } from './folder-index.ts';
 import { queryFile } from './tables/query-file.ts';
 
+interface SharedFolder extends MaskInit {
+  readonly folder: string;
+  readonly share: string;
+  readonly exclude?: readonly string[] | undefined;
+}
+
 const onlyPassages = 'it contains credentials, so only its masked passages are shared';
 
 /** `version` changes with the index. Only indexed files can be reached, so the folder's ignore rules apply. */
 export function shareFiles(
-  { folder, share }: { readonly folder: string; readonly share: string },
+  { folder, share, exclude, unmask }: SharedFolder,
   folderIndex: FolderIndex,
   version: () => string,
   records?: FolderRecords,
@@ -38,19 +45,27 @@ export function shareFiles(
     const notices = folderIndex.index.unread();
     return notices.some((notice) => 'hasCredentials' in notice && `${notice.file}/`.startsWith(`${file}/`));
   }
+  /** An edit that the index has not read yet may have added a credential. */
+  async function isUnchecked(file: string): Promise<boolean> {
+    if (readNamedPaths(exclude)(file)) return false;
+    // The reader reports a file that is missing.
+    const info = await lstat(join(folder, file)).catch(() => undefined);
+    const [stamp] = folderIndex.index.db.column<string>('SELECT stamp FROM files WHERE source = ?', file);
+    return !stamp?.endsWith(` ${info?.size} ${info?.ctimeMs}`);
+  }
   async function download(request: DownloadRequest): Promise<FileChunk> {
     if (hasCredentials(request.file)) throw new Error(onlyPassages);
     const chunk = await readChunk(folder, request);
-    if (!listAll().has(request.file)) await checkLog(chunk);
+    if (!listAll().has(request.file) || (await isUnchecked(request.file))) await checkLog(chunk);
     return chunk;
   }
 
   let checkedLog = '';
-  /** The index has not seen a log, so each version that leaves whole is scanned. */
+  /** The index has not seen a log or a fresh edit, so each version that leaves whole is scanned. */
   async function checkLog({ file, version: stamp }: FileChunk): Promise<void> {
     if (checkedLog === `${stamp} ${file}`) return;
     if (/\.gz$/i.test(file)) throw new Error('a compressed log can only be searched and read');
-    if ((await checkContent(join(folder, file), {})) !== undefined) throw new Error(onlyPassages);
+    if ((await checkContent(join(folder, file), { unmask })) !== undefined) throw new Error(onlyPassages);
     checkedLog = `${stamp} ${file}`;
   }
 
@@ -64,19 +79,11 @@ export function shareFiles(
     async query(request) {
       if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
       const path = join(folder, request.file);
-      return queryFile(hasCredentials(request.file) ? await readMasked(path) : path, request);
+      const needsMask = hasCredentials(request.file) || (await isUnchecked(request.file));
+      return queryFile(path, { ...request, mask: needsMask ? { unmask } : undefined });
     },
     download: share === 'files' ? download : undefined,
   };
-}
-
-/** SQL can reshape a value, so the table is masked, and not the result. */
-async function readMasked(path: string): Promise<Uint8Array> {
-  if (!/\.[ct]sv$/i.test(path)) throw new Error(onlyPassages);
-  const text = await readFile(path, 'latin1');
-  const masked = await maskCredentials(text);
-  if (masked === text) throw new Error(onlyPassages);
-  return Buffer.from(masked, 'latin1');
 }
 
 async function readChunk(folder: string, { file, offset }: DownloadRequest): Promise<FileChunk> {

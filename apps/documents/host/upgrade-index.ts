@@ -23,14 +23,14 @@ export function isStillValid(stored: string | undefined, listed: ListedFile | un
 }
 
 /**
- * Copies the valid files of `documents-1.db` into `index`, and yields after each. Their vectors become provisional.
+ * Copies the valid files of `documents-1.db` into `index`, and yields their names. Their vectors become provisional.
  * It then deletes that database, which would otherwise keep the text of deleted files. An interrupted import resumes.
  */
 export function* importEarlierIndex(
   path: string,
   index: PassageIndex,
   listed: ReadonlyMap<string, ListedFile>,
-): Generator<void> {
+): Generator<string> {
   if (!existsSync(path)) return;
   const remove = () => {
     for (const ending of ['', '-wal', '-shm']) rmSync(`${path}${ending}`, { force: true });
@@ -49,7 +49,7 @@ function* copyFiles(
   earlier: Database,
   index: PassageIndex,
   listed: ReadonlyMap<string, ListedFile>,
-): Generator<void> {
+): Generator<string> {
   try {
     const [space] = earlier.column<string>("SELECT value FROM settings WHERE name = 'space'");
     if (space !== undefined && index.vectors.space === undefined) index.vectors.setSpace(space);
@@ -73,7 +73,7 @@ function* copyFiles(
         { excerpts, unread: JSON.parse(unread) },
         { ...listed.get(source), provisional },
       );
-      yield;
+      yield source;
     }
   } finally {
     earlier.close();

@@ -21,6 +21,9 @@ export interface ClassifiedFile extends RecordFile {
 
 type Listed = Pick<ClassifiedFile, 'file' | 'path' | 'bytes' | 'modifiedAtMs'>;
 
+/** `untimed` has the name of a log and no times, so it may be prose. */
+type Kind = RecordFile['kind'] | 'untimed';
+
 const logName = /[._-]log$|^syslog$/i;
 /** Such a file is a log if its lines have times. */
 const possibleLogName = /^[^.]*$|\.(out|err|jsonl|ndjson|txt)$/i;
@@ -31,9 +34,11 @@ const indexedBytesMax = { text: 4 * 2 ** 20, other: 256 * 1024 } as const;
 /** The kind of a larger file does not change while it grows. */
 const settledBytes = 32 * 1024;
 
+export const hasLogName = (file: string) => logName.test(withoutRotation(basename(file)));
+
 /** The returned function remembers each file's kind until the next listing. */
 export function createClassifier(): (files: readonly Listed[]) => ClassifiedFile[] {
-  let known = new Map<string, RecordFile['kind'] | undefined>();
+  let known = new Map<string, Kind | undefined>();
 
   return (files) => {
     const earlier = known;
@@ -42,14 +47,16 @@ export function createClassifier(): (files: readonly Listed[]) => ClassifiedFile
       const listed = { file, path, bytes, modifiedAtMs };
       const isGrowing = bytes >= settledBytes && !/\.[ct]sv$/i.test(file);
       const key = `${isGrowing ? '' : `${bytes} ${modifiedAtMs}`} ${path}`;
-      const kind = earlier.has(key) ? earlier.get(key) : readKind(listed);
-      known.set(key, kind);
-      return kind === undefined ? [] : { ...listed, kind, ...judge(listed, kind) };
+      // Opening a database again would drop the lock of a scan that is reading it.
+      const kind = earlier.get(path) ?? (earlier.has(key) ? earlier.get(key) : readKind(listed));
+      known.set(kind === 'database' ? path : key, kind);
+      if (kind === undefined) return [];
+      return { ...listed, kind: kind === 'untimed' ? 'log' : kind, ...judge(listed, kind) };
     });
   };
 }
 
-function readKind({ file, path, modifiedAtMs }: Listed): RecordFile['kind'] | undefined {
+function readKind({ file, path, modifiedAtMs }: Listed): Kind | undefined {
   const name = withoutRotation(basename(file));
   const isTable = /\.[ct]sv$/i.test(name);
   if (!isTable && ![logName, possibleLogName, databaseName].some((one) => one.test(name))) return undefined;
@@ -63,23 +70,20 @@ function readKind({ file, path, modifiedAtMs }: Listed): RecordFile['kind'] | un
     if (head.replace(/^\0+/, '').includes('\0')) return undefined;
     // Its lines have times, but they also have the output of tools.
     if (isTranscript(head)) return undefined;
-    if (logName.test(name)) return 'log';
-    return (chooseTimeFormat(sampleLines(head), modifiedAtMs)?.share ?? 0) >= timedShareMin
-      ? 'log'
-      : undefined;
+    const format = chooseTimeFormat(sampleLines(head), modifiedAtMs);
+    if (logName.test(name)) return format === undefined && /[^\s\0]/.test(head) ? 'untimed' : 'log';
+    return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
   } catch {
     // It stays a document, and the index reports why that cannot be read.
     return undefined;
   }
 }
 
-function judge(
-  { file, bytes }: Listed,
-  kind: RecordFile['kind'],
-): Pick<ClassifiedFile, 'isIndexed' | 'needs'> {
+function judge({ file, bytes }: Listed, kind: Kind): Pick<ClassifiedFile, 'isIndexed' | 'needs'> {
   if (kind === 'database') return { isIndexed: false, needs: 'databases' };
   if (bytes > fileBytesMax || /\.gz$/i.test(file)) return { isIndexed: false, needs: 'logs' };
+  if (kind === 'untimed') return { isIndexed: bytes <= indexedBytesMax.text, needs: undefined };
   const isSmall = bytes <= indexedBytesMax[/\.txt$/i.test(file) ? 'text' : 'other'];
-  const isIndexed = kind === 'table' || (isSmall && !logName.test(withoutRotation(basename(file))));
+  const isIndexed = kind === 'table' || (isSmall && !hasLogName(file));
   return { isIndexed, needs: undefined };
 }

@@ -1,6 +1,8 @@
 /** A shared folder's git history, under the folder's own rules. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { MaskInit } from '../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../host/release/exit.ts';
 import {
   type History,
@@ -12,7 +14,7 @@ import {
 } from './readers/read-history.ts';
 import type { Entries } from './scan.ts';
 
-export interface FolderHistoryInit extends SendingShare {
+export interface FolderHistoryInit extends SendingShare, MaskInit {
   readonly folder: string;
   readonly wantsDeleted: boolean;
   readonly onProblem: (problem: string) => void;
@@ -21,6 +23,7 @@ export interface FolderHistoryInit extends SendingShare {
 export function openFolderHistory(init: FolderHistoryInit) {
   const { folder, wantsDeleted } = init;
   let known: { readonly head: string; readonly history: Promise<History> } | undefined;
+  let latest: History | undefined;
 
   function createJudge(listed: ReadonlySet<string>): JudgeFile {
     const exit = openExit('mesh', { root: folder, share: init });
@@ -49,8 +52,9 @@ export function openFolderHistory(init: FolderHistoryInit) {
     const input = { kind: 'entries', file: historyName } as const;
     try {
       const head = await readHead(folder);
-      if (known?.head !== head) known = { head, history: readHistory(folder, head) };
-      const { commits, isCut } = await known.history;
+      if (known?.head !== head) known = { head, history: readHistory(folder, head, init, latest) };
+      latest = await known.history;
+      const { commits, isCut } = latest;
       const entries = toEntries(commits, createJudge(listed), identifiers);
       return {
         ...input,

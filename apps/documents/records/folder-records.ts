@@ -1,12 +1,14 @@
 /** The logs, tables, databases and git history of one shared folder. */
+import { hash } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, extname, join } from 'node:path';
 import { countOf } from '../../../protocol/count-of.ts';
 import { type SourceReply, type SourceRequest, showTime } from '../../../protocol/sources/index.ts';
 import { maskCredentials } from '../../host/release/credentials.ts';
 import { type ListedDocument, matchesFilter, type ReadRequest, type RecordScope } from '../client/index.ts';
+import { watchMasked } from '../host/describe-masked.ts';
 import type { ListedFile } from '../host/list-folder.ts';
-import { type ClassifiedFile, createClassifier } from './classify-file.ts';
+import { type ClassifiedFile, createClassifier, hasLogName } from './classify-file.ts';
 import { type FolderHistoryInit, openFolderHistory } from './folder-history.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
 import { openScanner } from './open-scanner.ts';
@@ -19,9 +21,11 @@ const sidecar = /-(wal|shm|journal)$/;
 export type FolderRecords = ReturnType<typeof openFolderRecords>;
 
 export function openFolderRecords(
-  init: Omit<FolderHistoryInit, 'wantsDeleted'>,
+  init: Omit<FolderHistoryInit, 'wantsDeleted'> & { readonly onMasked?: () => void },
   include: readonly Inclusion[],
 ) {
+  const { unmask } = init;
+  const masked = watchMasked(init.onProblem, init.onMasked);
   const scanner = openScanner();
   const classify = createClassifier();
   const wantsDeleted = include.includes('deleted');
@@ -38,7 +42,8 @@ export function openFolderRecords(
     const found = classify(all);
     files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
     listed = new Set(all.map(({ file }) => file));
-    inPlace = new Set(files.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
+    // The index cannot read what lacks consent either, and would advise a converter.
+    inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
 
     for (const { needs, file } of found) {
       if (needs === undefined || include.includes(needs) || reported.has(needs)) continue;
@@ -54,11 +59,11 @@ export function openFolderRecords(
     const { deadlineAtMs = Date.now() + scanMs, path, skipsIndexed } = scope;
     const history = path === undefined ? await readCommits?.(listed, request.identifiers ?? []) : undefined;
     // Without a window, the index finds the words of a file that it has.
-    const isForIndex =
-      skipsIndexed ||
-      (request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined);
+    const isByWords =
+      request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
+    const isForIndex = (file: string) => skipsIndexed || (isByWords && !hasLogName(file));
     const chosen = files
-      .filter((file) => !(file.isIndexed && isForIndex) && matchesFilter(file, { path }))
+      .filter((file) => !(file.isIndexed && isForIndex(file.file)) && matchesFilter(file, { path }))
       .map((file) => ({
         ...file,
         modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now(),
@@ -66,11 +71,17 @@ export function openFolderRecords(
       .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
 
     const inputs = history === undefined ? chosen : [history, ...chosen];
-    const { records, notices = [] } = await scanner.scan({ request, inputs, deadlineAtMs });
-    return releaseRecords(request, {
-      records,
-      notices: history?.notice ? [history.notice, ...notices] : notices,
-    });
+    const { records, notices = [] } = await scanner.scan({ request, inputs, deadlineAtMs, unmask });
+    const reply = await releaseRecords(
+      request,
+      {
+        records,
+        notices: history?.notice ? [history.notice, ...notices] : notices,
+      },
+      init,
+    );
+    for (const { file, text } of reply.records) masked.inspect(file!, text);
+    return reply;
   }
 
   async function readLines(log: ClassifiedFile, { line, lastLine, offset = 0 }: ReadRequest, limit: number) {
@@ -83,7 +94,8 @@ export function openFolderRecords(
     if (records.length === 0) throw new Error(notices[0] ?? 'nothing matches. The log has fewer lines');
 
     const passages = records.map(async (record) => {
-      const text = await maskCredentials(record.text);
+      const text = await maskCredentials(record.text, init);
+      masked.inspect(log.file, text);
       const isWhole = text.length <= passageChars.max && notices.length === 0;
       const shown = text.slice(0, passageChars.max).toWellFormed();
       return {
@@ -105,6 +117,19 @@ export function openFolderRecords(
     close: scanner.close,
     hasRecords: () => files.length > 0 || readCommits !== undefined,
     listNames: () => files.map(({ file }) => file),
+    listMasked: masked.listFiles,
+    /** What a search hit says about a log, as it does about a document. */
+    describeLog(file: string) {
+      const log = listLogs().find((one) => one.file === file);
+      const info = log && lstatSync(log.path, { throwIfNoEntry: false });
+      return (
+        info && {
+          title: basename(file, extname(file)),
+          version: hash('sha256', `${info.size} ${info.ctimeMs}`).slice(0, 12),
+          passageCount: Math.ceil(info.size / passageChars.usual),
+        }
+      );
+    },
     listLogs: (): ListedDocument[] =>
       listLogs().map(({ file, bytes, modifiedAtMs }) => ({
         file,

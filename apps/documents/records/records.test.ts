@@ -14,13 +14,13 @@ import {
   type SourceRequest,
 } from '../../../protocol/sources/index.ts';
 import { writeFiles } from '../../../test/documents/owners.ts';
+import { createNeedleFinder } from '../../host/release/masker/find-needles.ts';
 import { listFolder } from '../host/list-folder.ts';
 import { createClassifier } from './classify-file.ts';
 import { compareSnapshots } from './collectors/compare-snapshots.ts';
 import { checkTemplate, isSafeValue } from './command/command-template.ts';
 import { openFolderHistory } from './folder-history.ts';
 import { openFolderRecords } from './folder-records.ts';
-import { createNeedleFinder } from './readers/find-needles.ts';
 import { chooseTimeFormat } from './readers/timestamps.ts';
 import { releaseRecords } from './release-records.ts';
 import { scanInputs } from './scan-inputs.ts';

@@ -1,4 +1,5 @@
 /** The last step before records leave their owner: it masks credentials, and fits the reply into its limits. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import {
@@ -10,19 +11,25 @@ import {
   type SourceReply,
   type SourceRequest,
 } from '../../../protocol/sources/index.ts';
-import { maskCredentials } from '../../host/release/credentials.ts';
+import { credentialMask, type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
 import { createWordMatcher } from './collectors/collect-match.ts';
+import { unmaskFor } from './readers/rows.ts';
 
 /** A reply fits into one message, so that no copy of it enters a node's file store. */
 const replyBytesMax = 44_000;
 const noticesMax = 8;
 const startChars = 400;
+const maskedNotice = `Values shown as ${credentialMask} are masked, and no search matches them.`;
 
 /**
  * A record that matched only inside a credential is dropped, with its count. So a request cannot test a guess of a
  * password.
  */
-export async function releaseRecords(request: SourceRequest, found: SourceReply): Promise<SourceReply> {
+export async function releaseRecords(
+  request: SourceRequest,
+  found: SourceReply,
+  init: MaskInit = {},
+): Promise<SourceReply> {
   const matcher = request.kind === 'match' ? createWordMatcher(request.text ?? '') : undefined;
   const groupOf = ({ identifier, file, count, score }: SourceRecord) =>
     `${identifier} ${count} ${score} ${file}`;
@@ -31,7 +38,7 @@ export async function releaseRecords(request: SourceRequest, found: SourceReply)
   for (const group of Map.groupBy(found.records, groupOf).values()) {
     const kept: SourceRecord[] = [];
     for (const record of group) {
-      const text = await maskCredentials(record.text);
+      const text = await maskCredentials(record.text, unmaskFor(record, init));
       const isProbe = record.identifier !== undefined && !hasWhole(text, record.identifier);
       if (isProbe || (matcher !== undefined && matcher.score(text).share < record.score!)) continue;
       const place = record.place && oneLine(record.place, 300);
@@ -45,6 +52,7 @@ export async function releaseRecords(request: SourceRequest, found: SourceReply)
   const notices = [
     ...(lostCount === 0 ? [] : [`The reply had no room for ${countOf(lostCount, 'more group')} of records.`]),
     ...(found.notices ?? []),
+    ...(records.some(({ text }) => text.includes(credentialMask)) ? [maskedNotice] : []),
   ];
   const rest = notices.splice(noticesMax);
   if (rest.length > 0) notices.push(`There are ${countOf(rest.length, 'more notice')}.`);

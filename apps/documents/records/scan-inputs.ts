@@ -1,5 +1,7 @@
 /** Answers one request from logs, tables, databases and commits. The result is not masked yet. */
+
 import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
+import type { MaskInit } from '../../host/release/credentials.ts';
 import { collectChanges } from './collectors/collect-changes.ts';
 import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { collectLookup } from './collectors/collect-lookup.ts';
@@ -13,19 +15,20 @@ import type { Collector, Input, Scan } from './scan.ts';
 /** A log's times may be in another zone than its owner assumes. */
 const zoneSlackMs = 86_400_000;
 
-export interface ScanOrder {
+export interface ScanOrder extends MaskInit {
   readonly request: SourceRequest | LinesRequest;
   readonly inputs: readonly Input[];
   /** Unix ms. What is unread by then is named in the notices. */
   readonly deadlineAtMs: number;
 }
 
-export async function scanInputs({ request, inputs, deadlineAtMs }: ScanOrder): Promise<SourceReply> {
+export async function scanInputs({ request, inputs, deadlineAtMs, unmask }: ScanOrder): Promise<SourceReply> {
   const failures: string[] = [];
   const notices = new Set<string>();
   const scan: Scan = {
     window: request.kind === 'lines' ? {} : request,
-    collector: createCollector(request),
+    collector: createCollector(request, { unmask }),
+    unmask,
     notify: (notice) => void notices.add(notice),
     checkTime() {
       if (Date.now() > deadlineAtMs) throw new Error('the time ran out. A shorter time window is faster');
@@ -51,10 +54,10 @@ export async function scanInputs({ request, inputs, deadlineAtMs }: ScanOrder): 
   return { records, notices: [...failures, ...notices] };
 }
 
-function createCollector(request: ScanOrder['request']): Collector {
+function createCollector(request: ScanOrder['request'], init: MaskInit): Collector {
   if (request.kind === 'lines') return collectLines(request);
   if (request.kind === 'lookup') return collectLookup(request.identifiers ?? [], request);
-  return request.kind === 'match' ? collectMatch(request.text ?? '', request) : collectChanges(request);
+  return request.kind === 'match' ? collectMatch(request.text ?? '', request, init) : collectChanges(request);
 }
 
 async function readInput(input: Input, scan: Scan): Promise<void> {

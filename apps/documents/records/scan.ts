@@ -1,5 +1,7 @@
 /** What passes between the readers of record files and the collectors that answer a request. */
+
 import type { SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
+import type { MaskInit } from '../../host/release/credentials.ts';
 
 /** One log record, row or commit. Its credentials are not masked yet. */
 export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'at' | 'isLog'> {
@@ -28,7 +30,7 @@ export interface Collector {
   finish(notify: (notice: string) => void): SourceRecord[];
 }
 
-export interface Scan {
+export interface Scan extends MaskInit {
   readonly window: TimeWindow;
   readonly collector: Collector;
   /** Reports an assumption, or a part that was not read. */

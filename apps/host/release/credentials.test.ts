@@ -44,8 +44,10 @@ test.each([
   expect(await findCredentials(text)).toEqual([]);
 });
 
-test('all of an AWS key is masked, although secretlint reports a range that ends inside it', async () => {
-  expect(await maskCredentials(`AWS_SECRET_ACCESS_KEY=${random(40)} next`)).toBe('[credential] next');
+test('all of an AWS key is masked, and its name stays', async () => {
+  expect(await maskCredentials(`AWS_SECRET_ACCESS_KEY=${random(40)} next`)).toBe(
+    'AWS_SECRET_ACCESS_KEY=[credential] next',
+  );
 });
 
 test('a private key that spans texts is masked, and every line break stays', async () => {

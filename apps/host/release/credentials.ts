@@ -1,12 +1,16 @@
-/** Finds and masks credentials in text. secretlint knows the vendors' formats, and this file adds the generic ones. */
-import { tokenPrefix } from '../../../protocol/token-record.ts';
+/** The one masker: finds and masks credentials in text. `mask-rows.ts` and `mask-file.ts` add what a table reveals. */
 
-export interface FoundCredential {
-  readonly start: number;
-  readonly end: number;
-  /** A key of `formats`, `assignment`, or the name of a secretlint rule, such as `github`. */
-  readonly kind: string;
-}
+import { type DerivedText, decodeEscapes } from './masker/decode-escapes.ts';
+import { isHarmlessField, isUnmasked, type MaskInit } from './masker/fields.ts';
+import { createSuspectFinder, selectLines } from './masker/find-suspects.ts';
+import type { FoundCredential } from './masker/found-credential.ts';
+import { rules } from './masker/rules.ts';
+import { findVendorFormats, vendorTriggers } from './masker/vendor-formats.ts';
+
+export type { FoundCredential, MaskInit };
+
+/** Part of the key of everything that stores masked text. Increase it whenever a rule changes. */
+export const maskerVersion = 2;
 
 export const credentialMask = '[credential]';
 
@@ -20,77 +24,60 @@ export const contextualKinds: readonly string[] = [
   'short-flag',
   'sql-password',
   'url-password',
-  'basicauth',
+  'password-hash',
   'database-connection-string',
 ];
 
-/** The first group is the secret. Each pattern consumes what it scans, or scans a bounded length, so the time is linear. */
-const formats: Readonly<Record<string, RegExp>> = {
-  'ampmesh-token': new RegExp(`(${tokenPrefix}[\\w-]{43})`, 'dg'),
-  // A token without the prefix can be recognised only as a whole text.
-  'ampmesh-token-file': /^\uFEFF?(?=[\w-]{0,42}[A-Z]{2})(?=[\w-]{0,42}[a-z])([\w-]{43})\s*$/dg,
-  'ampmesh-key': /^([\w-]{43}\.[\w-]{64})$/dgm,
-  'ampmesh-link': /(?:ampmesh:(?:join|deploy)#|\/#code=)([\w-]{20}[\w-]*)/dg,
-  jwt: /(?<![\w-])(eyJ[\w-]+\.eyJ[\w-]+\.[\w-]*)/dg,
-  // Unlike secretlint's rule, this also finds a key that is encrypted or cut off.
-  'private-key':
-    /-----BEGIN [A-Z ]{0,20}PRIVATE KEY(?: BLOCK)?-----(?:\s|\\[rn]){1,80}((?:[\w-]{1,20}: .{1,80}\s{1,4}){0,3}[A-Za-z\d+/][A-Za-z\d+/=\s\\]{2,12000})/dg,
-  // Unlike placeholders, real keys mix kinds of characters.
-  'api-key':
-    /(?<![\w-])((?:sk-|hf_|gh[op]_|github_pat_)(?=[\w-]{0,40}[a-z][A-Z])[\w-]{34}[\w-]*|[sr]k_live_(?=\w{0,24}\d)\w{24}\w*)/dg,
-  authorization:
-    /(?:authorization[\\"' :=[]{1,8}(?:bearer|basic|token) {1,4}|\bbearer (?=[\w.~+/-]{12})(?=[\w.~+/-]{0,40}\d))([\w.~+/-]+=*)/dgi,
-  cookie: /\bcookie[\\"']{0,2} ?[:=][\\"' []{0,4}([\w.-]{1,80}=[^\r\n\t"'\\,]+)/dgi,
-  // A value needs a digit or mixed case, because a manual continues with prose or a name in capitals.
-  flag: /--(?:[a-z]{1,20}-)?(?:pass(?:word|wd)?|token|secret|api-key) ["']?(?![-$<{[])(?=\S{0,80}(?:\d|[a-z][A-Z]))([^\s"'`]{4,200})/dg,
-  'short-flag':
-    /\b(?:(?:mysql|mariadb)[^\r\n|;]{0,120}? -p|sshpass -p ?|redis-cli[^\r\n|;]{0,120}? -a |curl[^\r\n|;]{0,120}? (?:-u|--user) [^\s:]{1,80}:)["']?(?![-$<{[])([^\s"'`]{4,200})/dg,
-  'key-variable': /_KEY=["']?(?=[\w+/-]{0,80}\d)([\w+/=-]{8,200})/dg,
-  'sql-password': /\b(?:password|identified by) '(?![$<{[])([^'\s]{1,200})'/dgi,
-  'url-password': /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg,
-};
+/** As in a URL inside JSON inside a line of Docker's log, exported as CSV. */
+const encodingsMax = 4;
 
-const assignment =
-  /(?<name>pass(?:word|wd|phrase)|[_.-]pass|pwd|secret|token|(?:api|access|account|private|secret|swarm)[ _-]?key|sess(?:ion)?id|[?&]sig|[?&-]signature)(?:\\?["'])?(?<sign>[ \t]{0,8}(?:=>|:=|=(?!=)|:)[ \t]{0,8})(?:\\"(?<escaped>[^"\\\r\n]{1,4096})\\"|"(?<double>(?:[^"\\\r\n]|\\.){1,4096})"|'(?<single>[^'\r\n]{1,4096})'|(?<bare>[^\s"'`&,;\\]+))/dgi;
-/** A variable, a template, a literal without content, or a value that is masked already. */
-const placeholder = /^(?:\$[{(]|\$[A-Z_]+$|[<{[]|%s$|env:|[*.…]+$|(?:null|none|true|false|undefined)\W?$)/i;
+const findSuspects = createSuspectFinder([
+  ...rules,
+  { triggers: Object.values(vendorTriggers).flat() },
+  // A colour code may split a trigger, and an encoder may hide the `@` of a URL or the `$` of a hash.
+  {
+    triggers: ['u001b', 'x1b[', '033[', '%1b', '%40', '%24', '%25', 'u0040', 'u0024'],
+    suspect: (text) => (text.includes('\x1b') ? listLineStarts(text) : []),
+  },
+]);
 
-/** Some steps of secretlint take quadratic time, so it gets the text in windows. They overlap by more than its longest token. */
-const windowChars = 16_384;
-const overlapChars = 2_048;
-
-/** Returns ranges in ascending order that do not overlap. */
-export async function findCredentials(text: string): Promise<FoundCredential[]> {
-  const found = [...findFormats(text), ...findAssignments(text), ...(await findVendorFormats(text))];
-  const merged: FoundCredential[] = [];
-
-  for (const next of found.sort((a, b) => a.start - b.start)) {
-    const last = merged.at(-1);
-    if (last === undefined || last.end <= next.start) {
-      merged.push(next);
-      continue;
-    }
-    const kind = contextualKinds.includes(last.kind) ? next.kind : last.kind;
-    merged[merged.length - 1] = { start: last.start, end: Math.max(last.end, next.end), kind };
-  }
-  return merged;
+/** Returns ranges in ascending order that do not overlap. `skipsPrefilter` gives the same result slowly, for comparison. */
+export async function findCredentials(
+  text: string,
+  init: MaskInit = {},
+  skipsPrefilter = false,
+): Promise<FoundCredential[]> {
+  const { found, forVendors } = findGeneric(text, init, skipsPrefilter);
+  for (const part of forVendors)
+    for (const one of await findVendorFormats(part.text))
+      found.push({ ...one, ...part.locate(one.start, one.end) });
+  return mergeRanges(found);
 }
 
 /** Replaces each credential with `[credential]`. Line breaks stay, so line numbers remain valid. */
-export async function maskCredentials(text: string): Promise<string> {
+export async function maskCredentials(text: string, init?: MaskInit): Promise<string> {
+  return maskRanges(text, await findCredentials(text, init));
+}
+
+/** The ranges may overlap. */
+export function maskRanges(text: string, found: readonly FoundCredential[]): string {
   let masked = '';
   let at = 0;
-  for (const { start, end } of await findCredentials(text)) {
-    masked += text.slice(at, start) + credentialMask + text.slice(start, end).replaceAll(/[^\r\n]+/g, '');
+  for (const { start, end, quote = '' } of mergeRanges(found)) {
+    const lineBreaks = text.slice(start, end).replaceAll(/[^\r\n]+/g, '');
+    masked += text.slice(at, start) + quote + credentialMask + quote + lineBreaks;
     at = end;
   }
   return masked + text.slice(at);
 }
 
 /** Masks consecutive texts in one scan, which is faster, and finds a key that spans several of them. */
-export async function maskEach(texts: readonly string[]): Promise<readonly string[]> {
+export async function maskEach(
+  texts: readonly string[],
+  find: (joined: string) => Promise<FoundCredential[]> | FoundCredential[] = findCredentials,
+): Promise<readonly string[]> {
   const joined = texts.join('\n');
-  const masked = await maskCredentials(joined);
+  const masked = maskRanges(joined, await find(joined));
   if (masked === joined) return texts;
 
   const lines = masked.split('\n');
@@ -103,74 +90,71 @@ export async function maskEach(texts: readonly string[]): Promise<readonly strin
 }
 
 /** Blanks the generic credentials, and every long run of letters and digits. It is fast enough for each line of a search. */
-export function blankCredentials(text: string): string {
+export function blankCredentials(text: string, init: MaskInit = {}): string {
   let blanked = text;
-  for (const { start, end } of [...findFormats(text), ...findAssignments(text)])
+  for (const { start, end } of findGeneric(text, init, false).found)
     blanked = blanked.slice(0, start) + ' '.repeat(end - start) + blanked.slice(end);
   return blanked.replaceAll(/[A-Za-z\d]{16,}/g, (run) => (/\d/.test(run) ? ' ' : run));
 }
 
-function* findFormats(text: string): Generator<FoundCredential> {
-  for (const [kind, pattern] of Object.entries(formats))
-    for (const match of text.matchAll(pattern)) {
-      const [start, end] = match.indices![1]!;
-      yield { start, end, kind };
-    }
-}
-
-function* findAssignments(text: string): Generator<FoundCredential> {
-  for (const match of text.matchAll(assignment)) {
-    const { escaped, double, single, bare } = match.indices!.groups!;
-    const [start, end] = (escaped ?? double ?? single ?? bare)!;
-    if (placeholder.test(text.slice(start, end))) continue;
-
-    const endsLine = /^[\r\n]?$/.test(text.charAt(end));
-    if (bare === undefined || isSecretValue(match.groups!, endsLine))
-      yield { start, end, kind: 'assignment' };
-  }
-}
-
-/** A value without quotation marks may also be code (`token = read()`) or prose (`Password: at least 12 characters`). */
-function isSecretValue({ name = '', sign, bare = '' }: Record<string, string>, endsLine: boolean): boolean {
-  const isCode = /^[a-z_.]+[([]|^[a-z_.]+\):?$/i.test(bare) || bare === name;
-  if (isCode) return false;
-  if (sign === '=') return true;
-
-  const isSetting = endsLine && /pass|pwd|key/i.test(name) && !bare.includes('.');
-  return bare.length >= 6 && (/\d/.test(bare) || isSetting);
-}
-
-let secretlint: ReturnType<typeof loadSecretlint> | undefined;
-
-async function findVendorFormats(text: string): Promise<FoundCredential[]> {
-  secretlint ??= loadSecretlint();
-  const lint = await secretlint;
+/** Applies the rules to the text and to each decoding of it. Also returns the lines that secretlint has to see. */
+function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) {
   const found: FoundCredential[] = [];
+  const forVendors: DerivedText[] = [];
+  const isHarmless = ({ field }: FoundCredential) =>
+    field !== undefined && (isHarmlessField(field) || isUnmasked(field, init));
+  let layer: DerivedText = { text: original, locate: (start, end) => ({ start, end }) };
 
-  for (let at = 0; at < text.length; at += windowChars) {
-    const { messages } = await lint(text.slice(at, at + windowChars + overlapChars));
-    for (const { range, ruleId } of messages)
-      found.push({ start: at + range[0], end: at + range[1], kind: ruleId });
+  for (let depth = 0; depth <= encodingsMax; depth += 1) {
+    const { text } = layer;
+    const suspects = findSuspects(text);
+    if (skipsPrefilter) suspects.fill(listLineStarts(text));
+    if (suspects.every(({ length }) => length === 0)) break;
+    const select = (positions: readonly number[]) => chain(layer, selectLines(text, positions));
+
+    for (const [at, rule] of rules.entries()) {
+      // A decoded layer has only the suspect lines, whose neighbours differ from those in the text.
+      if (suspects[at]!.length === 0 || (rule.spansLines && depth > 0)) continue;
+      const part = rule.spansLines ? layer : select(suspects[at]!);
+      for (const one of rule.find(part.text))
+        if (!isHarmless(one)) found.push({ ...one, ...part.locate(one.start, one.end) });
+    }
+    if (suspects[rules.length]!.length > 0) forVendors.push(select(suspects[rules.length]!));
+
+    const encoded = select(suspects.flat());
+    layer = chain(encoded, decodeEscapes(encoded.text));
+    if (layer.text.length === encoded.text.length) break;
   }
-  return found;
+  return { found, forVendors };
 }
 
-async function loadSecretlint() {
-  const { lintSource } = await import('@secretlint/core');
-  const { secretLintProfiler } = await import('@secretlint/profiler');
-  const preset = await import('@secretlint/secretlint-rule-preset-recommend');
+function chain(outer: DerivedText, inner: DerivedText): DerivedText {
+  return {
+    text: inner.text,
+    locate(from, to) {
+      const { start, end } = inner.locate(from, to);
+      return outer.locate(start, end);
+    },
+  };
+}
 
-  // The profiler keeps about 100 marks of each scan for ever, and has no switch.
-  secretLintProfiler.mark = () => undefined;
+function listLineStarts(text: string): number[] {
+  const starts = [0];
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) starts.push(at + 1);
+  return starts;
+}
 
-  // The preset's filter would let a `secretlint-disable` comment in the text end the scan.
-  const rules = preset.rules
-    .filter((rule) => !rule.meta.id.endsWith('filter-comments'))
-    .map((rule) => ({ id: rule.meta.id.replace('@secretlint/secretlint-rule-', ''), rule }));
+function mergeRanges(found: readonly FoundCredential[]): FoundCredential[] {
+  const merged: FoundCredential[] = [];
 
-  return (content: string) =>
-    lintSource({
-      source: { content, filePath: 'text', contentType: 'text' },
-      options: { config: { rules }, noPhysicFilePath: true },
-    });
+  for (const next of found.toSorted((a, b) => a.start - b.start)) {
+    const last = merged.at(-1);
+    if (last === undefined || last.end <= next.start) {
+      merged.push(next);
+      continue;
+    }
+    const kind = contextualKinds.includes(last.kind) ? next.kind : last.kind;
+    merged[merged.length - 1] = { ...last, end: Math.max(last.end, next.end), kind };
+  }
+  return merged;
 }

@@ -1,11 +1,13 @@
 /** The one exit for files. Shares, bundles and attachments send only what it releases. */
+
 import { createReadStream, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { contextualKinds, findCredentials } from './credentials.ts';
+import { contextualKinds, findCredentials, type MaskInit } from './credentials.ts';
 import { type ExitInit, openExit, type Receivers } from './exit.ts';
+import { findSecretCells } from './mask-file.ts';
 import type { Withheld, Withholding } from './withheld.ts';
 
-export interface ReleaseInit extends ExitInit {
+export interface ReleaseInit extends ExitInit, MaskInit {
   /** The paths that the user typed as files. They are always released. */
   readonly named?: readonly string[] | undefined;
 }
@@ -62,14 +64,19 @@ export async function releaseFiles(
 }
 
 /** Compressed content, as in PDF and Office files, is not unpacked. */
-export async function checkContent(path: string, { isCode }: ReleaseInit): Promise<Withholding | undefined> {
+export async function checkContent(
+  path: string,
+  { isCode, unmask }: ReleaseInit,
+): Promise<Withholding | undefined> {
   if (!statSync(path).isFile()) return { rule: 'unchecked', reason: 'is not a regular file' };
 
   let text = '';
   for await (const chunk of createReadStream(path, { encoding: 'latin1', highWaterMark: chunkBytes })) {
+    const hasHeader = text === '' && !isCode;
     // Credentials are ASCII, so UTF-16 differs only in its zero bytes.
     text = text.slice(-overlapChars) + (chunk as string).replaceAll('\0', '');
-    const found = (await findCredentials(text)).find(
+    const cells = hasHeader ? findSecretCells(path, text, { unmask }) : [];
+    const found = [...cells, ...(await findCredentials(text, { unmask }))].find(
       ({ kind }) => !(isCode && contextualKinds.includes(kind)),
     );
     if (found !== undefined) return { rule: 'credential', reason: `contains a credential (${found.kind})` };

@@ -14,12 +14,13 @@ export interface SourceKindInit {
   readonly tools?: readonly AgentTool[] | undefined;
   readonly cwd: string;
   readonly timeoutMs: number;
+  readonly unmask?: readonly string[] | undefined;
   readonly rule: AudienceRule;
 }
 
 /** @throws AmpError AMP-1502 for an unsafe placeholder or an unknown tool */
 export function createSourceKind(name: string, init: SourceKindInit): AgentKind & { readonly run: RunWords } {
-  const { words, tools, timeoutMs } = init;
+  const { words, tools, timeoutMs, unmask } = init;
   checkTemplate(words);
   const run = tools === undefined ? createCommandRunner(init.cwd) : createToolRunner(words, tools);
   return {
@@ -27,7 +28,7 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
     run,
     capabilities: [],
     fatalCodes: ['AMP-1212'],
-    serve: (seat) => serveCommand(seat, { words, run, timeoutMs }, init.rule),
+    serve: (seat) => serveCommand(seat, { words, run, timeoutMs, unmask }, init.rule),
   };
 }
 

@@ -188,6 +188,7 @@ const knowledge = fields(
     readers: listOf(personOrDid).optional(),
     hosted: z.boolean({ error: 'must be true or false' }).optional(),
     exclude: z.array(z.string().min(1)).optional(),
+    unmask: z.array(z.string().min(1)).optional(),
     keepLogDays: whole(1, 36_500).optional(),
     summary: oneOf(['words', 'vectors', 'none']).optional(),
     converters: z

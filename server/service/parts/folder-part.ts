@@ -27,6 +27,7 @@ const schema = z
     hosted: z.boolean().optional(),
     exclude: z.array(z.string().min(1)).optional(),
     include: z.array(z.enum(inclusions)).optional(),
+    unmask: z.array(z.string().min(1)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
     summary: z.enum(['words', 'vectors', 'none']).optional(),
     converters: z.record(z.string(), z.string()).optional(),

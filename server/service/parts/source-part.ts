@@ -16,6 +16,7 @@ const schema = z
     timeoutSeconds: z.number().positive().max(15).optional(),
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
+    unmask: z.array(z.string().min(1)).optional(),
     hosted: z.boolean().optional(),
   })
   .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
@@ -38,6 +39,7 @@ export async function openSourceKind(name: string, settings: SourceSettings, war
       tools: server?.tools,
       cwd,
       timeoutMs: sourceTimeoutMs(settings),
+      unmask: settings.unmask,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },
     });
     return { ...kind, close };

@@ -46,6 +46,7 @@ export function extractDocument(
   {
     skipsHidden,
     masksCredentials,
+    unmask,
     converters,
     signal,
   }: Omit<ExtractRequest, 'name' | 'bytes'> & { readonly signal?: AbortSignal } = {},
@@ -53,7 +54,7 @@ export function extractDocument(
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file: name, reason }] });
   if (bytes.length > fileBytesMax) return Promise.resolve(unreadable(tooLargeReason));
   const readOn = (thread: Thread) =>
-    enqueue(thread, { name, bytes, skipsHidden, masksCredentials, converters }, signal);
+    enqueue(thread, { name, bytes, skipsHidden, masksCredentials, unmask, converters }, signal);
   const isSpareUseful =
     main.fileCount > 0 &&
     spare.fileCount === 0 &&

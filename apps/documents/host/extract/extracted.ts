@@ -79,6 +79,7 @@ export interface ExtractRequest {
   readonly skipsHidden?: boolean | undefined;
   /** Masks credentials, skips an archive's files of secrets, and adds a {@link HiddenNotice} for either. */
   readonly masksCredentials?: boolean | undefined;
+  readonly unmask?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
 }
 

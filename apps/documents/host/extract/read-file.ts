@@ -8,6 +8,7 @@ import { checkName } from '../../../host/release/withheld.ts';
 import type { Excerpt, Extracted, UnreadFile } from '../../client/index.ts';
 import { sheetLibrary } from '../../files/spreadsheet.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
+import { describeMasked } from '../describe-masked.ts';
 import {
   type Content,
   type ExtractRequest,
@@ -38,7 +39,7 @@ import { describePassages } from './split-passages.ts';
 
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
 const unpackedTooLarge = `unpacks to more than the limit of ${showMebibytes(unpackedBytesMax)}`;
-const maskedReason = "has credentials, which are masked. --exclude '!PATH' shares them";
+const nameIt = "--exclude '!PATH' shares the file unmasked";
 const hiddenEntry = /(^|\/)(\.|__MACOSX)|\/$/;
 /** A forwarded mail in a mailbox in an archive, with its attachments. */
 const nestingMax = 6;
@@ -51,7 +52,7 @@ interface Budget {
 
 /** Never throws: what cannot be read is named in `unread`. Entries of an archive are called `archive.zip/entry`. */
 export async function readFile(request: ExtractRequest, runTool: RunTool): Promise<Extracted> {
-  const { name, bytes: content, skipsHidden, masksCredentials, converters = {} } = request;
+  const { name, bytes: content, skipsHidden, masksCredentials, unmask, converters = {} } = request;
   const excerpts: Excerpt[] = [];
   const unread: (UnreadFile | HiddenNotice)[] = [];
   const left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax };
@@ -84,9 +85,16 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
       }
 
       const original = await convertAndRead(file, open(), reading);
-      const found = masksCredentials ? await maskContent(original) : original;
+      const { content: found, fields } = masksCredentials
+        ? await maskContent(file, original, { unmask })
+        : { content: original, fields: [] };
       if (found !== original)
-        unread.push({ file, reason: maskedReason, isHidden: true, hasCredentials: true });
+        unread.push({
+          file,
+          reason: `${describeMasked(fields)}. ${nameIt}`,
+          isHidden: true,
+          hasCredentials: true,
+        });
 
       const isArchive = 'isArchive' in found;
       if (isArchive && archiveDepth >= archiveDepthMax)

@@ -4,8 +4,10 @@ import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { countOf } from '../../../../protocol/count-of.ts';
+import { credentialMask } from '../../../host/release/credentials.ts';
 import { tableName } from '../../client/file-schemas.ts';
 import { createConverter } from './convert-column.ts';
+import { openMaskedTable } from './open-masked-table.ts';
 import { type OpenTable, openTable } from './open-table.ts';
 import type { TableQuery } from './query-file.ts';
 
@@ -25,11 +27,13 @@ const toField = (cell: string) => (/[",\r\n]/.test(cell) ? quote(cell, '"') : ce
 /** @throws Error with the reason */
 export async function loadTable(
   db: DuckDBConnection,
-  { path, scratch, sheet, sql }: TableQuery,
+  { path, scratch, sheet, sql, mask }: TableQuery,
 ): Promise<LoadedTable> {
   if (!tableName.test(path)) throw new Error('it is not a CSV file or a spreadsheet');
   if (statSync(path).size > fileBytesMax) throw new Error(`it is larger than ${fileBytesMax / 2 ** 20} MiB`);
-  const table = openTable(path, readFileSync(path), sheet);
+  const bytes = readFileSync(path);
+  const table = mask ? await openMaskedTable(path, bytes, sheet, mask) : openTable(path, bytes, sheet);
+  const maskedColumns = new Set<number>();
   const names = nameColumns(table);
   if (names.length === 0) throw new Error('it has no values');
 
@@ -39,6 +43,8 @@ export async function loadTable(
     const converters = table.columns.map(({ column }) => createConverter(column));
     let rowCount = 0;
     for (const rows of pieces) {
+      for (const [index, { at }] of table.columns.entries())
+        if (mask && rows.some((row) => row[at]?.includes(credentialMask))) maskedColumns.add(index);
       // The first field keeps a row of one empty cell from being a blank line.
       const lines = rows.map(
         (row) =>
@@ -82,8 +88,11 @@ export async function loadTable(
         .replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}(?![\\p{L}\\d_])`,
       'u',
     ).test(lower);
+  const masked = names.filter((_, at) => maskedColumns.has(at)).map((name) => `“${name}”`);
+  const maskedNotice = `Credentials in ${masked.join(', ')} are masked. Counts, groups and comparisons of those values may be wrong.`;
   const all = [
     ...new Set([
+      ...(masked.length > 0 ? [maskedNotice] : []),
       ...table.warnings,
       ...(await describeRepeats(db, names, rowCount)),
       ...columns.flatMap(({ doubts, warnings }, at) =>

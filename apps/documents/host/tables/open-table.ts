@@ -43,11 +43,19 @@ const [columnsMax, unpackedBytesMax] = [16_384, 2 ** 26];
 /** `wanted` names a sheet, or a further table in it, as in `Costs #2`. @throws Error with the reason */
 export function openTable(name: string, bytes: Buffer, wanted: string | undefined): OpenTable {
   if (bytes.length > wholeBytesMax && /\.[ct]sv$/i.test(name)) return openLargeTable(bytes);
+  return chooseTable(readSheets(bytes), wanted);
+}
+
+export function readSheets(bytes: Buffer): readonly Records[] {
   // This bounds what an office file unpacks to.
   const checked = unpack({ name: 'it', bytes }, unpackedBytesMax);
   const found =
     'refused' in checked ? { refused: checked.refused.slice(3) } : readRecords(checked, { isShared: true });
   if ('refused' in found) throw new Error(`it ${found.refused}`);
+  return found;
+}
+
+export function chooseTable(found: readonly Records[], wanted: string | undefined): OpenTable {
   const [, base = wanted, count = '1'] = found.some(({ sheet }) => sheet === wanted)
     ? []
     : (/^(.*?) ?#(\d+)$/.exec(wanted ?? '') ?? []);

@@ -1,12 +1,19 @@
 /** Runs a query over one table in a process of its own, so that no query can block the owner or exhaust its memory. */
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
+import type { MaskInit } from '../../../host/release/credentials.ts';
 import type { QueryRequest, TableResult } from '../../client/index.ts';
 
-export interface TableQuery extends QueryRequest {
+interface OwnQuery extends QueryRequest {
+  /** If set, credentials are masked before the table is loaded. */
+  readonly mask?: MaskInit | undefined;
+}
+
+export interface TableQuery extends OwnQuery {
   readonly path: string;
   /** An empty folder, which is removed afterwards. */
   readonly scratch: string;
@@ -21,7 +28,7 @@ let queue: Promise<unknown> = Promise.resolve();
 let waitingCount = 0;
 
 /** `file` is a path, or the content of `request.file`. Queries run one at a time. @throws Error whose message tells the caller what to change */
-export function queryFile(file: string | Uint8Array, request: QueryRequest): Promise<TableResult> {
+export function queryFile(file: string | Uint8Array, request: OwnQuery): Promise<TableResult> {
   if (waitingCount >= waitingMax) return Promise.reject(new Error('it is busy with other queries'));
   waitingCount += 1;
   const result = queue.then(() => queryInScratch(file, request)).finally(() => waitingCount--);
@@ -29,7 +36,7 @@ export function queryFile(file: string | Uint8Array, request: QueryRequest): Pro
   return result;
 }
 
-async function queryInScratch(file: string | Uint8Array, request: QueryRequest): Promise<TableResult> {
+async function queryInScratch(file: string | Uint8Array, request: OwnQuery): Promise<TableResult> {
   const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
   try {
     const path = typeof file === 'string' ? file : join(scratch, `attached${extname(request.file)}`);

@@ -3,7 +3,8 @@
 import { isInWindow, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { weightOf } from '../../../../protocol/text/common-words.ts';
 import { stem } from '../../../../protocol/text/stem.ts';
-import { blankCredentials } from '../../../host/release/credentials.ts';
+import { blankCredentials, type MaskInit } from '../../../host/release/credentials.ts';
+import { unmaskFor } from '../readers/rows.ts';
 import { type Collector, type Entry, toRecord } from '../scan.ts';
 
 const termsMax = 24;
@@ -43,7 +44,7 @@ export function createWordMatcher(query: string) {
 }
 
 /** Records of one file that have the same words form a group, and `count` is its size. */
-export function collectMatch(query: string, window: TimeWindow): Collector {
+export function collectMatch(query: string, window: TimeWindow, init: MaskInit = {}): Collector {
   const matcher = createWordMatcher(query);
   const groups = new Map<string, { readonly score: number; readonly entries: Entry[]; count: number }>();
   const rank = () => [...groups].sort(([, a], [, b]) => b.score - a.score || a.count - b.count);
@@ -57,7 +58,9 @@ export function collectMatch(query: string, window: TimeWindow): Collector {
       if (entry.at !== undefined && !isInWindow(entry.at, window)) return;
       if (matcher.score(entry.text).share < scoreMin) return;
       // Otherwise the ranking would reveal a password, a few letters at a time.
-      const { share, key: words } = matcher.score(query === '' ? '' : blankCredentials(entry.text));
+      const { share, key: words } = matcher.score(
+        query === '' ? '' : blankCredentials(entry.text, unmaskFor(entry, init)),
+      );
       if (share < scoreMin) return;
 
       const key = `${words}\n${entry.file}\n${entry.table}`;

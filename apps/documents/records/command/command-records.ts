@@ -1,12 +1,16 @@
 /** Answers the source contract from the output of a read-only command or tool. */
+
 import { basename } from 'node:path';
 import type { AgentStore } from '../../../../client/connection/index.ts';
 import { Limiter, reasonOf } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import type { SourceReply, SourceRequest } from '../../../../protocol/sources/index.ts';
+import type { MaskInit } from '../../../host/release/credentials.ts';
+import { maskFile } from '../../../host/release/mask-file.ts';
 import type { RecordScope } from '../../client/index.ts';
 import { compareSnapshots } from '../collectors/compare-snapshots.ts';
 import { openScanner } from '../open-scanner.ts';
+import { decodeLines } from '../readers/open-text.ts';
 import { sampleLines } from '../readers/read-log.ts';
 import { chooseTimeFormat } from '../readers/timestamps.ts';
 import { releaseRecords } from '../release-records.ts';
@@ -15,7 +19,7 @@ import { fillTemplate, isSafeValue, takesIdentifier, takesTime } from './command
 import { keepSnapshots, snapshotCharsMax } from './keep-snapshots.ts';
 import type { RunWords } from './run-command.ts';
 
-export interface CommandInit {
+export interface CommandInit extends MaskInit {
   readonly words: readonly string[];
   readonly run: RunWords;
   /** For all runs of one request. */
@@ -37,13 +41,13 @@ const isLog = (text: string) =>
 
 /** `onResult` gets the reason of each failed run, and `undefined` after each other one. */
 export function openCommandRecords(
-  { words, run, timeoutMs }: CommandInit,
+  { words, run, timeoutMs, unmask }: CommandInit,
   store: AgentStore,
   onResult: (problem: string | undefined) => void,
 ) {
   const file = basename(words[0]!);
   const scanner = openScanner();
-  const snapshots = keepSnapshots(store, words);
+  const snapshots = keepSnapshots(store, words, (text) => maskFile(file, text, { unmask }));
   const limiter = new Limiter(runsMax.atOnce, runsMax.waiting);
   const stopped = new AbortController();
   const isFixed = !takesIdentifier(words) && !takesTime(words);
@@ -58,7 +62,8 @@ export function openCommandRecords(
     try {
       const output = await run(filled, signal);
       onResult(undefined);
-      return output;
+      // A key or a table is recognised only before the output is split into records.
+      return await maskFile(file, decodeLines(Buffer.from(output)), { unmask });
     } catch (error) {
       if (!stopped.signal.aborted)
         onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
@@ -80,7 +85,7 @@ export function openCommandRecords(
   }
 
   const scan = (request: SourceRequest, input: Input) =>
-    scanner.scan({ request, inputs: [input], deadlineAtMs: Date.now() + scanMs });
+    scanner.scan({ request, inputs: [input], unmask, deadlineAtMs: Date.now() + scanMs });
 
   /** Unless it is a log, the whole output of a run is one record. It counts only if it contains the identifier. */
   async function lookUpEach(request: SourceRequest, deadlineAtMs: number): Promise<SourceReply> {
@@ -156,7 +161,9 @@ export function openCommandRecords(
       request: SourceRequest,
       { deadlineAtMs = Infinity }: RecordScope = {},
     ): Promise<SourceReply> {
-      return releaseRecords(request, await collect(request, Math.min(deadlineAtMs, Date.now() + timeoutMs)));
+      return releaseRecords(request, await collect(request, Math.min(deadlineAtMs, Date.now() + timeoutMs)), {
+        unmask,
+      });
     },
     async close(): Promise<void> {
       clearInterval(timer);

@@ -1,10 +1,12 @@
 /** Makes an agent the owner of a command's output. It has the audience and the access log of a shared folder. */
+
 import type { AudienceRule } from '../../../../protocol/privacy/index.ts';
 import type { AgentSeat } from '../../../host/agent-kind.ts';
 import { describeRule, serveDocuments, watchAudience } from '../../client/index.ts';
 import { openAccessLog } from '../../host/access-log.ts';
 import { announceRecords, describeOwner } from '../../host/announce-summary.ts';
 import { openAudienceFile } from '../../host/audience-file.ts';
+import { watchMasked } from '../../host/describe-masked.ts';
 import { type CommandInit, openCommandRecords } from './command-records.ts';
 
 const version = 'command';
@@ -17,6 +19,7 @@ export function serveCommand(
   const { agent, store, warn } = seat;
   const rule = openAudienceFile(seat.folder, given, warn);
   const log = openAccessLog(seat.folder);
+  const masked = watchMasked(warn);
   const records = openCommandRecords(command, store, (problem) => {
     seat.onHealth?.({ notice: problem });
     if (problem !== undefined) seat.note(problem);
@@ -47,7 +50,11 @@ export function serveCommand(
       count: () => undefined,
       query: () => Promise.reject(new Error('it has no files')),
     },
-    records: records.answer,
+    async records(request, scope) {
+      const reply = await records.answer(request, scope);
+      for (const { text } of reply.records) masked.inspect(command.words[0]!, text);
+      return reply;
+    },
   });
   announce();
 

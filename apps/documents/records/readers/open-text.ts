@@ -57,14 +57,17 @@ export function wrapText(text: string): OpenText {
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals' colour codes begin with ESC
-const decoration = /\x1b\[[\d;]*[A-Za-z]|\r$|^\ufeff/gm;
+const decoration = /(?:\x1b|\\u001b(?<!\\\\u001b))\[[\d;]*[A-Za-z]|\r$|^\ufeff/gm;
+/** Go's JSON encoder, which Docker uses, escapes angle brackets. */
+const escapedBracket = /(?<!\\)\\u003[ce]/g;
 
 /** Decodes UTF-8, or else Latin-1, without colour codes and carriage returns. */
 export function decodeLines(bytes: Buffer): string {
   const text = bytes.toString();
   // A cut may have split the last character.
   const isLegacy = text.slice(0, -1).includes('\ufffd') && !/[\xa0-\ufffc]/.test(text);
-  return (isLegacy ? bytes.toString('latin1') : text).replaceAll(decoration, '');
+  const plain = (isLegacy ? bytes.toString('latin1') : text).replaceAll(decoration, '');
+  return plain.startsWith('{') ? plain.replaceAll(escapedBracket, (code) => JSON.parse(`"${code}"`)) : plain;
 }
 
 function unpackHead(raw: Buffer): Buffer {

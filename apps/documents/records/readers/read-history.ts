@@ -1,7 +1,10 @@
 /** Reads the commits of a shared folder's repository, with the lines that they changed. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import type { MaskInit } from '../../../host/release/credentials.ts';
 import type { Entry } from '../scan.ts';
+import { maskDiffs, parseDiff, showDiff } from './mask-diffs.ts';
 
 export const historyName = 'git history';
 const commitsMax = 2_000;
@@ -14,8 +17,8 @@ export interface Commit {
   readonly at: number;
   readonly author: string;
   readonly message: string;
-  /** `file` is relative to the folder. It is `undefined` if git had to escape the name. */
-  readonly changes: readonly { readonly file: string | undefined; readonly lines: string }[];
+  /** `file` is relative to the folder. It is `undefined` if git had to escape the name. `lines` are masked, or too long. */
+  readonly changes: readonly { readonly file: string | undefined; readonly lines: string | undefined }[];
 }
 
 export interface History {
@@ -30,11 +33,22 @@ const settings = [
   'log.showSignature=false',
   'log.showRoot=true',
 ];
-const diffFlags = ['-U0', '--no-renames', '--no-ext-diff', '--no-textconv', '--no-color', '--no-prefix'];
+const diffFlags = [
+  '-U0',
+  '--inter-hunk-context=0',
+  '--full-index',
+  '--no-renames',
+  '--no-ext-diff',
+  '--no-textconv',
+  '--no-color',
+  '--no-prefix',
+];
 
 function runGit(folder: string, words: readonly string[]) {
   return promisify(execFile)('git', [...settings.flatMap((one) => ['-c', one]), ...words], {
     cwd: folder,
+    // This variable would override -U0.
+    env: { ...process.env, GIT_DIFF_OPTS: undefined },
     maxBuffer: outputBytesMax,
     timeout: timeMsMax,
   });
@@ -45,8 +59,13 @@ export async function readHead(folder: string): Promise<string> {
   return (await runGit(folder, ['rev-list', '-1', '--ignore-missing', 'HEAD', '--'])).stdout.trim();
 }
 
-/** The newest commits up to `head`. */
-export async function readHistory(folder: string, head: string): Promise<History> {
+/** The newest commits up to `head`. Those of an `earlier` result are not masked again. */
+export async function readHistory(
+  folder: string,
+  head: string,
+  init: MaskInit = {},
+  earlier?: History,
+): Promise<History> {
   if (head === '') return { commits: [], isCut: false };
   const format = '--format=%x00%x00%H %ct %an%n%B%x00';
   const words = [
@@ -69,27 +88,34 @@ export async function readHistory(folder: string, head: string): Promise<History
 
   const texts = `\n${stdout}`.split('\n\0\0').slice(1);
   const isCut = isTooLong || texts.length > commitsMax;
-  return { commits: (isCut ? texts.slice(0, -1) : texts).map(parseCommit), isCut };
+  const parsed = (isCut ? texts.slice(0, -1) : texts).map(parseCommit);
+  const known = new Map(earlier?.commits.map((commit) => [commit.hash, commit]));
+  await maskDiffs(
+    folder,
+    parsed.flatMap(({ hash, diffs }) => (known.has(hash) ? [] : diffs)),
+    init,
+  );
+
+  const commits = parsed.map(
+    ({ diffs, ...commit }) =>
+      known.get(commit.hash) ?? {
+        ...commit,
+        changes: diffs.map((diff) => ({ file: diff.file, lines: showDiff(diff) })),
+      },
+  );
+  // A slice of git's output would keep all of it in memory.
+  return { commits: structuredClone(commits), isCut };
 }
 
-function parseCommit(text: string): Commit {
+function parseCommit(text: string) {
   const [head = '', hash = '', seconds, author = '', message = ''] =
     /^(\w+) (\d+) ([^\n]*)\n([^\0]*)\0/.exec(text) ?? [];
-  const changes = text
+  const diffs = text
     .slice(head.length)
     .split('\ndiff --git ')
     .slice(1)
-    .map((diff) => {
-      const [names = '', ...lines] = diff.split('\n');
-      const firstHunk = lines.findIndex((line) => line.startsWith('@@'));
-      const changed = firstHunk < 0 ? [] : lines.slice(firstHunk).filter((line) => /^[+-]/.test(line));
-      return {
-        file: names.startsWith('"') ? undefined : names.slice(0, names.length / 2),
-        // A sign right before a word would join it to that word.
-        lines: changed.map((line) => `${line[0]} ${line.slice(1)}`).join('\n'),
-      };
-    });
-  return { hash, at: Number(seconds) * 1_000, author, message: message.trim(), changes };
+    .map((diff) => parseDiff(diff, commitCharsMax));
+  return { hash, at: Number(seconds) * 1_000, author, message: message.trim(), diffs };
 }
 
 /** An `omitted` file is left out. A `withheld` one also hides its commit's message, which may describe it. */
@@ -109,7 +135,7 @@ export function toEntries(
     const name = identifiers.find((one) => one.length >= 7 && hash.startsWith(one)) ?? hash.slice(0, 7);
     let charsLeft = commitCharsMax;
     const diffs = shared.map(({ file, lines }) => {
-      if (lines.length > charsLeft) return `${file}: (too long to show)`;
+      if (lines === undefined || lines.length > charsLeft) return `${file}: (too long to show)`;
       charsLeft -= lines.length;
       return `${file}:\n${lines}`;
     });

@@ -1,7 +1,9 @@
 /** Reads a log in place, without an index. A stack trace stays with the line that it follows. */
 import { hasBound } from '../../../../protocol/sources/index.ts';
+import { credentialMask } from '../../../host/release/credentials.ts';
+import { createNeedleFinder } from '../../../host/release/masker/find-needles.ts';
+import { findPrivateKeys } from '../../../host/release/masker/private-keys.ts';
 import type { Scan } from '../scan.ts';
-import { createNeedleFinder } from './find-needles.ts';
 import { findRange, smallLogBytes } from './find-range.ts';
 import { decodeLines, type OpenText } from './open-text.ts';
 import { chooseTimeFormat, type TimeFormat } from './timestamps.ts';
@@ -33,8 +35,11 @@ export async function readLog(file: string, text: OpenText, writtenAtMs: number,
       findNeedles = needles && createNeedleFinder(needles);
     }
 
+    const hits = findNeedles?.(bytes);
+    if (hits?.length !== 0) overwritePrivateKeys(bytes);
+
     let counted = 0;
-    for (const { start, ...record } of listRecords(bytes, format, findNeedles?.(bytes))) {
+    for (const { start, ...record } of listRecords(bytes, format, hits)) {
       if (line !== undefined) line += countLines(bytes.subarray(counted, start));
       counted = start;
       const place = line === undefined ? `byte ${position + start}` : undefined;
@@ -43,6 +48,15 @@ export async function readLog(file: string, text: OpenText, writtenAtMs: number,
     }
     if (line !== undefined) line += countLines(bytes.subarray(counted));
   }
+}
+
+/** A key may span many records, of which a reply has only one. Lines and bytes keep their positions. */
+function overwritePrivateKeys(bytes: Buffer): void {
+  if (!bytes.includes('PRIVATE KEY')) return;
+  const text = bytes.toString('latin1');
+  const cover = ({ length }: string) => (length < credentialMask.length ? '' : credentialMask).padEnd(length);
+  for (const { start, end } of findPrivateKeys(text))
+    bytes.write(text.slice(start, end).replaceAll(/[^\r\n]+/g, cover), start, 'latin1');
 }
 
 /** A search keeps the newest part of a range that is too long. A comparison keeps the part that follows the past. */

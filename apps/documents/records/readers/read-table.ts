@@ -1,8 +1,11 @@
 /** Reads a CSV or TSV file that has a time column, row by row. */
+
 import { pipeline } from 'node:stream/promises';
 import { parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
 import { hasBound } from '../../../../protocol/sources/index.ts';
+import { tableOfFile } from '../../../host/release/mask-file.ts';
+import { maskRows } from '../../../host/release/mask-rows.ts';
 import type { Scan } from '../scan.ts';
 import { decodeLines, type OpenText } from './open-text.ts';
 import { describeRow, findTimeColumn } from './rows.ts';
@@ -34,8 +37,22 @@ export async function readTable(
   const { delimiter, columns, time } = layout;
   if (hasBound(scan.window) && time.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
 
+  const names = { table: tableOfFile(file), columns, unmask: scan.unmask };
+  const parsed: { readonly cells: readonly string[]; readonly line: number }[] = [];
+
+  async function addParsed(): Promise<void> {
+    const batch = parsed.splice(0);
+    const { rows } = await maskRows(
+      names,
+      batch.map(({ cells }) => cells),
+    );
+    for (const [at, row] of rows.entries())
+      scan.collector.add({ ...describeRow(columns, row, time), file, line: batch[at]!.line });
+  }
+
   async function* readPieces() {
     for (let position = 0; ; ) {
+      await addParsed();
       scan.checkTime();
       const piece = Buffer.allocUnsafe(pieceBytes);
       const count = await text.read(piece, position);
@@ -55,9 +72,9 @@ export async function readTable(
     max_record_size: 2 ** 20,
     on_record(row: string[], { lines }) {
       const cells = row.map((cell) => decode(cell).trim());
-      scan.collector.add({ ...describeRow(columns, cells, time), file, line: lines });
+      parsed.push({ cells, line: lines });
       return null;
     },
   });
-  await pipeline(readPieces, parser.resume());
+  await pipeline(readPieces, parser.resume()).finally(addParsed);
 }

@@ -1,5 +1,8 @@
 /** Turns the rows of a table or a database into entries. */
-import { credentialMask } from '../../../host/release/credentials.ts';
+
+import type { SourceRecord } from '../../../../protocol/sources/index.ts';
+import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
+import { tableOfFile } from '../../../host/release/mask-file.ts';
 import type { Entry } from '../scan.ts';
 import { chooseTimeFormat, type TimeFormat } from './timestamps.ts';
 
@@ -12,9 +15,14 @@ const timedShareMin = 0.8;
 /** A longer cell is a text that mentions a time. */
 const timeCharsMax = 64;
 const labelCharsMax = 64;
-/** In a table, the name of a column is enough. The scanner would let a hash or a weak password pass. */
-const secretColumn =
-  /passw(?:or)?d(?:_?(?:hash|digest|salt))?$|(?:secret|token|(?:api|private|session)_?key)(?:_?(?:hash|digest))?$/i;
+
+/** The text of a row names its columns without their table, so an allowed `table.column` becomes `column`. */
+export function unmaskFor({ file = '', place = '' }: SourceRecord, { unmask = [] }: MaskInit): MaskInit {
+  if (unmask.length === 0) return {};
+  const prefix = `${/^table ([^,]+)/.exec(place)?.[1] ?? tableOfFile(file)}.`.toLowerCase();
+  const own = unmask.filter((field) => field.toLowerCase().startsWith(prefix));
+  return { unmask: [...unmask, ...own.map((field) => field.slice(prefix.length))] };
+}
 
 /** The first column whose cells have a date and a time of day. */
 export function findTimeColumn(
@@ -35,7 +43,7 @@ export function findTimeColumn(
   return undefined;
 }
 
-/** Each cell stands beside its column's name, so that a row can be read alone and a password is recognised. */
+/** Each cell stands beside its column's name, so that a row can be read alone. */
 export function describeRow(
   columns: readonly string[],
   cells: readonly string[],
@@ -47,7 +55,7 @@ export function describeRow(
   for (const [position, cell] of cells.entries()) {
     if (cell === '') continue;
     const name = columns[position] ?? `column${position + 1}`;
-    if (secretColumn.test(name)) {
+    if (cell === credentialMask) {
       pairs.push(`${name}="${credentialMask}"`);
       continue;
     }

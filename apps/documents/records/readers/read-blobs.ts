@@ -1,0 +1,50 @@
+/** Reads versions of files from a git repository, through one process. */
+import { spawn } from 'node:child_process';
+
+const blobBytesMax = 16 * 2 ** 20;
+const timeMsMax = 60_000;
+
+/** Yields one text for each id, or `undefined` if the blob is missing or too large. @throws Error if git ends early */
+export async function* readBlobs(folder: string, ids: readonly string[]): AsyncGenerator<string | undefined> {
+  if (ids.length === 0) return;
+  const git = spawn('git', ['-c', 'core.fsmonitor=false', 'cat-file', '--batch', '--buffer'], {
+    cwd: folder,
+    stdio: ['pipe', 'pipe', 'ignore'],
+    timeout: timeMsMax,
+  });
+  const fail = (error: Error) => git.stdout.destroy(error);
+  git.on('error', fail);
+  git.stdin.on('error', fail).end(`${ids.join('\n')}\n`);
+  const chunks: AsyncIterator<Buffer> = git.stdout[Symbol.asyncIterator]();
+  let rest: Buffer = Buffer.alloc(0);
+
+  async function readMore(): Promise<void> {
+    const { done, value } = await chunks.next();
+    if (done) throw new Error('git cat-file ended early');
+    rest = Buffer.concat([rest, value]);
+  }
+
+  /** Also consumes the line break that follows. */
+  async function take(bytes: number): Promise<string | undefined> {
+    const parts: Buffer[] | undefined = bytes <= blobBytesMax ? [] : undefined;
+    for (let left = bytes + 1; left > 0; ) {
+      if (rest.length === 0) await readMore();
+      const part = rest.subarray(0, left);
+      parts?.push(part);
+      rest = rest.subarray(part.length);
+      left -= part.length;
+    }
+    return parts && Buffer.concat(parts, bytes).toString();
+  }
+
+  try {
+    for (const _ of ids) {
+      while (!rest.includes('\n')) await readMore();
+      const [, , size] = (await take(rest.indexOf('\n')))!.split(' ');
+      yield size === undefined ? undefined : await take(Number(size));
+    }
+  } finally {
+    git.stdout.destroy();
+    git.kill();
+  }
+}

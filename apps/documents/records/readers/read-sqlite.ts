@@ -1,0 +1,149 @@
+/** Reads the tables of a SQLite file in short batches, while another program may write it. Nothing is masked yet. */
+import type { DatabaseSync } from 'node:sqlite';
+import { createDatabaseVisitor } from './visit-database.ts';
+
+/** Integers are `bigint`. Blobs are not read, and are `null`. */
+export type SqliteCell = string | number | bigint | null;
+
+export interface SqliteBatch {
+  readonly rows: readonly (readonly SqliteCell[])[];
+  /** One for each row, unless the table has none. */
+  readonly rowids: readonly bigint[] | undefined;
+}
+
+export interface BatchInit {
+  readonly isNewestFirst?: boolean;
+  /** Gives each cell as SQLite writes it as text, cut to this length. */
+  readonly textCharsMax?: number;
+  /** Asked before each batch. Rows that contain none of these texts, in any case, may be skipped. */
+  readonly needles?: () => readonly string[] | undefined;
+}
+
+export interface SqliteTable {
+  readonly name: string;
+  /** Views and virtual tables are only named, because reading them takes unbounded time. They have no columns. */
+  readonly kind: 'table' | 'view' | 'virtual';
+  /** `type` is the declared one, which a cell need not have. */
+  readonly columns: readonly { readonly name: string; readonly type: string }[];
+  /** Each batch is a transaction of its own. A row that exists throughout, with the same key, is read exactly once. */
+  batches(init?: BatchInit): AsyncGenerator<SqliteBatch>;
+}
+
+type Layout = ReturnType<typeof readLayout>;
+type Values = readonly SqliteCell[];
+
+/** The number of rows adapts, so that a batch holds its lock for about this time. */
+const batchMs = 20;
+const batchRows = { min: 256, max: 32_768 } as const;
+const batchCharsMax = 8 * 2 ** 20;
+
+const quote = (name: unknown) => `"${String(name).replaceAll('"', '""')}"`;
+
+/** Read a table's batches inside the loop over the tables. @throws Error if the file is damaged, or stays locked */
+export async function* readSqlite(path: string): AsyncGenerator<SqliteTable> {
+  const { visit, close } = createDatabaseVisitor(path);
+
+  async function* readBatches(layout: Layout, init: BatchInit = {}): AsyncGenerator<SqliteBatch> {
+    let from: Values | undefined = layout.kind === 'table' ? [] : undefined;
+    let count: number = batchRows.min;
+    while (from !== undefined) {
+      const { next, tookMs, ...batch } = await visit((db) => readBatch(db, layout, init, from!, count));
+      yield batch;
+      from = next;
+      count = tookMs < batchMs ? Math.min(batchRows.max, count * 2) : Math.max(batchRows.min, count / 2);
+    }
+  }
+
+  try {
+    const listing =
+      "SELECT name, type, wr FROM pragma_table_list WHERE name NOT GLOB 'sqlite_*' AND type != 'shadow'";
+    const layouts = await visit((db) =>
+      db
+        .prepare(listing)
+        .all()
+        .map((table) => readLayout(db, table)),
+    );
+    for (const layout of layouts) yield { ...layout, batches: (init) => readBatches(layout, init) };
+  } finally {
+    close();
+  }
+}
+
+function readLayout(db: DatabaseSync, table: Record<string, unknown>) {
+  const name = String(table.name);
+  const kind = table.type as SqliteTable['kind'];
+  const list = (sql: string) => (kind === 'table' ? db.prepare(sql).all(name) : []);
+  const columns = list('SELECT name, type FROM pragma_table_xinfo(?)').map((one) => ({
+    name: String(one.name),
+    type: String(one.type),
+  }));
+
+  const hasRowid = table.wr === 0;
+  const rowid = ['_rowid_', 'rowid'].find((alias) =>
+    columns.every((one) => one.name.toLowerCase() !== alias),
+  );
+  const keys = hasRowid
+    ? [{ column: rowid ?? 'oid', collation: '' }]
+    : list('SELECT name, coll FROM pragma_index_xinfo(?) WHERE key').map((one) => ({
+        column: quote(one.name),
+        collation: `COLLATE ${quote(one.coll)}`,
+      }));
+  return { name, kind, columns, hasRowid, keys };
+}
+
+/** `from` is the key of the first row, or empty at the start. A needle is only ever a bound value. */
+function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Values, count: number) {
+  const startMs = performance.now();
+  const { keys } = layout;
+  const { isNewestFirst, textCharsMax } = init;
+  const key = keys.map(({ column }) => column).join();
+  const order = keys
+    .map(({ column, collation }) => `${column} ${collation} ${isNewestFirst ? 'DESC' : ''}`)
+    .join();
+  const conditions = ['1'];
+  const values: SqliteCell[] = [];
+
+  function bound(operator: string, limit: Values): void {
+    conditions.push(`(${key}) ${operator} (${keys.map(({ collation }) => `? ${collation}`).join()})`);
+    values.push(...limit);
+  }
+  function select(what: string, limit = ''): Iterable<Values> {
+    const statement = db.prepare(
+      `SELECT ${what} FROM ${quote(layout.name)} WHERE ${conditions.join(' AND ')} ORDER BY ${order} ${limit}`,
+    );
+    statement.setReturnArrays(true);
+    statement.setReadBigInts(true);
+    return statement.iterate(...values) as unknown as Iterable<Values>;
+  }
+
+  if (from.length > 0) bound(isNewestFirst ? '<=' : '>=', from);
+  let [next] = select(key, `LIMIT 1 OFFSET ${count}`);
+  if (next !== undefined) bound(isNewestFirst ? '>' : '<', next);
+
+  const cells = layout.columns.map(
+    ({ name }) => `iif(typeof(${quote(name)}) = 'blob', NULL, ${quote(name)})`,
+  );
+  const needles = init.needles?.();
+  // SQLite folds the case of ASCII letters only.
+  if (needles?.every((one) => /^[ -~]*$/.test(one))) {
+    const matches = ['0', ...needles.map(() => 'instr(joined, lower(?))')].join(' OR ');
+    conditions.push(`(SELECT ${matches} FROM (SELECT lower(concat_ws(' ', ${cells.join()})) AS joined))`);
+    values.push(...needles);
+  }
+
+  const shown =
+    textCharsMax === undefined ? cells : cells.map((cell) => `substr(${cell}, 1, ${textCharsMax})`);
+  const rows: Values[] = [];
+  const rowids: bigint[] | undefined = layout.hasRowid ? [] : undefined;
+  let chars = 0;
+  for (const row of select([key, ...shown].join())) {
+    if (chars > batchCharsMax) {
+      next = row.slice(0, keys.length);
+      break;
+    }
+    for (const cell of row) if (typeof cell === 'string') chars += cell.length;
+    rows.push(row.slice(keys.length));
+    rowids?.push(row[0] as bigint);
+  }
+  return { rows, rowids, next, tookMs: performance.now() - startMs };
+}

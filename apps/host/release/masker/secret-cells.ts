@@ -1,0 +1,90 @@
+/** Recognises a credential by the table, column and row of its cell. The patterns alone would let a weak password pass. */
+import {
+  isFraction,
+  isHarmlessField,
+  isUnmasked,
+  type MaskInit,
+  normalizeField,
+  placeholder,
+} from './fields.ts';
+
+export interface TableNames extends MaskInit {
+  /** The name of a database's table, or of a file without its folder and extension. */
+  readonly table: string;
+  readonly columns: readonly string[];
+}
+
+export interface SecretCell {
+  readonly position: number;
+  /** The name with which the owner can allow it: the column's, or the setting's in a row of settings. */
+  readonly field: string;
+}
+
+type ValueTest = (value: string) => boolean;
+
+const storedForm = /_?(?:hash(?:ed)?|digest|salt|encrypted|enc|plain(?:text)?|\d)$/;
+const secretField =
+  /(?:pass_?(?:word|wd|phrase|code)|secret|(?:api|access|private|secret|session|signing|encryption)_?key|(?:^|_)(?:pwd|cvv|cvc)|(?:reset|recovery|backup|verification|otp)_(?:codes?|seed)|^(?:credit_)?card_number)$/;
+/** These names also have harmless meanings, so the value decides. */
+const doubtfulField = /token$|(?:^|_)(?:pass|pw|cookie|authorization|credentials?|activation_key)$/;
+const secretTable = /token|session|otp|mfa|2fa|secret|credential|(?:api|access)_?key/;
+/** Columns that hold the secret of such a table. */
+const genericColumn = /^(?:key|sid|session_(?:id|data)|seed|code|value|hash|digest)$/;
+const nameColumn = /(?:^|_)(?:name|key|setting|option|param(?:eter)?|property|variable|field|path|k)$/;
+const valueColumn = /(?:^|_)(?:value|val|v|data)$/;
+const nameCharsMax = 80;
+
+const isFilled: ValueTest = (value) => value.length > 1 && !placeholder.test(value);
+const isOpaque: ValueTest = (value) =>
+  isFilled(value) &&
+  !isFraction(value) &&
+  /^(?:(?:Bearer|Basic) )?(?:\S{16,}|(?=\S*[\d!#$%&*])\S{6,})$/.test(value);
+const isLongKey: ValueTest = (value) => /^\S{16,}$/.test(value) && !/^[a-z_.]+$/.test(value);
+
+function judgeField(field: string): ValueTest | undefined {
+  if (field.length > nameCharsMax || isHarmlessField(field)) return undefined;
+  const name = normalizeField(field.replace(/ \(.*\)$/, '')).replace(storedForm, '');
+  if (secretField.test(name)) return isFilled;
+  return doubtfulField.test(name) || /^[A-Z\d_]+_KEY$/.test(field) ? isOpaque : undefined;
+}
+
+function judgeColumn(column: string, table: string, hasLogins: boolean): ValueTest | undefined {
+  const name = normalizeField(column);
+  if (secretTable.test(table) && genericColumn.test(name)) return isLongKey;
+  if (hasLogins && /^(?:iban|account_number|pin|salt)$/.test(name)) return isFilled;
+  // Django's log of changes names a token by its key.
+  if (name === 'object_repr') return (value) => /^[\da-f]{40}$/.test(value);
+  // In a warehouse, a column such as `ORDER_KEY` is a join key.
+  return judgeField(column.replace(/_KEY$/, '_key'));
+}
+
+/** Returns a function that lists the secret cells of a row. */
+export function createCellJudge(names: TableNames): (row: readonly unknown[]) => SecretCell[] {
+  const { table, columns } = names;
+  const isAllowed = (field: string) => isUnmasked(field, names) || isUnmasked(`${table}.${field}`, names);
+  const hasLogins = columns.some((column) => /passw/i.test(column));
+  const secrets = columns.flatMap((field, position) => {
+    const test = judgeColumn(field, normalizeField(table), hasLogins);
+    return test === undefined || isAllowed(field) ? [] : { position, field, test };
+  });
+
+  const find = (pattern: RegExp) =>
+    columns.flatMap((one, at) => (pattern.test(normalizeField(one)) ? at : []));
+  const named = find(valueColumn);
+  const isPair = named.length === 0 && columns.length === 2;
+  const values = (isPair ? [1] : named).filter((at) => !isAllowed(columns[at]!));
+  const labels = values.length === 0 ? [] : [...new Set([...find(nameColumn), values[0]! - 1])];
+
+  return (row) => {
+    const read = (position: number) => String(row[position] ?? '').trim();
+    const found: SecretCell[] = secrets.filter(({ position, test }) => test(read(position)));
+
+    for (const field of labels.map(read)) {
+      const test = /pass|pw|secret|key|token|code|seed|cred/i.test(field) ? judgeField(field) : undefined;
+      if (test === undefined || isAllowed(field)) continue;
+      for (const position of values)
+        if ((isPair ? isOpaque : test)(read(position))) found.push({ position, field });
+    }
+    return found;
+  };
+}
