@@ -8,6 +8,7 @@ const commits = {
   '0.4.0': '9bf99ce7',
   '0.5.0': '8bbe645e',
   '0.6.0': 'ffc86d32',
+  '0.7.0': 'e00df28a',
 } as const;
 
 /**
