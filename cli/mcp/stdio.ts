@@ -77,7 +77,11 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
     },
     onProblem,
   };
-  const assistant = openAssistant(caller, { exchangeMax: consent.exchangeMax, isAnsweredByNotes });
+  const assistant = openAssistant(caller, {
+    exchangeMax: consent.exchangeMax,
+    hasShortList: flags.tools === 'few',
+    isAnsweredByNotes,
+  });
   const hasNotes = workerName === undefined && (flags.assistant ?? flags.share ?? flags.tools) !== undefined;
   const peer = hasNotes
     ? await openPeer({ assistant, consent, store, onProblem }, flags.files ?? '.', flags.assistant)
@@ -106,7 +110,6 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
       afterCall,
       openBoard: board?.open,
       noteTools: peer?.tools,
-      hasShortList: flags.tools === 'few',
       onCall(_id, meta) {
         if (typeof meta?.threadId === 'string') peer?.hooks?.noteCaller(meta.threadId);
       },
@@ -197,7 +200,9 @@ function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined):
     // A call that waits for the job shows it first.
     if (state !== 'running')
       setImmediate(
-        () => jobs.find(id).isShown || wake(`Job ${id} has ended; call job with this id.`, { job: id }),
+        () =>
+          jobs.find(id).isShown ||
+          wake(`Job ${id} has ended; call ${assistant.nameTool('job')} with this id.`, { job: id }),
       );
   });
   return () => {

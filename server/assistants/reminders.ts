@@ -1,6 +1,7 @@
 /** Reminders of waiting work. No text of another agent is included, because assistants treat them like their user's words. */
 import { type Board, findReadyTask } from '../../apps/build/board/index.ts';
 import type { Assistant } from '../mcp/assistant.ts';
+import { nameInFullList } from '../mcp/short-list.ts';
 
 export interface Reminder {
   /** It is shown if one of these is new to the session. */
@@ -23,23 +24,32 @@ export function listWaiting({ messages, jobs }: Assistant): Waiting {
   };
 }
 
-export function listInboxReminders({ unread = [], endedJobs = [] }: Partial<Waiting> = {}): Reminder[] {
+export function listInboxReminders(
+  { unread = [], endedJobs = [] }: Partial<Waiting> = {},
+  nameTool = nameInFullList,
+): Reminder[] {
   return [
     { keys: unread, line: `Your inbox has ${unread.length} unread. Call read_inbox.` },
-    ...endedJobs.slice(-5).map((id) => ({ keys: [id], line: `Job ${id} has ended. Call job with this id.` })),
+    ...endedJobs
+      .slice(-5)
+      .map((id) => ({ keys: [id], line: `Job ${id} has ended. Call ${nameTool('job')} with this id.` })),
   ];
 }
 
-export async function listBoardReminders(board: Board, worker: string | undefined): Promise<Reminder[]> {
+export async function listBoardReminders(
+  board: Board,
+  worker: string | undefined,
+  nameTool = nameInFullList,
+): Promise<Reminder[]> {
   const { first, readyCount, working } = await findReadyTask(board);
   const held = working.filter(({ lease }) => lease?.worker === worker);
   if (held.length > 0)
     return held.map(({ id, fencing }) => ({
       keys: [`held ${id} ${fencing}`],
-      line: `You hold the board's task ${id}. When you stop working on it, call update_task to hand it in, ask a question or give it back.`,
+      line: `You hold the board's task ${id}. When you stop working on it, call ${nameTool('update_task')} to hand it in, ask a question or give it back.`,
     }));
 
   if (first === undefined) return [];
-  const line = `This repository's task board has ${readyCount} ready. Unless your user wants something else, call take_task.`;
+  const line = `This repository's task board has ${readyCount} ready. Unless your user wants something else, call ${nameTool('take_task')}.`;
   return [{ keys: [`ready ${first.id} ${first.reason ?? ''}`], line }];
 }

@@ -39,7 +39,7 @@ const stalledMsMax = 30_000;
 
 export function openWindow(init: WindowInit): AnswerHook {
   const { assistant, adapter, consent, workspace, memory, onProblem } = init;
-  const { announcements } = assistant;
+  const { announcements, nameTool } = assistant;
   const sessions = createSessions();
   const waker = openWaker(init, sessions);
   const connection = { agent: () => assistant.agent(false), timeoutMs: meshWaitMs };
@@ -67,7 +67,10 @@ export function openWindow(init: WindowInit): AnswerHook {
 
   async function readBoard(): Promise<readonly Reminder[]> {
     // Most repositories have no board, which is not worth a message after every turn.
-    return (board && (await askMesh(() => listBoardReminders(board, assistant.did).catch(() => [])))) ?? [];
+    return (
+      (board && (await askMesh(() => listBoardReminders(board, assistant.did, nameTool).catch(() => [])))) ??
+      []
+    );
   }
 
   /** A reminder comes once during a turn. If the assistant ignores it, it starts one further turn. */
@@ -77,7 +80,7 @@ export function openWindow(init: WindowInit): AnswerHook {
     const unread = takesMail(session) ? waiting.unread : [];
     if (unread.some((id) => !session.told.has(prefix + id))) session.mailReminderCount += 1;
 
-    return [...listInboxReminders({ ...waiting, unread }), ...ofBoard]
+    return [...listInboxReminders({ ...waiting, unread }, nameTool), ...ofBoard]
       .filter(({ keys }) => markTold(session, ...keys, ...keys.map((key) => prefix + key)))
       .map(({ line }) => line);
   }

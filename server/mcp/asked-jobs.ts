@@ -28,6 +28,9 @@ const runningMax = 16;
 const stepsMax = 200;
 const draftCharsMax = 300;
 
+/** A question as its job stores it. */
+export const shortenQuestion = (query: string) => oneLine(query, 200);
+
 export function openAskedJobs(
   { store, onProblem }: IntegrationCaller,
   delegate: Delegate,
@@ -84,6 +87,7 @@ export function openAskedJobs(
   return {
     find,
     list: rows.list,
+    listRunning: () => [...running.keys()].map(find),
     isAnyRunning: () => running.size > 0,
     /** With `after`, the question continues that job's conversation. */
     start(asked: CallerQuestion, after?: string): string {
@@ -95,7 +99,7 @@ export function openAskedJobs(
       const id = makeId();
       rows.put({
         id,
-        question: oneLine(asked.query, 200),
+        question: shortenQuestion(asked.query),
         at: Date.now(),
         steps: [],
         state: 'running',

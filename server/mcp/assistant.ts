@@ -7,6 +7,8 @@ import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { openAnnouncements } from './announcements.ts';
 import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
 import { type InboxMessage, openMessages } from './mailbox.ts';
+import { watchOwnQuestions } from './own-questions.ts';
+import { nameInFullList, nameInShortList } from './short-list.ts';
 
 export type Assistant = ReturnType<typeof openAssistant>;
 
@@ -21,6 +23,8 @@ export interface Listener {
 
 export interface AssistantInit {
   readonly exchangeMax?: number | undefined;
+  /** Its server lists few tools, and one that calls the others. */
+  readonly hasShortList?: boolean;
   /** The assistant makes no offer for such a request. */
   isAnsweredByNotes?(agent: Agent, query: string): Promise<boolean>;
 }
@@ -66,8 +70,10 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
     },
     (job, line) => news.emit('progress', job, line),
   );
+  const isOwnQuestion = watchOwnQuestions(jobs.listRunning);
 
   function onMessage(message: Delivered): void {
+    if (message.type === 'broadcast' && isOwnQuestion(message)) return;
     if (messages.takeNotice(message)) return void news.emit('change');
     if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
@@ -90,6 +96,7 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
 
   async function bid(agent: Agent, call: DeliveredOf<'cfp'>): Promise<unknown> {
     const { from: to, task, skills: called = [] } = call;
+    if (isOwnQuestion(call)) return agent.send({ type: 'refuse', to, task, reason: 'it is my own question' });
     const skills = await findOwnSkills(agent, called);
     if (!announcements.hasSkills() || skills.length < (call.ext?.anySkills === true ? 1 : called.length))
       return agent.send({ type: 'refuse', to, task, reason: 'nothing that I announced' });
@@ -149,6 +156,8 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
   return {
     name: caller.name,
     did: caller.key.did,
+    hasShortList: init.hasShortList === true,
+    nameTool: init.hasShortList === true ? nameInShortList : nameInFullList,
     agent: delegate.agent,
     messages,
     jobs,

@@ -49,12 +49,12 @@ export function createBoardTools(
         id: z.string().optional(),
         wait: z.number().min(0).default(0).describe('Seconds'),
       }),
-      async run({ id, wait }, { signal }) {
+      async run({ id, wait }, { signal, assistant: { nameTool } }) {
         const session = await openSession();
         const held = await session.resume();
         if (id === undefined && held.length > 0)
           return [
-            `You hold ${held.join(', ')}. Finish with update_task first. take_task with an id shows your task again, or claims a second one.`,
+            `You hold ${held.join(', ')}. Finish with ${nameTool('update_task')} first. ${nameTool('take_task')} with an id shows your task again, or claims a second one.`,
           ];
         const task = await session.take({
           id,
@@ -62,8 +62,12 @@ export function createBoardTools(
           waitMs: Math.round(Math.min(wait, waitSecondsMax) * 1_000),
         });
         if (task !== undefined)
-          return describeTaken(task, `call update_task with id ${task.id} and action hand_in.`);
-        if (id === undefined) return ['No task is ready. The tool tasks shows what the others wait for.'];
+          return describeTaken(
+            task,
+            `call ${nameTool('update_task')} with id ${task.id} and action hand_in.`,
+          );
+        if (id === undefined)
+          return [`No task is ready. The tool ${nameTool('tasks')} shows what the others wait for.`];
         return ['You did not get this task.', ...describeTask(await showBoardTask(session.board, id))];
       },
     }),

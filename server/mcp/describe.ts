@@ -8,6 +8,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
 import type { InboxMessage, SentMessage } from './mailbox.ts';
+import type { NameTool } from './short-list.ts';
 
 /** Where the assistant can read a file: a path or the address of a resource. */
 export type LocateFile = (file: FileReference, from: string) => Promise<string>;
@@ -102,11 +103,16 @@ export function describeSteps({ id, steps }: AssistantJob, count = steps.length)
   return fenceText({ origin: `timeline of job ${id}`, text: steps.slice(-count).join('\n') });
 }
 
-export async function describeJob(job: AssistantJob, offset: number, locate: LocateFile): Promise<string[]> {
+export async function describeJob(
+  job: AssistantJob,
+  offset: number,
+  locate: LocateFile,
+  nameTool: NameTool,
+): Promise<string[]> {
   const { id, state, answer, failure = '' } = job;
   const head = `Job ${id}: ${stateWords[state] ?? state}.`;
   if (state === 'running')
-    return [`${head} Fetch its result later with the tool job.`, describeSteps(job, 5)];
+    return [`${head} Fetch its result later with the tool ${nameTool('job')}.`, describeSteps(job, 5)];
   if (answer === undefined && state === 'cancelled') return [head];
   if (answer === undefined) return [head, fenceText({ origin: 'the reason', text: failure })];
   const { authors, text, open } = answer;
@@ -121,7 +127,7 @@ export async function describeJob(job: AssistantJob, offset: number, locate: Loc
       : fencePage(
           { text, origin: `answer of job ${id}`, sender },
           offset,
-          (next) => `job with offset ${next}`,
+          (next) => `${nameTool('job')} with offset ${next}`,
         ),
     ...list('its authors', sender === undefined ? authors.map(({ did, name }) => `${did} ${name}`) : []),
     ...list('still open', open),
@@ -137,13 +143,13 @@ async function describeFiles(files: readonly (FileReference & { from: string })[
 }
 
 /** The footer of every tool result, which lets clients without notifications learn of new messages. */
-export function describeWaiting({ messages, jobs }: Assistant): string[] {
+export function describeWaiting({ messages, jobs, nameTool }: Assistant): string[] {
   const unread = messages.listUnread().length;
   const lost = messages.sent.list().filter(({ level, isShown }) => level === 'dead' && !isShown).length;
   const ended = jobs.list().filter(({ state, isShown }) => state !== 'running' && !isShown);
   return [
     ...(unread === 0 ? [] : [`Waiting: ${unread} unread in your inbox (read_inbox).`]),
     ...(lost === 0 ? [] : [`Waiting: ${lost} of your messages could not be delivered (read_inbox).`]),
-    ...ended.slice(-5).map(({ id }) => `Waiting: job ${id} has ended (job).`),
+    ...ended.slice(-5).map(({ id }) => `Waiting: job ${id} has ended (${nameTool('job')}).`),
   ];
 }

@@ -40,8 +40,6 @@ export interface McpServerInit {
   /** The task board of the assistant's repository; over stdio only. */
   readonly openBoard?: (() => Promise<BoardSession>) | undefined;
   readonly noteTools?: Readonly<Record<string, McpTool>> | undefined;
-  /** Lists few tools, and one that calls the others. */
-  readonly hasShortList?: boolean;
   /** Called when a tool call begins. */
   readonly onCall?: (id: RequestId, meta: Readonly<Record<string, unknown>> | undefined) => void;
   readonly afterCall?: (() => void) | undefined;
@@ -52,9 +50,15 @@ export interface McpServerInit {
 const version = readProjectVersion();
 /** The size limit of a file that is read as an MCP resource. */
 const resourceBytesMax = 4 * 2 ** 20;
+/** Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use them. */
+const sourcesRule =
+  "Your team's machines share sources there: documents, notes, code, git history, logs, databases and command output. " +
+  'For an error, an incident or a fact that your folder does not explain, call search_documents, then follow each ' +
+  'identifier with search_records.';
 
 export function createAssistantServer(init: McpServerInit): McpServer {
-  const { assistant, access, disk, openBoard, notices = [], hasShortList = false } = init;
+  const { assistant, access, disk, openBoard, notices = [] } = init;
+  const { hasShortList } = assistant;
   const own = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
   const tools = hasShortList ? { ...own, more: createMoreTool(own) } : own;
   const server = new McpServer(
@@ -65,8 +69,8 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         ...(disk === undefined ? {} : { experimental: { 'claude/channel': {} } }),
       },
       instructions:
-        `You are "${assistant.name}" in a mesh of agents and other assistants. When told of a message, call ` +
-        `read_inbox; answer by send_message with reply_to. ${fenceRule}`,
+        `You are "${assistant.name}" in a mesh of agents and other assistants. ${sourcesRule} ` +
+        `When told of a message, call read_inbox; answer by send_message with reply_to. ${fenceRule}`,
     },
   );
   for (const [name, { input: inputSchema, run }] of Object.entries(tools)) {

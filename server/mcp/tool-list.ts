@@ -4,20 +4,9 @@ import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { McpTool } from './mcp-call.ts';
+import { type ShortEntry, shortList } from './short-list.ts';
 
 type Tools = Readonly<Record<string, McpTool>>;
-
-/** The short list, each tool with the arguments that it leaves out. */
-const fewTools: Readonly<Record<string, readonly string[]>> = {
-  find_agents: [],
-  ask: ['vote', 'options', 'since', 'until', 'budget', 'fresh', 'files', 'wait'],
-  send_message: ['files'],
-  read_inbox: [],
-  announce: [],
-  recall: [],
-  add_lesson: [],
-  more: [],
-};
 
 /** Calls are still checked against these, and the error names the limit. */
 const unlistedKeywords = [
@@ -31,8 +20,8 @@ const unlistedKeywords = [
 
 export function listTools(tools: Tools, isShort: boolean): Tool[] {
   return Object.entries(tools)
-    .filter(([name]) => !isShort || name in fewTools)
-    .map(([name, tool]) => describeTool(name, tool, isShort ? fewTools[name] : []));
+    .filter(([name]) => !isShort || name in shortList)
+    .map(([name, tool]) => describeTool(name, tool, isShort ? shortList[name] : {}));
 }
 
 /** One tool that describes and calls the others. */
@@ -41,7 +30,7 @@ export function createMoreTool(tools: Tools): McpTool {
   const input = z.strictObject({ tool: z.string().max(64), arguments: z.looseObject({}).optional() });
 
   const more: McpTool<typeof input> = {
-    description: `Call a further tool: ${names.filter((name) => !(name in fewTools)).join(', ')}. Without arguments, shows all arguments of any tool, such as files to attach.`,
+    description: `Call a further tool: ${names.filter((name) => !(name in shortList)).join(', ')}. Without arguments, shows all arguments of any tool, such as files to attach.`,
     input,
     isDestructive: true,
     async run({ tool: name, arguments: given }, call) {
@@ -60,7 +49,7 @@ export function createMoreTool(tools: Tools): McpTool {
   return more;
 }
 
-function describeTool(name: string, tool: McpTool, leftOut: readonly string[] = []): Tool {
+function describeTool(name: string, tool: McpTool, { summary, leftOut = [] }: ShortEntry = {}): Tool {
   const { description, input, isReadOnly = false, isDestructive = false } = tool;
   const shape = Object.fromEntries(Object.entries(input.shape).filter(([field]) => !leftOut.includes(field)));
 
@@ -69,6 +58,7 @@ function describeTool(name: string, tool: McpTool, leftOut: readonly string[] = 
     io: 'input',
     override({ jsonSchema }) {
       for (const keyword of unlistedKeywords) delete jsonSchema[keyword];
+      if (summary !== undefined) delete jsonSchema.description;
       if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties;
       if (jsonSchema.minimum === 0) delete jsonSchema.minimum;
       if (jsonSchema.maximum === Number.MAX_SAFE_INTEGER) delete jsonSchema.maximum;
@@ -76,5 +66,10 @@ function describeTool(name: string, tool: McpTool, leftOut: readonly string[] = 
   });
 
   const annotations = { readOnlyHint: isReadOnly, destructiveHint: isDestructive };
-  return { name, description, inputSchema: inputSchema as Tool['inputSchema'], annotations };
+  return {
+    name,
+    description: summary ?? description,
+    inputSchema: inputSchema as Tool['inputSchema'],
+    annotations,
+  };
 }

@@ -260,7 +260,7 @@ async function showJob(
   );
   call.signal.throwIfAborted();
   if (isOver()) jobs.markShown(id);
-  return describeJob(jobs.find(id), input.offset, call.locate);
+  return describeJob(jobs.find(id), input.offset, call.locate, call.assistant.nameTool);
 }
 
 export async function awaitReceipt(id: string, { assistant, signal }: McpCall): Promise<string[]> {

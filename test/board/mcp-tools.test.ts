@@ -21,7 +21,7 @@ test('all tool descriptions with their input schemas stay under 2,500 tokens', a
   expect(await call('tasks')).toMatch(/^FAILED .*git repository/);
 });
 
-test('the short list and the instructions stay under 1,000 tokens, and the other tools still work', async () => {
+test('the short list and the instructions stay under 1,500 tokens, and the other tools still work', async () => {
   const { client, call } = await startMcpClient(
     mesh.folder,
     envFor(mesh.nodes[0] ?? (await mesh.start())),
@@ -33,7 +33,7 @@ test('the short list and the instructions stay under 1,000 tokens, and the other
   const shown = tools.map(({ name, description, inputSchema }) => ({ name, description, inputSchema }));
   expect(
     getEncoding('o200k_base').encode(JSON.stringify(shown) + client.getInstructions()).length,
-  ).toBeLessThan(1_000);
+  ).toBeLessThan(1_500);
 
   expect(await call('more', { tool: 'traces' })).toContain('half_life');
   expect(await call('more', { tool: 'traces', arguments: { place: 'shop' } })).toContain('FAILED AMP-1502');

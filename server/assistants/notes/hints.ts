@@ -63,7 +63,7 @@ async function hint(
 
     if (markTold(session, `hint ${best.id}`))
       session.pending.push(
-        `A note of your team matches this ${about}. To read it, call recall with id ${best.id}.`,
+        `A note of your team matches this ${about}. To read it, call read_notes with id ${best.id}.`,
       );
     return best;
   }

@@ -20,31 +20,32 @@ const noteId = z.string().regex(/^\w+$/).max(64).optional();
 
 export function createNoteTools(memory: TeamMemory): Readonly<Record<string, McpTool>> {
   return {
+    // `recall` can send a message, so it cannot be marked as read-only.
+    read_notes: tool({
+      description: "Search your team's lessons, or read one by id.",
+      input: z.strictObject({ query: words(1_000), id: noteId }),
+      isReadOnly: true,
+      async run({ id, query }) {
+        if (id !== undefined) return [describeNote(await memory.read(id))];
+        if (query === undefined) throw new AmpError('AMP-1502', 'Give `query` or `id`.');
+        return (await searchNotes(memory, query)).lines;
+      },
+    }),
+
     recall: tool({
-      description: "Search your team's lessons and notes, or read one by id.",
+      description: 'Like read_notes, but an unanswered question goes to another assistant.',
       input: z.strictObject({
         query: words(1_000),
-        question: words(1_000).describe(
-          'Like query, but if no note answers, the likeliest assistant is asked',
-        ),
+        question: words(1_000),
         id: noteId,
       }),
       async run({ id, question, query = question }, call) {
         if (id !== undefined) return [describeNote(await memory.read(id))];
         if (query === undefined) throw new AmpError('AMP-1502', 'Give `query`, `question` or `id`.');
 
-        const { notes, gaps } = await memory.search(query, 'requested');
-        const shown = chooseNotes(query, notes);
-        const isAnswered = shown.some(({ state, score }) => state === 'valid' && score >= goodScore);
-        return [
-          ...(shown.length === 0 ? ['No note matches.'] : shown.map(describeNote)),
-          ...(gaps.length === 0
-            ? []
-            : [fenceText({ origin: 'what was not searched', text: gaps.join('\n') })]),
-          ...(question === undefined
-            ? []
-            : await askLikeliest(await maskCredentials(question), isAnswered, call)),
-        ];
+        const { lines, isAnswered } = await searchNotes(memory, query);
+        if (question === undefined) return lines;
+        return [...lines, ...(await askLikeliest(await maskCredentials(question), isAnswered, call))];
       },
     }),
 
@@ -87,6 +88,18 @@ export function createNoteTools(memory: TeamMemory): Readonly<Record<string, Mcp
         ];
       },
     }),
+  };
+}
+
+async function searchNotes(memory: TeamMemory, query: string) {
+  const { notes, gaps } = await memory.search(query, 'requested');
+  const shown = chooseNotes(query, notes);
+  return {
+    isAnswered: shown.some(({ state, score }) => state === 'valid' && score >= goodScore),
+    lines: [
+      ...(shown.length === 0 ? ['No note matches.'] : shown.map(describeNote)),
+      ...(gaps.length === 0 ? [] : [fenceText({ origin: 'what was not searched', text: gaps.join('\n') })]),
+    ],
   };
 }
 

@@ -108,9 +108,9 @@ function expectQuoted({ all, trusted }: { all: string; trusted: string }, words:
 
 async function learn(reader: Assistant, author: Assistant, error: string, fix: string): Promise<void> {
   const { all } = await reader.shell(`sh -c 'echo ${error}; exit 1'`);
-  const pattern = /call recall with id (\w+)/;
+  const pattern = /call read_notes with id (\w+)/;
   const id = (pattern.exec(all) ?? pattern.exec((await reader.shell('sleep 2')).all))?.[1];
-  expectQuoted(await reader.mesh('recall', { id }), fix);
+  expectQuoted(await reader.mesh('read_notes', { id }), fix);
   report(`${reader.name}: lesson`);
 
   const file = `${author.name}-${reader.name}.txt`;
