@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import type * as z from 'zod';
 import type { ModelShareSettings } from '../apps/llm/sharing/share-settings.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { hostedProviders, readHostedProvider } from './hosted-providers.ts';
 
 export type ShareFlags = Readonly<
   Partial<
@@ -77,7 +78,7 @@ export function addToolFlags(command: Command): Command {
 }
 
 export function isModelServer(target: string): boolean {
-  return knownServers.has(target) || /^https?:\/\//.test(target);
+  return knownServers.has(target) || hostedProviders.has(target) || /^https?:\/\//.test(target);
 }
 
 const listOf = (text: string | undefined) => text?.split(',').map((one) => one.trim());
@@ -89,11 +90,14 @@ export async function readModelShare(target: string, flags: ShareFlags) {
   const { parseBudget } = await import('./ask/budget.ts');
   const ollama =
     target === 'ollama' && process.env.OLLAMA_HOST ? readOllamaHost(process.env.OLLAMA_HOST) : undefined;
-  const given = (ollama ?? knownServers.get(target) ?? target).replace(/\/+$/, '');
+  const provider = readHostedProvider(target);
+  const given = (provider?.url ?? ollama ?? knownServers.get(target) ?? target).replace(/\/+$/, '');
   const url = URL.parse(given)?.pathname === '/' ? `${given}/v1` : given;
   const settings = check(modelShareSchema, {
     url,
     ...(await readCommon(flags)),
+    ...(provider && { provider: provider.api }),
+    ...(provider && flags.key === undefined && { key: provider.key }),
     concurrency: numberOf(flags.concurrency),
     budget: flags.budget && parseBudget(flags.budget),
     personBudget: flags.personBudget && parseBudget(flags.personBudget, '--person-budget'),
@@ -103,7 +107,10 @@ export async function readModelShare(target: string, flags: ShareFlags) {
   });
   const { hostname, port } = new URL(url);
   const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);
-  return { name: knownServers.has(target) ? target : host, settings: settings as ModelShareSettings };
+  return {
+    name: knownServers.has(target) || provider ? target : host,
+    settings: settings as ModelShareSettings,
+  };
 }
 
 /** Reads `3,15,cacheRead=0.3`. Numbers without a name are taken in the order of the schema, which checks the result. */

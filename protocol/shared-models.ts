@@ -4,6 +4,7 @@ import * as f from './message-fields.ts';
 import type { BudgetState } from './model-budgets.ts';
 import { modelPriceSchema } from './model-prices.ts';
 import { credentialSchema, type Reader } from './privacy/index.ts';
+import { recogniseChatModel } from './provider-models.ts';
 
 /** Among a node's features: it serves and calls shared models. */
 export const sharedModelsFeature = 'shared-models';
@@ -31,6 +32,13 @@ const hostedApis = {
   google: /^generativelanguage\.googleapis\.com$/,
 } as const;
 export type HostedApi = keyof typeof hostedApis;
+
+/** The base URL at which each provider is shared. */
+export const hostedApiUrls: Readonly<Record<HostedApi, string>> = {
+  openai: 'https://api.openai.com/v1',
+  anthropic: 'https://api.anthropic.com/v1',
+  google: 'https://generativelanguage.googleapis.com/v1beta/openai',
+};
 
 /** The provider whose own API is at this address. */
 export function findHostedApi(url: string): HostedApi | undefined {
@@ -179,17 +187,19 @@ export function isSameModel(a: string, b: string): boolean {
 }
 
 /** The last resort, for servers that state nothing but names. */
-const notForChat = /embed|minilm|rerank|whisper|(^|\/)bge-/i;
+const notForChat =
+  /embed|minilm|rerank|whisper|(^|\/)(bge|dall-e|sora|imagen|veo|tts)-|moderation-|(gpt|gemini)-(.+-)?(image|audio|realtime|transcribe|tts)\b/i;
 
-/** The models that can chat, the best first: those with tools, then those of the team's own machines, then the largest. */
+/** The models that can chat, the best first: those with tools, then those of the team's own machines, then the largest, then the newest. */
 export function rankChatModels<Model extends ModelFacts & { readonly isHosted?: boolean }>(
   models: readonly Model[],
 ): Model[] {
-  const keysOf = ({ tools, isHosted, size = 0, window = 0 }: Model) => [
+  const keysOf = ({ name, tools, isHosted, size = 0, window = 0 }: Model) => [
     Number(tools !== false),
     Number(isHosted !== true),
     size,
     window,
+    recogniseChatModel(name)?.rank ?? 0,
   ];
   return models
     .filter(({ kind, name }) => (kind === undefined ? !notForChat.test(name) : kind === 'chat'))

@@ -1,4 +1,5 @@
 /** The files of a task, and of its result, on this machine's disk. */
+
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
@@ -7,6 +8,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 import { createFileNames } from './file-names.ts';
+import { makeOutFolder } from './out-folder.ts';
 
 /** Saves files into a folder and returns their paths. No name escapes the folder or overwrites a file. */
 export async function saveFiles(
@@ -35,7 +37,7 @@ export async function saveResultFiles(agent: Agent, task: TaskShown, out: string
   // In a file's name, a backslash separates folders.
   const own = `${queue}/${basename(said).replaceAll('\\', '_').slice(0, 60).toWellFormed()}-${mark}`;
   const files = result!.files!.map((file) => ({ ...file, name: `${own}/${file.name}` }));
-  await mkdir(out, { recursive: true });
+  makeOutFolder(out);
   const draft = await mkdtemp(join(out, '.fetching-'));
   try {
     const paths: string[] = [];

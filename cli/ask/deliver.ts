@@ -6,6 +6,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../apps/host/file-names.ts';
+import { makeOutFolder } from '../../apps/host/out-folder.ts';
 import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client/index.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
@@ -50,7 +51,7 @@ export async function deliver(
   result: JobResult,
   init: DeliveryInit,
 ): Promise<Delivery> {
-  await mkdir(init.out, { recursive: true });
+  makeOutFolder(init.out);
   return withFolderLock(init.out, () => writeResult(agent, result, init));
 }
 

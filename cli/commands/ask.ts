@@ -16,6 +16,7 @@ import { readWindow } from '../../protocol/sources/index.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';
+import { adviseProvider } from '../ask/advise-provider.ts';
 import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts';
 import { continueFrom } from '../ask/earlier-job.ts';
 import { summariseJob } from '../ask/job-summary.ts';
@@ -272,9 +273,12 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk(init);
     printOutcome(outcome, intent, isJson);
+    const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
+    if (lacksLlm && !isJson) await adviseProvider(flags);
     for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
     process.exitCode = stop.signal.aborted ? exitCodes.interrupted : exitCodeOfJob(outcome);
   } catch (error) {
+    if (error instanceof AmpError && error.code === 'AMP-1406' && !isJson) await adviseProvider(flags);
     if (!stop.signal.aborted) throw attach.length === 0 ? adviseFile(error) : error;
     reportError(error, isJson);
     process.exitCode = exitCodes.interrupted;
@@ -342,6 +346,12 @@ export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): num
   return exitCodes[verdicts[endOf(outcome)].exit];
 }
 
+function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
+  return (
+    parts.length > 0 && parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart))
+  );
+}
+
 const filesShown = 6;
 
 /** Describes how the job ended, what is missing, and where its files are. */
@@ -358,12 +368,9 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     partial: 'Partly answered.',
     answered: 'Partly answered.',
   }[answer.outcome];
-  const isPassagesOnly =
-    answer.parts.length > 0 &&
-    answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));
   return [
     `${verdicts[endOf({ result, lost })].words} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
-    ...(isPassagesOnly && answer.open.length === 0
+    ...(isPassagesOnly(answer) && answer.open.length === 0
       ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
       : []),
     ...(aside.length === 0

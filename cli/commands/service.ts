@@ -100,6 +100,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add --source "kubectl get pods -o wide"
   ampmesh add agents.ts
   ampmesh add ollama
+  ampmesh add openai --budget cost=5      or anthropic, or gemini
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
   ampmesh add queue serve shout -- tr a-z A-Z
   ampmesh add land --test "npm test"

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
+import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -11,6 +12,7 @@ import { rankChatModels, type SharedModel, type UsageReport } from '../../protoc
 import type { SkillFlags } from '../call-skill.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { suggestProvider } from '../hosted-providers.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { callAsOperator, withOperatorFlags } from '../operator-calls.ts';
 import { block, json, note, print, table } from '../screen.ts';
@@ -106,7 +108,9 @@ async function listModels(flags: NodeChoice): Promise<void> {
   const models = all.toSorted((a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine));
   if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
   if (models.length === 0)
-    return print('No model is shared. On a machine with an LLM, run: ampmesh add ollama');
+    return print(
+      `No model is shared. ${suggestProvider(node.token) ?? 'On a machine with an LLM, run: ampmesh add ollama'}`,
+    );
   const rows = models.map(
     ({ name, machine, kind, tools, images, window, slots, running, waiting, ...model }) => [
       name,
@@ -177,7 +181,8 @@ async function shareModels(target: string, flags: ForegroundFlags): Promise<void
   const { createModelShareKind, readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
   const { name: usual, settings } = await readModelShare(target, flags);
   const [name, secrets] = [flags.name ?? usual, await openOwnSecrets()];
-  await readModelServer(name, settings, secrets);
+  const server = await readModelServer(name, settings, secrets);
+  if (settings.provider !== undefined) note(...describeProviderShare(server));
   await runInForeground(createModelShareKind(name, settings, secrets), flags);
 }
 

@@ -1,6 +1,8 @@
 /** The results so far of one labelling run. A later run with the same question continues from them. */
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+
+import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeOutFolder } from '../../apps/host/out-folder.ts';
 import type { LabelledItem } from '../../protocol/job/labels.ts';
 import type { Unit } from './list-units.ts';
 
@@ -18,7 +20,7 @@ const keyOf = ({ place, digest }: Unit) => `${digest} ${place}`;
 /** `run` is a digest of the question and its options. With `isFresh`, earlier results are discarded. */
 export function openProgressFile(out: string, run: string, isFresh: boolean) {
   const path = join(out, `.labels-${run.slice(0, 16)}.jsonl`);
-  mkdirSync(out, { recursive: true });
+  makeOutFolder(out);
   if (isFresh) rmSync(path, { force: true });
   const done = new Map<string, readonly LabelledItem[]>();
   const replies = new Map<string, readonly UnitReply[]>();

@@ -1,6 +1,7 @@
-/** `ampmesh add ollama`, `add URL` and `add --mcp`. */
+/** `ampmesh add ollama`, `add openai`, `add URL` and `add --mcp`. */
 
 import { existsSync } from 'node:fs';
+import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
 import type { ModelShareSettings, ToolShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toPartName } from '../../server/service/index.ts';
@@ -57,7 +58,9 @@ export async function readServerPart(target: string | undefined, flags: ServerFl
     throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
   const { usual, given } = await readGiven(target, flags);
   const [name, earlier] = findEarlier(given, flags.name) ?? [flags.name ?? usual];
-  const entry = earlier === undefined ? given : keepOptions(name, earlier, given);
+  // A provider's usual variable must not replace a key that was named earlier.
+  const keptKey = flags.key === undefined && earlier?.key !== undefined && { key: earlier.key };
+  const entry = earlier === undefined ? given : keepOptions(name, earlier, { ...given, ...keptKey });
   await tryServer(name, entry);
   const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
   if (kept.length > 0 && flags.json !== true)
@@ -118,7 +121,9 @@ async function tryServer(name: string, entry: PartEntry): Promise<void> {
   const { models, daily: _, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;
   if (models !== undefined) {
     const { readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
-    return void (await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets));
+    const server = await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets);
+    if (options.provider !== undefined) note(...describeProviderShare(server));
+    return;
   }
   const { openToolShareKind } = await import('../../apps/llm/sharing/tool-share.ts');
   const init = { folder: resolveStatePath(String(cwd)), secrets, warn: note };

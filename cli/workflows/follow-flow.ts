@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { saveFile } from '../../apps/host/fetch-file.ts';
 import { createFileNames } from '../../apps/host/file-names.ts';
+import { makeOutFolder } from '../../apps/host/out-folder.ts';
 import {
   describeFlowState,
   type FlowShown,
@@ -132,6 +133,7 @@ export async function deliverFlow(
 
 /** Saves each step's output, files and certificates in a folder of its own. Existing files are not overwritten. */
 async function saveSteps(agent: Agent, { steps }: FlowShown, folder: string): Promise<void> {
+  makeOutFolder(folder);
   const names = createFileNames(folder);
   for (const { name, output, files, certificates, author = agent.did } of steps) {
     const place = (file: string) => join(folder, names.place(file, name));

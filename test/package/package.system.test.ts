@@ -21,6 +21,7 @@ import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
+import { expectFirstAnswers } from './first-answer.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
 import { expectReadmeWorks } from './readme.ts';
 import { expectUpgradeInPlace } from './upgrade-in-place.ts';
@@ -219,6 +220,12 @@ test.runIf(isLong).each(['the packed file', 'a git URL'])(
     if (source === 'a git URL') await expectReadmeWorks(join(prefix, 'lib/node_modules/ampmesh'));
   },
   1_200_000,
+);
+
+test(
+  'with only a provider’s key, four commands lead to a cited answer',
+  () => expectFirstAnswers(join(modules, 'ampmesh')),
+  600_000,
 );
 
 test('programs import the client and the node by name: in a clone without a build, and where it is installed', async () => {

@@ -1,10 +1,18 @@
 /** The context windows and prices of hosted models, from Pydantic's `genai-prices`. It is read offline. */
-import { findHostedApi, type HostedApi, type ModelFacts } from '../../../protocol/shared-models.ts';
+import {
+  findHostedApi,
+  type HostedApi,
+  hostedApiUrls,
+  type ModelFacts,
+} from '../../../protocol/shared-models.ts';
 
 /** A prompt fills 70 % of the window at most. It then stays below 200,000 tokens, where prices rise and OpenAI's input ends. */
 const windowTokensMax = 272_000;
 /** The current models of OpenAI, Anthropic and Google have at least this, and a new one is not in the catalogue yet. */
 const unknownWindowTokens = 128_000;
+
+/** For a provider's model at any address, such as a gateway. */
+export const lookUpProviderModel = (api: HostedApi, name: string) => lookUpModel(hostedApiUrls[api], name);
 
 /** Prices are US dollars, at the moment when they are read: some depend on the hour. A server of the user's own has none. */
 export async function lookUpModel(

@@ -2,6 +2,7 @@
 
 import { fetchModels, type OpenAiAccess } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { recogniseChatModel } from '../../../protocol/provider-models.ts';
 import {
   matchModels,
   meshEndpoint,
@@ -95,7 +96,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
     return others.reduce(
       (earlier, other) =>
         earlier.catch((error: unknown) => {
-          if (hasWritten || !(error instanceof AmpError) || !/AMP-270\d/.test(error.what)) throw error;
+          if (hasWritten || !mayTryOther(error, name, other)) throw error;
           return attempt(other);
         }),
       attempt(name),
@@ -129,6 +130,15 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       },
     }),
   };
+}
+
+/** A provider also lists models that an account may not use. After its refusal, only its own other models are tried. */
+function mayTryOther(error: unknown, first: string, other: string): boolean {
+  if (!(error instanceof AmpError)) return false;
+  if (/AMP-270\d/.test(error.what)) return true;
+
+  const api = recogniseChatModel(first)?.api;
+  return error.facts.isFinal === true && api !== undefined && api === recogniseChatModel(other)?.api;
 }
 
 /** A call may reach any of the servers. */

@@ -15,6 +15,23 @@ export function describeModelShare({ models, audience, budget }: ModelServer): s
   return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}${cache}`;
 }
 
+/** What the owner of a provider's key agrees to. */
+export function describeProviderShare({ url, models, audience, budget }: ModelServer): string[] {
+  const facts = models.slice(0, namesMax).map(({ name, window, price }) => {
+    const cost = price
+      ? `$${price.in} for a million input tokens and $${price.out} for output`
+      : 'price unknown';
+    return `${name}: a context window of ${window} tokens; ${cost}.`;
+  });
+  const spenders =
+    audience === undefined ? 'Everybody in the mesh but guests' : `Only ${listNames(audience)}`;
+  return [
+    ...facts,
+    `${spenders} may spend this key${budget === undefined ? ', without a limit' : ''}. To change that, repeat this command with --with NAMES or --budget cost=5.`,
+    `Questions and the sources that they match are sent to ${new URL(url).host}. Private sources are sent only if they allow hosted LLMs.`,
+  ];
+}
+
 export function describeToolShare(tools: readonly AgentTool[], audience?: readonly string[]): string {
   const guarded = tools.filter(({ needsApproval }) => needsApproval).map(({ name }) => name);
   const approval = guarded.length === 0 ? 'none needs approval' : `approval needed for ${listNames(guarded)}`;

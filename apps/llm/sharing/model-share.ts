@@ -9,6 +9,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { completePrice } from '../../../protocol/model-prices.ts';
 import { modelsTag } from '../../../protocol/own-marks.ts';
 import { toAudienceTags } from '../../../protocol/privacy/index.ts';
+import { recogniseChatModel } from '../../../protocol/provider-models.ts';
 import {
   findHostedApi,
   type HostedApi,
@@ -25,8 +26,9 @@ import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { isHostedModel } from '../agent/index.ts';
 import { readCredentials } from '../agent-file/open-llm.ts';
 import type { Secrets } from '../agent-file/read-agent-file.ts';
-import { lookUpModel } from '../providers/catalogue.ts';
+import { lookUpModel, lookUpProviderModel } from '../providers/catalogue.ts';
 import { describeServer } from '../providers/describe-server.ts';
+import { chooseCurrentModels } from './choose-current-models.ts';
 import { describeModelShare } from './describe-share.ts';
 import type { ModelShareSettings } from './share-settings.ts';
 
@@ -51,7 +53,7 @@ export async function readModelServer(
   const { only: named, budget: total, personBudget: person, per = 'day', price, window } = settings;
   const url = settings.url.replace(/\/+$/, '');
   const { key, headers: own } = readCredentials(settings, secrets);
-  const api = findHostedApi(url);
+  const api = settings.provider ?? findHostedApi(url);
   const headers = { ...authorize(api, key), ...own };
   const listed: string[] = [];
   const isWanted = (one: string) =>
@@ -76,20 +78,32 @@ export async function readModelServer(
     throw wrong(
       `has no model "${missing[0]}".${suggest(missing[0], listed)} It has ${listed.slice(0, 10).join(', ')}.`,
     );
+
+  const isLeftToChoose =
+    named === undefined &&
+    (settings.provider !== undefined || (settings.hosted !== false && listed.length > unnamedHostedMax));
+  const current =
+    api !== undefined && isLeftToChoose ? await chooseCurrentModels(api, facts.models) : undefined;
+  if (current?.length === 0)
+    throw wrong('lists no chat model whose price is known. Name a model with --only.');
+
   // Some providers have no list of models.
-  const found = [
+  const found = current ?? [
     ...facts.models.filter(({ isRemote }) => named ?? !isRemote),
     ...missing.map((one) => ({ name: one })),
   ];
   if (found.length === 0)
     throw wrong('lists no model. Install one, or name it with --only. The URL usually ends in /v1.');
   const isHosted =
-    settings.hosted ?? (found.some((one) => 'isRemote' in one) || isHostedModel({ endpoint: url }));
+    settings.hosted ??
+    (api !== undefined || found.some((one) => 'isRemote' in one) || isHostedModel({ endpoint: url }));
   if (found.length > (isHosted && named === undefined ? unnamedHostedMax : modelsPerServerMax))
     throw wrong(`has ${found.length} models. Name those to share, as in --only ${found[0]!.name}.`);
   const models = await Promise.all(
     found.map(async ({ isRemote: _, ...model }: ModelFacts & { isRemote?: boolean }) => {
-      const known = await lookUpModel(url, model.name);
+      const known = await (api === undefined
+        ? lookUpAtServer(url, model.name, key)
+        : lookUpProviderModel(api, model.name));
       const complete = completePrice(price, completePrice(model.price, known.price));
       return {
         ...known,
@@ -108,6 +122,14 @@ export async function readModelServer(
   const slots = settings.concurrency ?? facts.slots ?? (isHosted ? hostedSlots : undefined);
   const budget = (total ?? person) && { per, total, person };
   return { name, url, headers, isHosted, slots, audience: settings.with, budget, models };
+}
+
+/** A server that takes a key and has a provider's model is a gateway. The window is the same there, but the price may not be. */
+async function lookUpAtServer(url: string, name: string, key: string | undefined) {
+  const known = await lookUpModel(url, name);
+  const api = recogniseChatModel(name)?.api;
+  if (known.window !== undefined || api === undefined || key === undefined) return known;
+  return { ...known, window: (await lookUpProviderModel(api, name)).window };
 }
 
 function authorize(api: HostedApi | undefined, key: string | undefined): Record<string, string> {

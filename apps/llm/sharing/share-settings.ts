@@ -13,7 +13,9 @@ const limit = z.strictObject({
 export const modelShareSchema = z.strictObject({
   /** The base URL of an OpenAI-compatible server. */
   url: modelShape.url.unwrap(),
-  /** @default all that the server lists */
+  /** The server is this provider's API, whatever its address. */
+  provider: z.enum(['openai', 'anthropic', 'google']).optional(),
+  /** @default all that the server lists, or the current chat models of `provider` */
   only: z.array(modelShape.name).min(1).optional(),
   key: modelShape.key,
   headers: modelShape.headers,
