@@ -27,6 +27,7 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
+import { awaitProvider } from './await-provider.ts';
 import { saveVariables } from './save-variables.ts';
 
 export interface AddFlags extends FolderFlags {
@@ -57,7 +58,9 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
-    return report(await addPart(name, { ...entry, secrets: flags.env }), flags);
+    const part = await addPart(name, { ...entry, secrets: flags.env });
+    if (typeof entry.provider === 'string' && part.state === 'running') await awaitProvider(entry.provider);
+    return report(part, flags);
   }
   if (target === undefined)
     throw new AmpError(

@@ -9,6 +9,8 @@ import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 /** The scripted model reads seven annexes for this, which do not fit into 8,192 tokens. */
 const question = 'How much notice does the Acme contract need?';
+/** A provider is far away, so `ask` could start before the models are announced. */
+const listDelayMs = 500;
 const calledModels = {
   openai: ['gpt-5', 'gpt-5-mini'],
   anthropic: ['claude-opus-5-5'],
@@ -37,7 +39,7 @@ export async function expectFirstAnswers(installed: string): Promise<void> {
 }
 
 async function expectCitedAnswer(machine: ServiceMachine, name: ProviderName): Promise<void> {
-  using provider = await startProvider(name);
+  using provider = await startProvider(name, listDelayMs);
   Object.assign(machine.env, provider.env);
 
   const { said } = await machine.try('add', name);

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createAnthropicApi } from './strict-anthropic.ts';
 import { apiKey } from './strict-api.ts';
 import { createChatApi } from './strict-openai.ts';
@@ -15,7 +16,7 @@ const furtherModels = {
 };
 export type ProviderName = keyof typeof furtherModels;
 
-export async function startProvider(name: ProviderName) {
+export async function startProvider(name: ProviderName, listDelayMs = 0) {
   const api = name === 'anthropic' ? createAnthropicApi() : createChatApi(name);
   const base = name === 'gemini' ? '/v1beta/openai' : '/v1';
   const requests: { readonly path: string; readonly model: string | undefined }[] = [];
@@ -24,6 +25,7 @@ export async function startProvider(name: ProviderName) {
     const { url: path = '', headers } = request;
     const body = JSON.parse((await text(request)) || '{}');
     requests.push({ path, model: body.model });
+    if (path.endsWith('/models')) await sleep(listDelayMs);
 
     const reply = path.startsWith(`${base}/`) ? api({ path, headers, body }) : { status: 404, json: {} };
     if ('status' in reply) {
