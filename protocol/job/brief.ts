@@ -118,6 +118,8 @@ export const evidenceSchema = z.object({
   isLikelyChange: z.boolean().optional(),
   /** It names that file only further down and without a number, as a handbook does. */
   isInPassing: z.boolean().optional(),
+  /** Other files that name this one's file. */
+  namedBy: z.array(z.object({ owner: line, file: z.string() })).optional(),
   /** What could not be read in the file. */
   notices: lines.optional(),
   /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */

@@ -144,3 +144,41 @@ test('patterns exclude more, or share what is left out by default', () => {
     'site/node_modules/a/README.md',
   ]);
 });
+
+test.each([true, false])(
+  'an answer counts the unread documents that name its source (tools: %s)',
+  async (tools) => {
+    const mesh = nodesInProcess();
+    onTestFinished(mesh.stop);
+    const node = await mesh.start();
+    const asker = await mesh.attach(node, 'asker');
+    const office = await mesh.attach(node, 'office', [{ text: 'Notice for Norlund' }]);
+
+    const shared = join(mesh.folder, 'contracts');
+    const letters = ['alder', 'birch', 'cedar', 'hazel', 'larch', 'maple'];
+    mkdirSync(shared);
+    writeFileSync(join(shared, 'norlund.md'), current['norlund.md']);
+    for (const name of letters)
+      writeFileSync(join(shared, `${name}.md`), `Under SA-2023-118, pallets are ${name} wood.`);
+    onTestFinished((await startOwner(office, join(mesh.folder, 'home'), { folder: shared })).stop);
+
+    async function call({ prompt, schema }: ModelRequest) {
+      prompts.push(prompt);
+      return {
+        text: schema ? '{"action":"answer"}' : 'We must give Norlund 120 days of notice [1].',
+        tokenCount: 1,
+      };
+    }
+    onTestFinished(
+      serveModel(office, { can: 'Notice for Norlund', models: [{ name: 'scripted', tools, call }] }),
+    );
+    await until(async () => (await findOwners(asker, 'notice')).length > 0);
+    const { text } = composeAnswer(await ask(asker, { query: 'How much notice must we give Norlund?' }));
+
+    const unread = letters.filter((name) => !prompts.at(-1)!.includes(`${name} wood`));
+    const warning = `norlund.md is named in at least ${unread.length} unread document`;
+    expect(text).toContain(warning);
+    for (const name of unread) expect(text).toContain(`${name}.md`);
+    expect(prompts.at(-1)!.includes(warning)).toBe(tools);
+  },
+);

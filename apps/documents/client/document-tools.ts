@@ -26,10 +26,11 @@ import {
   type TableResult,
   tableName,
 } from './file-schemas.ts';
-import { findReferences } from './find-references.ts';
+import { findReferences, type Naming } from './find-references.ts';
 import { isSameFile } from './later-versions.ts';
 import { citePassage, describeContext, type Passage } from './passage.ts';
 import { searchDocuments } from './search-documents.ts';
+import { describeUnreadReferences, withNamings } from './unread-references.ts';
 
 export interface DocumentToolResult {
   /** What an answer may cite. */
@@ -94,15 +95,20 @@ export const documentTools = {
       const best = hasRelevantPassage(result) ? result.passages.slice(0, 1) : [];
       // A filter asks for certain files only.
       const isFiltered = Object.values(filter).some((one) => one !== undefined);
-      const references = await findReferences(context.agent, query, isFiltered ? [] : best, context);
+      const namings: Naming[] = [];
+      const references = await findReferences(context.agent, query, isFiltered ? [] : best, context, (one) =>
+        namings.push(one),
+      );
       const changes = references.filter(({ reference }) => reference?.isLikelyChange);
       const further = changes.filter(({ text }) => !result.passages.some((one) => one.text === text));
+      const sources = withNamings([...result.passages, ...further].map(toEvidence), namings);
       return {
-        sources: [...result.passages, ...further].map(toEvidence),
+        sources,
         notes: [
           ...further.map(({ file, refersTo }) =>
             oneLine(`${file} refers to ${refersTo}, and may change it.`, 500),
           ),
+          ...describeUnreadReferences(sources, sources),
           ...describeGaps(result),
         ],
         limits: describeLimits(result),

@@ -16,15 +16,23 @@ const [mentionMin, alikeMax] = [0.4, 3];
 /** A chain of amendments is followed this far, and only by number or title: a shared name or date is too vague. */
 const [furtherHopsMax, furtherMentionMin] = [2, 0.9];
 
+/** The file of the passage `by` names the file of the passage `named`. */
+export interface Naming {
+  readonly named: Passage;
+  readonly by: Passage;
+}
+
 /**
  * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents,
  * `isLikelyChange` stays with the best file, and with those that name its number. Words of a restricted passage go only to its own owner.
+ * `onNaming` also gets the files that rank too low to be returned.
  */
 export async function findReferences(
   agent: Agent,
   question: string,
   passages: readonly Passage[],
   init: SearchInit,
+  onNaming?: (naming: Naming) => void,
 ): Promise<readonly Passage[]> {
   const direct = passages.filter(
     ({ via, score }) => via === undefined && score >= anchorShareMin * passages[0]!.score,
@@ -55,6 +63,8 @@ export async function findReferences(
       followLinks: false,
     });
     const others = result.passages.filter((one) => one.agent !== anchor.agent || one.file !== file);
+    for (const [by] of groupByFile(others.filter(isNaming))) onNaming?.({ named: anchor, by: by! });
+
     const good = groupByFile(others.filter(({ score }) => score >= scoreMin));
     // A file that is merely alike may be a replacement in other words, unless the question's own words have found it.
     const alike = good.filter(

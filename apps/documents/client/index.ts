@@ -81,7 +81,7 @@ export {
 } from './file-schemas.ts';
 export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
-export { findReferences } from './find-references.ts';
+export { findReferences, type Naming } from './find-references.ts';
 export { passGate, recordAccess } from './gate.ts';
 export { findLaterVersions, isSameFile } from './later-versions.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
@@ -133,4 +133,5 @@ export { citeRecords, groupRecords, narrowToRows } from './sources/cite-records.
 export { listSources, type Source, type SourceAccess } from './sources/list-sources.ts';
 export { rankChanges } from './sources/rank-changes.ts';
 export { sourceTools } from './sources/source-tools.ts';
+export { describeUnreadReferences, withNamings } from './unread-references.ts';
 export { watchAudience } from './watch-audience.ts';

@@ -7,6 +7,7 @@ import {
   findReferences,
   hasRelevantPassage,
   hasRivalFigure,
+  type Naming,
   type Passage,
   recallFindings,
   relevantScoreMin,
@@ -141,10 +142,11 @@ export async function findChanges(
   init: SearchInit & { readonly onProblem: AskInit['onProblem'] },
   text: string,
   found: readonly Passage[],
+  onNaming: (naming: Naming) => void,
 ): Promise<readonly Passage[]> {
   const matches = found.filter(({ score }) => score >= weakScoreMin);
   const anchors = (matches[0]?.score ?? 0) < relevantScoreMin ? matches.slice(0, 1) : matches;
-  return findReferences(agent, text, anchors, init).catch((problem: unknown) => {
+  return findReferences(agent, text, anchors, init, onNaming).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return [];
   });

@@ -10,10 +10,12 @@ import {
   describeNotices,
   hasRelevantPassage,
   listPrivateOwners,
+  type Naming,
   notFound,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
+  withNamings,
 } from '../../documents/client/index.ts';
 import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
 import { answeredScore, followQuestion } from './follow-question.ts';
@@ -99,13 +101,19 @@ async function findPassages(
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeGaps)(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
-  const references = await findChanges(agent, { ...scope, onProblem: init.onProblem }, text, allowed).then(
-    (all) => all.filter(isAllowed),
-  );
+  const namings: Naming[] = [];
+  const onNaming = (naming: Naming) => isAllowed(naming.by) && namings.push(naming);
+  const references = await findChanges(
+    agent,
+    { ...scope, onProblem: init.onProblem },
+    text,
+    allowed,
+    onNaming,
+  ).then((all) => all.filter(isAllowed));
   const used = withLikelyChanges(best, references);
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {
-    passages: markAsides(used, text),
+    passages: withNamings(markAsides(used, text), namings),
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),

@@ -226,3 +226,17 @@ test('an invented count in words is a fault, and one that the source may list ge
   ]);
   expect([checkCitations('There are three drivers [1].', init), remarks.length]).toEqual([[], 1]);
 });
+
+test.each([
+  ['The balance | -340 euros in all', 'The balance 340 euros', false],
+  ['The result was −€4.2 million that year', '€4.2 million that year', false],
+  ['Store it at -18 °C', '18 °C', false],
+  ['Store it at -18 °C or below', 'Store it at −18 °C', true],
+  ['It fell to -18 °C, and rose to 18 °C', '18 °C', true],
+  ['Delivery takes 10 -14 days', 'Delivery takes 10–14 days', true],
+  ['Terms:\n- 30 days of notice', '30 days of notice', true],
+  ['The pump P-40 is sold out', 'The pump P 40 is sold out', true],
+])('a quoted number keeps its minus sign: %j quoted as "%s" passes: %s', (source, quoted, passes) => {
+  const faults = checkCitations(`The report says "${quoted}" [1].`, { sources: [source] });
+  expect(faults.some(({ claims }) => claims.includes(quoted))).toBe(!passes);
+});

@@ -7,7 +7,20 @@ const code = /```[\s\S]*?```|`[^`\n]*`/g;
 /** Shorter text in quotation marks is usually a term or a title. */
 const quotationCharsMin = 12;
 
-/** Quotations in `answer` that occur in no source. Case, spacing and punctuation are ignored; an ellipsis may skip text. */
+/** A dash directly before a number or its currency sign. After a word or a number, it is a hyphen or marks a range. */
+const minusSign = /(?<![\p{L}\p{N}%)-]|[\d%] )[-−–](?=(?:\p{Sc} ?)?\.?\d)/u;
+
+interface Normalized {
+  /** Only letters and digits, in lower case. */
+  readonly text: string;
+  /** The positions in `text` at which a negative number begins. */
+  readonly negatives: readonly number[];
+}
+
+/**
+ * Quotations in `answer` that occur in no source. Case, spacing and punctuation are ignored, but a number must keep its
+ * minus sign. An ellipsis may skip text.
+ */
 export function findFalseQuotations(
   answer: string,
   sources: readonly Pick<Excerpt, 'text'>[],
@@ -15,22 +28,34 @@ export function findFalseQuotations(
   const texts = sources.map(({ text }) => normalize(text));
   return [...answer.replaceAll(code, '').matchAll(quotation)]
     .map((match) => match.slice(1).find((group) => group !== undefined)!)
-    .filter((quoted) => normalize(quoted).length >= quotationCharsMin)
-    .filter((quoted) => !texts.some((text) => containsInOrder(text, quoted.split(/…|\.{3}/).map(normalize))));
+    .filter((quoted) => {
+      const parts = quoted.split(/…|\.{3}/).map(normalize);
+      if (texts.some((source) => containsInOrder(source, parts))) return false;
+      if (normalize(quoted).text.length >= quotationCharsMin) return true;
+      // A short text is false only if it differs from a source in nothing but a lost sign.
+      return texts.some(({ text }) => containsInOrder({ text, negatives: [] }, parts));
+    });
 }
 
-function containsInOrder(text: string, parts: readonly string[]): boolean {
+function containsInOrder({ text, negatives }: Normalized, parts: readonly Normalized[]): boolean {
+  const losesSign = (part: Normalized, at: number) =>
+    negatives.some((one) => one >= at && one < at + part.text.length && !part.negatives.includes(one - at));
+
   let from = 0;
   return parts.every((part) => {
-    const at = text.indexOf(part, from);
-    from = at + part.length;
+    let at = text.indexOf(part.text, from);
+    while (at >= 0 && losesSign(part, at)) at = text.indexOf(part.text, at + 1);
+    from = at + part.text.length;
     return at >= 0;
   });
 }
 
-function normalize(text: string): string {
-  return text
-    .normalize('NFKC')
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N}]+/gu, '');
+function normalize(written: string): Normalized {
+  let text = '';
+  const starts: number[] = [];
+  for (const piece of written.normalize('NFKC').toLowerCase().split(minusSign)) {
+    starts.push(text.length);
+    text += piece.replaceAll(/[^\p{L}\p{N}]+/gu, '');
+  }
+  return { text, negatives: starts.slice(1) };
 }

@@ -4,13 +4,14 @@
  */
 import * as z from 'zod';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { fenceText, oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import {
   type DocumentTool,
   type DocumentToolContext,
   type DocumentToolResult,
   describeToolResult,
+  describeUnreadReferences,
   documentTools,
   findLaterVersions,
   labelOf,
@@ -112,6 +113,9 @@ export function describeNextStep(sources: readonly Evidence[]): string {
           ? `[${later + 1}] refers to [${earlier + 1}], and one may change the other.`
           : `[${later + 1}] is later than [${earlier + 1}], and may replace it.`,
       ),
+    ...describeUnreadReferences(sources.slice(0, 1), sources).map(
+      (text) => `\n${fenceText({ origin: 'files that may change [1]', text })}\n`,
+    ),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }

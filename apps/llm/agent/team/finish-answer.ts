@@ -7,6 +7,7 @@ import type { Evidence, Gap, TeamOutcome } from '../../../../protocol/job/messag
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
   attachedAuthor,
+  describeUnreadReferences,
   findFacts,
   findLaterVersions,
   hasRivalFigure,
@@ -81,6 +82,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(checked.uncitedCount > 0 ? [`No citation in ${countOf(checked.uncitedCount, 'sentence')}.`] : []),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
     ...describeUnusedVersions(checked.text, seen, sources),
+    ...describeUnreadReferences(sources, seen),
     ...checked.unsourcedOperands.map((list) => `A calculation uses figures from no source: ${list}`),
     // A calculation or a colleague's result may rest on a query that the answer does not cite.
     ...[
