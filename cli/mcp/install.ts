@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { readConsent } from '../../server/assistants/consent.ts';
 import { registryFolder } from '../../server/assistants/hook-socket.ts';
+import { readingTools } from '../../server/mcp/short-list.ts';
 import { readRuleFlags } from '../access/rule-flags.ts';
 import { confirm } from '../confirm.ts';
 import { readEditable } from '../edit-file.ts';
@@ -106,6 +107,13 @@ export async function installInAssistants(named: readonly string[], flags: Insta
 
   if (hasHooks && chosen.includes('codex'))
     print('Codex runs a new hook only after you trust it with /hooks.');
+  if (!isUndo && chosen.includes('claude'))
+    print(
+      'Claude Code asks before it uses a tool. These only read, so you can always allow them, then or with /permissions:',
+      `  ${Object.keys(readingTools)
+        .map((name) => `mcp__ampmesh__${name}`)
+        .join(' ')}`,
+    );
   if (consent.wakers.length > 0)
     print('To let it answer while you are away, always allow its tools read_inbox and send_message.');
   else if (!isUndo && chosen.includes('claude'))

@@ -79,7 +79,8 @@ export const AmpmeshPlugin = async ({ client, directory }) => {
       // The result of an MCP tool has another form. Mail is mentioned at the next call of another tool.
       if (typeof result?.output !== 'string') return;
       const error = tool === 'bash' && result.metadata?.exit !== 0 ? result.output : undefined;
-      const text = await runHook(error === undefined ? 'after' : 'failed', id, { tool_name: tool, tool_input: given, error });
+      const response = tool === 'bash' && error === undefined ? { stdout: result.output } : undefined;
+      const text = await runHook(error === undefined ? 'after' : 'failed', id, { tool_name: tool, tool_input: given, tool_response: response, error });
       if (text !== '') result.output += '\\n\\n' + text;
     },
     event: async ({ event }) => {

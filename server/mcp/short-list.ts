@@ -7,7 +7,8 @@ export interface ShortEntry {
   readonly leftOut?: readonly string[];
 }
 
-export const shortList: Readonly<Record<string, ShortEntry>> = {
+/** These change nothing, so `mcp install` tells the user to allow them. */
+export const readingTools: Readonly<Record<string, ShortEntry>> = {
   search_documents: {
     summary: 'Search shared documents and code. Returns passages to cite.',
     leftOut: ['limit', 'owner', 'since', 'until'],
@@ -20,6 +21,10 @@ export const shortList: Readonly<Record<string, ShortEntry>> = {
   read_document: { summary: 'Read a shared file.', leftOut: ['lastPage', 'section'] },
   read_notes: {},
   find_agents: { summary: 'Find agents and assistants by skill or name, or list all.' },
+};
+
+export const shortList: Readonly<Record<string, ShortEntry>> = {
+  ...readingTools,
   ask: {
     summary: 'Have a team of agents answer. continue: id of the job that this replies to.',
     leftOut: ['vote', 'options', 'since', 'until', 'budget', 'fresh', 'files', 'wait'],

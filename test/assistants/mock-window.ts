@@ -57,6 +57,7 @@ export async function openMockWindow(machine: ServiceMachine) {
 
   return {
     did,
+    client,
     session,
     call,
     hook,
@@ -66,7 +67,12 @@ export async function openMockWindow(machine: ServiceMachine) {
     wait: () => run('Stop', {}, 1),
     edit: (event: string, file: string) =>
       hook(event, { tool_name: 'Edit', tool_input: { file_path: join(cwd, file) } }),
-    succeed: (command = 'ls') => hook('PostToolUse', { tool_name: 'Bash', tool_input: { command } }),
+    succeed: (command = 'ls', stdout = '') =>
+      hook('PostToolUse', {
+        tool_name: 'Bash',
+        tool_input: { command },
+        tool_response: { stdout, stderr: '' },
+      }),
     fail: (command: string, output: string) =>
       hook('PostToolUseFailure', {
         tool_name: 'Bash',

@@ -20,9 +20,12 @@ export const claude = {
         : { additionalContext: message };
     return asJson({ hookSpecificOutput: { hookEventName, ...fields } });
   },
-  readResult(event, { error = '', is_interrupt: isInterrupt }) {
+  readResult(event, { error = '', is_interrupt: isInterrupt, tool_response: response }) {
     if (isInterrupt === true) return undefined;
-    return { hasFailed: event === 'failed', output: error.replace(/^Exit code \d+\n/, '') };
+    if (event === 'failed') return { hasFailed: true, output: error.replace(/^Exit code \d+\n/, '') };
+
+    const { stdout = '', stderr = '' } = Object(response);
+    return { hasFailed: false, output: `${stdout}\n${stderr}`.trim() };
   },
   asksPerson: ({ permission_mode: mode }) =>
     mode === undefined ? undefined : ['default', 'plan'].includes(mode),

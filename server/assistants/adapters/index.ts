@@ -11,7 +11,9 @@ const gemini = {
     const report = error ?? String(Object(response).llmContent);
     return {
       hasFailed: event === 'failed' || /^Exit Code: [1-9]/m.test(report),
-      output: /^Output: (.*?)\n(?:Error: \(none\)\n)?Exit Code: /ms.exec(report)?.[1] ?? report,
+      output:
+        /^Output: (.*?)\n(?:Error: \(none\)\n)?(?:Exit Code|Process Group PGID): /ms.exec(report)?.[1] ??
+        report,
     };
   },
   listMemoryFiles: (transcript) => listMarkdown(join(transcript, '../../memory')),

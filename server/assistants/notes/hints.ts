@@ -6,11 +6,14 @@ import { sharesLessons } from '../consent.ts';
 import { markTold, type Session } from '../sessions.ts';
 import { leadMin, listQueries, measureLead } from './hint-rule.ts';
 import type { Note } from './recall.ts';
-import type { TeamMemory } from './team-memory.ts';
+import type { SearchKind, TeamMemory } from './team-memory.ts';
 
 /** Of each end of a text. It is far more than a query, so that no credential is cut before it is masked. */
 const scannedChars = 16_000;
 const commandCharsMax = 500;
+
+/** A pipeline has the exit code of its last command, which hides a failure before it. */
+const hasPipe = (command: string) => /(?<![|\\])\|(?!\|)/.test(command);
 
 export async function hintAfterPrompt(memory: TeamMemory, session: Session, prompt: string): Promise<void> {
   session.told.delete('lesson');
@@ -25,17 +28,23 @@ export async function hintAfterCommand(
   { hasFailed, output }: CommandResult,
 ): Promise<void> {
   const { failures, pending } = session;
+  const key = command.slice(0, commandCharsMax);
   if (hasFailed) {
     // A search without a match also ends with an exit code.
     if (output.trim() === '') return;
-    const key = command.slice(0, commandCharsMax);
     const note = await hint(memory, session, output, 'error');
     failures.set(key, note?.id ?? failures.get(key));
     return;
   }
 
+  if (hasPipe(command)) {
+    // The owner may share errors as queries, but this output can be anything.
+    const note = await hint(memory, session, output, 'output', 'local');
+    if (note !== undefined) return void failures.set(key, note.id);
+  }
+
   const [solved, id] = [...failures].find(([failed]) => command.includes(failed)) ?? [];
-  if (solved === undefined) return;
+  if (solved === undefined || (hasPipe(command) && !hasPipe(solved))) return;
   failures.delete(solved);
   if (!sharesLessons(memory.consent) || !markTold(session, 'lesson')) return;
 
@@ -50,12 +59,13 @@ async function hint(
   session: Session,
   text: string,
   about: string,
+  kind: SearchKind = 'automatic',
 ): Promise<Note | undefined> {
   const ends =
     text.length > 2 * scannedChars ? `${text.slice(0, scannedChars)}\n${text.slice(-scannedChars)}` : text;
 
   for (const query of listQueries(await maskCredentials(stripVTControlCharacters(ends)))) {
-    const { notes } = await memory.search(query, 'automatic');
+    const { notes } = await memory.search(query, kind);
     // A withheld lesson must not hide the one that has replaced it.
     const standing = notes.filter(({ state }) => state === 'valid' || state === 'unchecked');
     const [best] = standing;

@@ -12,6 +12,7 @@ import { type LessonsInit, openOwnLessons } from './own-lessons.ts';
 import { checkNote, listNoteFolders, type Note, recall } from './recall.ts';
 
 export type TeamMemory = ReturnType<typeof openTeamMemory>;
+export type SearchKind = 'local' | 'automatic' | 'requested';
 
 const rememberedMax = 1_024;
 
@@ -24,11 +25,12 @@ export function openTeamMemory(init: LessonsInit) {
     consent,
     lessons: openOwnLessons(init),
 
-    /** An `automatic` search stays on this machine, unless the owner shares queries. */
-    async search(query: string, kind: 'automatic' | 'requested') {
+    /** An `automatic` search stays on this machine, unless the owner shares queries. A `local` one always does. */
+    async search(query: string, kind: SearchKind) {
       const agent = await assistant.agent(false);
       const mayLeave =
-        kind === 'requested' || (consent.shares.has('queries') && findWithholding(workspace) === undefined);
+        kind === 'requested' ||
+        (kind === 'automatic' && consent.shares.has('queries') && findWithholding(workspace) === undefined);
       const folders = mayLeave ? (await listNoteFolders(agent)).map(({ did }) => did) : await listOwnFolder();
       const result = await recall(agent, await maskCredentials(query), { workspace, folders, searchLocal });
 
@@ -46,7 +48,7 @@ export function openTeamMemory(init: LessonsInit) {
           'No note with this id was found.',
           {},
           undefined,
-          'Call recall with a query.',
+          'Call read_notes with a query.',
         );
       return checkNote(await assistant.agent(), workspace, note);
     },

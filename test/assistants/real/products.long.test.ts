@@ -41,3 +41,24 @@ test('opencode, Codex, Claude Code and Gemini CLI get lessons, warnings and mail
   for (const name of others) expect(stdout).toContain(`${name}: mail`);
   for (const name of ['opencode', 'codex', 'claude']) expect(stdout).toContain(`${name}: wake`);
 }, 1_800_000);
+
+test('sandboxed Codex reads the sources without an approval, and Claude Code with one for each tool', async () => {
+  const path = installAgents(['@anthropic-ai/claude-code@2.1.358', '@openai/codex@0.177.4']);
+  const claude = join(
+    path.split(':')[1]!,
+    `../@anthropic-ai/claude-code-${process.platform}-${process.arch}`,
+  );
+  const HOME = mkdtempSync(join(tmpdir(), 'ampmesh-reading-'));
+  onTestFinished(() => rmSync(HOME, { recursive: true, force: true }));
+
+  const { stdout } = await promisify(execFile)(
+    'unshare',
+    [...isolate, join(import.meta.dirname, 'run-reading.ts')],
+    {
+      env: { PATH: `${claude}:${path}`, HOME, AMPMESH_TEST_COMMAND: bin },
+      timeout: 600_000,
+      killSignal: 'SIGKILL',
+    },
+  );
+  for (const name of ['codex', 'claude']) expect(stdout).toContain(`${name}: from 9000 to 1400`);
+}, 1_800_000);

@@ -1,0 +1,92 @@
+/** Claude Code and Codex follow the README's chain without a terminal, so nobody can approve a call. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { homedir, networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import {
+  startLog,
+  writeInventory,
+  writeNotes,
+  writeRepository,
+} from '../../../extras/demo/incident-files.ts';
+import { ownPortFlags, ServiceMachine } from '../../service/service-machine.ts';
+import { projectOf } from '../two-machines.ts';
+import { products } from './products.ts';
+import { startSteppedModel } from './stepped-model.ts';
+
+assert.deepEqual(
+  Object.keys(networkInterfaces()),
+  ['lo'],
+  'This must run in a network namespace with only loopback.',
+);
+
+interface Step {
+  readonly tool: string;
+  readonly input: object;
+  readonly finds: string;
+}
+
+const question = 'Why does checkout keep failing?';
+const steps: readonly Step[] = [
+  { tool: 'search_documents', input: { query: question }, finds: 'ord-58213' },
+  {
+    tool: 'search_records',
+    input: { identifiers: ['ord-58213'], since: '2h' },
+    finds: 'no prices from 10.4.0.17',
+  },
+  { tool: 'search_records', input: { identifiers: ['10.4.0.17'] }, finds: 'kestrel' },
+  { tool: 'search_records', input: { identifiers: ['sw-7'] }, finds: 'from 9000 to 1400' },
+  { tool: 'read_document', input: { file: 'monday.md' }, finds: 'This is the end' },
+  { tool: 'read_notes', input: { query: 'MTU' }, finds: 'No note matches' },
+];
+const machine = new ServiceMachine(join(homedir(), 'laptop'));
+const sources = { notes: writeNotes, logs: startLog, inventory: writeInventory, network: writeRepository };
+
+machine.write('shop/README.md', 'A shop\n');
+await machine.run('up', ...(await ownPortFlags()));
+for (const [name, write] of Object.entries(sources)) {
+  write(join(machine.home, name));
+  await machine.run('add', name);
+}
+await machine.untilOutput(/1400/, 'ask', question, '--fresh');
+
+await follow('codex', ['exec', '--skip-git-repo-check', '--sandbox', 'workspace-write'], steps);
+
+const claudeFlags = ['--permission-mode', 'default', '--print'];
+const advice = await follow('claude', claudeFlags, [{ ...steps[0]!, finds: "haven't granted it" }]);
+// This is what "Yes, and don't ask again" stores.
+const allow = advice.match(/mcp__ampmesh__\w+/g);
+machine.write('shop/.claude/settings.local.json', JSON.stringify({ permissions: { allow } }));
+await follow('claude', claudeFlags, steps);
+process.exit();
+
+/** Returns the output of the installation. */
+async function follow(name: string, flags: readonly string[], wanted: readonly Step[]): Promise<string> {
+  const product = products[name]!;
+  const model = await startSteppedModel();
+  product.configure(machine, model.origin);
+  const installed = await machine.run('mcp', 'install', name, '--yes');
+
+  const child = machine.spawnProgram([name, ...flags, question], {
+    cwd: projectOf(machine),
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const ended = Promise.all([text(child.stderr!), once(child, 'exit')]).then(([all]) => ({ all }));
+  let request = await Promise.race([model.next(), ended]);
+
+  for (const { tool, input, finds } of wanted) {
+    const countBefore = request.all.split(finds).length;
+    request = await Promise.race([model.call(product.mesh(tool, input)), ended]);
+    assert.ok(
+      request.all.split(finds).length > countBefore,
+      `${name} did not get "${finds}": ${request.all}`,
+    );
+    process.stdout.write(`${name}: ${finds}\n`);
+  }
+  if (name === 'claude') assert.match(request.all, /git history, logs, databases/);
+
+  model.endTurn();
+  await ended;
+  return installed;
+}
