@@ -7,17 +7,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { installAgents } from '../../board/real-agents.ts';
 import { bin } from '../../harness/command.ts';
-
-/** The namespace has only loopback, and all its processes end with the script. */
-const isolate = [
-  '--net',
-  '--pid',
-  '--mount-proc',
-  '--kill-child',
-  'sh',
-  '-ec',
-  'ip link set lo up; node "$0" "$@"; exit',
-];
+import { isolate } from './isolate.ts';
 
 test('opencode, Codex, Claude Code and Gemini CLI get lessons, warnings and mail, and all but the last are woken', async () => {
   const further = installAgents(['@google/gemini-cli@0.72.0', '@anthropic-ai/claude-code@2.1.358']).split(
@@ -40,25 +30,4 @@ test('opencode, Codex, Claude Code and Gemini CLI get lessons, warnings and mail
   for (const name of ['opencode', ...others]) expect(stdout).toContain(`${name}: lesson\n${name}: warning`);
   for (const name of others) expect(stdout).toContain(`${name}: mail`);
   for (const name of ['opencode', 'codex', 'claude']) expect(stdout).toContain(`${name}: wake`);
-}, 1_800_000);
-
-test('sandboxed Codex reads the sources without an approval, and Claude Code with one for each tool', async () => {
-  const path = installAgents(['@anthropic-ai/claude-code@2.1.358', '@openai/codex@0.177.4']);
-  const claude = join(
-    path.split(':')[1]!,
-    `../@anthropic-ai/claude-code-${process.platform}-${process.arch}`,
-  );
-  const HOME = mkdtempSync(join(tmpdir(), 'ampmesh-reading-'));
-  onTestFinished(() => rmSync(HOME, { recursive: true, force: true }));
-
-  const { stdout } = await promisify(execFile)(
-    'unshare',
-    [...isolate, join(import.meta.dirname, 'run-reading.ts')],
-    {
-      env: { PATH: `${claude}:${path}`, HOME, AMPMESH_TEST_COMMAND: bin },
-      timeout: 600_000,
-      killSignal: 'SIGKILL',
-    },
-  );
-  for (const name of ['codex', 'claude']) expect(stdout).toContain(`${name}: from 9000 to 1400`);
 }, 1_800_000);

@@ -4,16 +4,11 @@ import { once } from 'node:events';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import {
-  startLog,
-  writeInventory,
-  writeNotes,
-  writeRepository,
-} from '../../../extras/demo/incident-files.ts';
-import { ownPortFlags, ServiceMachine } from '../../service/service-machine.ts';
-import { projectOf } from '../two-machines.ts';
-import { products } from './products.ts';
-import { startSteppedModel } from './stepped-model.ts';
+import { products } from '../../../test/assistants/real/products.ts';
+import { startSteppedModel } from '../../../test/assistants/real/stepped-model.ts';
+import { projectOf } from '../../../test/assistants/two-machines.ts';
+import { ownPortFlags, ServiceMachine } from '../../../test/service/service-machine.ts';
+import { startLog, writeInventory, writeNotes, writeRepository } from '../../demo/incident-files.ts';
 
 assert.deepEqual(
   Object.keys(networkInterfaces()),
