@@ -7,17 +7,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { installAgents } from '../../board/real-agents.ts';
 import { bin } from '../../harness/command.ts';
-
-/** The namespace has only loopback, and all its processes end with the script. */
-const isolate = [
-  '--net',
-  '--pid',
-  '--mount-proc',
-  '--kill-child',
-  'sh',
-  '-ec',
-  'ip link set lo up; node "$0" "$@"; exit',
-];
+import { isolate } from './isolate.ts';
 
 test('opencode, Codex, Claude Code and Gemini CLI get lessons, warnings and mail, and all but the last are woken', async () => {
   const further = installAgents(['@google/gemini-cli@0.72.0', '@anthropic-ai/claude-code@2.1.358']).split(
