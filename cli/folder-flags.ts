@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
-import { type Inclusion, inclusions } from '../apps/documents/records/inclusions.ts';
+import { type Inclusion, inclusions } from '../apps/sources/folder/inclusions.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { note } from './screen.ts';
 
@@ -66,7 +66,7 @@ export function addFolderFlags(command: Command): Command {
     )
     .option(
       '--include <kinds>',
-      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), or none. "ampmesh add" includes the first three if a new folder has them',
+      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), queries (SQL over a whole database, history or command), or none. A new share includes what it has, except deleted',
     )
     .option(
       '--unmask <fields>',

@@ -148,6 +148,7 @@ export {
   type TierReport,
   type TreeResults,
 } from '../apps/patterns/index.ts';
+export { connectSources } from '../apps/sources/client/index.ts';
 export {
   type Attempt,
   type AttemptContext,
@@ -209,7 +210,19 @@ export type {
   TaskRecord,
   TaskShown,
 } from '../protocol/queue/task-record.ts';
-export type { SourceRecord, TimeWindow } from '../protocol/sources/index.ts';
+export type {
+  Catalogue,
+  FollowResult,
+  FoundRecord,
+  FoundRecords,
+  GrepResult,
+  MeshCoverage,
+  QueryResult,
+  SourceQuery,
+  SourceRecord,
+  Sources,
+  TimeWindow,
+} from '../protocol/sources/index.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type {
   ChatMessage,
@@ -266,6 +279,7 @@ export {
   type PersonAnswer,
   type Question,
 } from './decisions/index.ts';
+export type { SourceTable } from './define/index.ts';
 export {
   type AgentDefinition,
   type ApprovalResult,

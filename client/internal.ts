@@ -14,6 +14,7 @@ export {
   makeId,
   type OwnEffect,
   onePerAgent,
+  postToSources,
   Replies,
   readAutoscalerKey,
   readMissingReason,

@@ -5,6 +5,7 @@ export const browserFolders = [
   'client',
   'apps/patterns',
   'apps/documents/client',
+  'apps/sources/client',
   'apps/jobs',
   'apps/workflows',
   'apps/llm/agent',

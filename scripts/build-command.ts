@@ -26,11 +26,13 @@ import { writeCompiledLexicon } from './precompile-lexicon.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** A running service of 0.5.0 or 0.6.0 starts these programs from their old paths, also after an upgrade in place. */
+/** A running service of an earlier release starts these programs from their old paths, also after an upgrade in place. */
 const movedPrograms = {
   'agents/tools/sandbox-worker': 'apps/llm/tools/sandbox-worker.ts',
   'agents/documents/extract/extract-worker': 'apps/documents/host/extract/extract-worker.ts',
-  'agents/documents/tables/query-worker': 'apps/documents/host/tables/query-worker.ts',
+  'agents/documents/tables/query-worker': 'apps/sources/sql/sql-worker.ts',
+  'apps/documents/host/tables/query-worker': 'apps/sources/sql/sql-worker.ts',
+  'apps/documents/records/scan-worker': 'apps/sources/scan/scan-worker.ts',
   'agents/autoscaler/managed-agent': 'apps/launch/autoscaler/managed-agent.ts',
   'cli/agent/dev/typescript-host': 'apps/launch/host/agent-host.ts',
 };
@@ -49,7 +51,6 @@ const programs = [
   'extras/bench/calls/steps-party.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',
-  'apps/documents/records/scan-worker.ts',
   'sim/scenario/*-worker.ts',
   'extras/sim/replications/*-worker.ts',
   ...extraModules.map((name) => `extras/${name}.ts`),

@@ -8,7 +8,8 @@
  *
  * @module ampmesh/server
  */
-export { attachmentReader } from '../apps/documents/host/attachment-reader.ts';
+
 export { type LlmSettings, openLlm } from '../apps/llm/agent-file/open-llm.ts';
+export { attachmentReader } from '../apps/sources/attachment-reader.ts';
 export type { NodeSettings } from './settings.ts';
 export { type CompleteNode, type NodeListeners, type NodeOptions, startNode } from './start-node.ts';

@@ -209,6 +209,7 @@ describe('modules', () => {
 const applications = [
   'host',
   'documents',
+  'sources',
   'jobs',
   'patterns',
   'workflows',

@@ -32,7 +32,7 @@ export function addDocumentCommands(program: Command): void {
 }
 
 async function share(given: string, flags: FolderFlags & NodeChoice): Promise<void> {
-  const { checkFolder } = await import('../../apps/documents/host/serve-folder.ts');
+  const { checkFolder } = await import('../../apps/sources/folder/serve-folder.ts');
   const { createShareKind } = await import('../../apps/launch/folder/share-kind.ts');
   const { runAgentsOf } = await import('./agent.ts');
   const folder = checkFolder(resolve(given));

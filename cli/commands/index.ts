@@ -27,6 +27,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
       names: ['share', 'whoami'],
       load: async () => (await import('./documents.ts')).addDocumentCommands,
     },
+    { names: ['query'], load: async () => (await import('./query.ts')).addQueryCommand },
     { names: ['search'], load: async () => (await import('./search.ts')).addSearchCommand },
     { names: ['read'], load: async () => (await import('./read.ts')).addReadCommand },
     { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
@@ -107,6 +108,10 @@ export const mainCommands: Readonly<Record<string, readonly [usage: string, summ
   ],
   demo: ['[options] [jobs...]', 'start an example mesh on this machine, and ask it'],
   ask: ['[options] [intent]', 'ask the agents of the mesh and print their answer'],
+  query: [
+    '[options] [sql...]',
+    'count, compare and join logs, databases and history on all machines, with SQL',
+  ],
   trial: [
     '[options] [first] [second]',
     'score the agents on cases with known answers, or compare two of them',

@@ -1,6 +1,5 @@
 /** `ampmesh search`: federated search over documents that stay on their owners' machines. */
 import type { Command } from 'commander';
-import type { DocumentFilter } from '../../apps/documents/client/index.ts';
 import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { askService } from '../../server/service/service-client.ts';
@@ -9,25 +8,47 @@ import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { block, json, note, print } from '../screen.ts';
+import type { LineFlags } from '../search-lines.ts';
 
-interface SearchFlags extends NodeChoice, DocumentFilter {
-  readonly owner?: string;
+interface SearchFlags extends NodeChoice, LineFlags {
   readonly follow: boolean;
   readonly limit: string;
   readonly timeout: string;
   readonly all?: boolean;
-  readonly asMe?: boolean;
 }
 
 const weakShownMax = 3;
 const usualTimeout = '5s';
+const examples = `Examples:
+  ampmesh search "When can Acme cancel the contract?"
+  ampmesh search --grep "pool exhausted" -C 3 --since 1h
+  ampmesh search --tail --regex "ERROR|FATAL" --on "web*"
+  ampmesh search app.log --open "byte 81923" --owner logs
+`;
 
 export function addSearchCommand(program: Command): void {
   addNodeFlags(program.command('search'))
-    .argument('<text...>', 'a question or keywords')
-    .summary('find passages in the documents of the whole mesh, without an LLM')
-    .addHelpText('before', 'Examples:\n  ampmesh search "When can Acme cancel the contract?"\n')
-    .option('--limit <count>', 'number of passages to print, at most 50', '10')
+    .argument('[text...]', 'a question or keywords')
+    .summary('find passages, or grep and tail logs, on all machines and without an LLM')
+    .addHelpText('before', examples)
+    .option(
+      '--limit <count>',
+      'number of passages to print, at most 50. With --grep: of lines, 100 unless given',
+      '10',
+    )
+    .option('--grep', 'print the newest lines that contain exactly this text, and count all of them')
+    .option('--regex', 'the same for a regular expression in the syntax of RE2')
+    .option('--tail', 'print new log lines as they are written, until you press Ctrl-C')
+    .option('--open <place>', 'print a cited line, byte, row or commit. The text is the name of its file')
+    .option('-i, --ignore-case', 'with --grep, --regex or --tail: ignore case')
+    .option(
+      '-C, --context <lines>',
+      'with --grep, --regex or --open: also print this many lines before and after',
+    )
+    .option(
+      '--on <machines>',
+      'search only these machines. Give names or patterns such as "web*", separated by commas',
+    )
     .option(
       '--all',
       'search every shared folder. By default, only the folders whose topics best match your text are searched',
@@ -37,8 +58,8 @@ export function addSearchCommand(program: Command): void {
       '--path <pattern>',
       'search only this file or folder. "*" matches any characters, as in "contracts/*.pdf"',
     )
-    .option('--since <date>', 'search only documents of this date or later: YYYY, YYYY-MM or YYYY-MM-DD')
-    .option('--until <date>', 'search only documents of this date or earlier')
+    .option('--since <time>', 'search only from this time on: 30m, 08:05, YYYY, YYYY-MM or YYYY-MM-DD')
+    .option('--until <time>', 'search only up to this time')
     .option('--no-follow', 'do not search again for the names in the best passages')
     .option('--timeout <time>', 'how long to wait for the results from each shared folder', usualTimeout)
     .option(
@@ -48,8 +69,18 @@ export function addSearchCommand(program: Command): void {
     .action(search);
 }
 
-async function search(words: readonly string[], flags: SearchFlags): Promise<void> {
+async function search(words: readonly string[], flags: SearchFlags, command: Command): Promise<void> {
   const text = words.join(' ');
+  if (words.length === 0 && flags.tail !== true) command.error("error: missing required argument 'text'");
+  if (
+    (flags.grep ?? flags.regex ?? flags.tail ?? flags.open ?? flags.ignoreCase ?? flags.context) !== undefined
+  ) {
+    const given = (name: 'limit' | 'timeout') =>
+      command.getOptionValueSource(name) === 'default' ? undefined : flags[name];
+    const { searchLines } = await import('../search-lines.ts');
+    return searchLines(text, { ...flags, limit: given('limit'), timeout: given('timeout') });
+  }
+
   const { notes, ...result } = (await searchInService(text, flags)) ?? (await searchAsAgent(text, flags));
   const isFound = result.passages.some(({ isWeak }) => !isWeak);
   if (!isFound) process.exitCode = exitCodes.failure;
@@ -71,8 +102,12 @@ async function search(words: readonly string[], flags: SearchFlags): Promise<voi
   note(`Asked ${result.asked} of ${countOf(result.owners, 'owner')}.`, ...notes);
 }
 
-const readScope = ({ all, owner, follow }: SearchFlags) => ({
+const readScope = ({ all, on, owner, follow, path, since, until }: SearchFlags) => ({
   all,
+  on,
+  path,
+  since,
+  until,
   owners: owner?.split(',').map((one) => one.trim()),
   followLinks: follow,
 });
@@ -82,29 +117,28 @@ const readScope = ({ all, owner, follow }: SearchFlags) => ({
  * needs an agent of its own, or if the node refuses: that agent then gets the precise error.
  */
 async function searchInService(text: string, flags: SearchFlags): Promise<ShownSearch | undefined> {
-  const { limit, path, since, until, asMe, timeout } = flags;
-  if (asMe === true || timeout !== usualTimeout || !/^\d+$/.test(limit)) return undefined;
+  const { limit, on, asMe, timeout } = flags;
+  // A service of an earlier release would ignore `on`.
+  if (asMe === true || on !== undefined || timeout !== usualTimeout || !/^\d+$/.test(limit)) return undefined;
   const httpUrl = (await askService())?.node.httpUrl;
   const node = httpUrl === undefined ? undefined : findNodes(flags, 'agent')[0];
   if (node === undefined || node.httpUrl !== httpUrl) return undefined;
-  const body = { text, limit: Number(limit), path, since, until, ...readScope(flags) };
+  const body = { text, limit: Number(limit), ...readScope(flags) };
   return readLocalView<ShownSearch>(node, '/page/search', body);
 }
 
 async function searchAsAgent(text: string, flags: SearchFlags): Promise<ShownSearch> {
-  const [{ checkFilter, searchDocuments }, { showSearch }, { asAgent }, { readSpanMs, readWhole }] =
-    await Promise.all([
-      import('../../apps/documents/client/index.ts'),
-      import('../../server/web-api/search.ts'),
-      import('../as-agent.ts'),
-      import('../jobs/as-person.ts'),
-    ]);
+  const [{ searchSources }, { showSearch }, { asAgent }, { readSpanMs, readWhole }] = await Promise.all([
+    import('../../apps/sources/client/index.ts'),
+    import('../../server/web-api/search.ts'),
+    import('../as-agent.ts'),
+    import('../jobs/as-person.ts'),
+  ]);
   const init = {
     limit: readWhole('--limit', flags.limit),
     timeoutMs: readSpanMs('--timeout', flags.timeout),
     ...readScope(flags),
-    ...checkFilter(flags),
   };
   const key = flags.asMe === true ? await (await import('../person-key.ts')).openPersonKey() : undefined;
-  return asAgent(flags, key, async (agent) => showSearch(await searchDocuments(agent, text, init)));
+  return asAgent(flags, key, async (agent) => showSearch(await searchSources(agent, text, init)));
 }

@@ -5,9 +5,9 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
 import { mediaTypeOfName, upload } from '../../apps/documents/files/attachments.ts';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
-import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
 import { describeUnread, type ModelOption, readAttachment } from '../../apps/llm/agent/index.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
+import { type Knowledge, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
 import {
   type AskInit,
   ask,

@@ -2,13 +2,13 @@
 import { dirname, resolve } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
-import { checkFolder, type Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { errorTextOf } from '../../apps/jobs/job/index.ts';
 import { countTokens, type Model, type ModelOption, priceOfCall } from '../../apps/llm/agent/index.ts';
 import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
 import { openChoice } from '../../apps/llm/agent-file/open-llm.ts';
 import { listModels, openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { checkFolder, type Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openRecording } from '../eval/recorded-model.ts';
 import { startTeam } from '../eval/strategies.ts';

@@ -126,7 +126,7 @@ async function* listLines(
     return;
   }
   const { readAttachment } = await import('../../apps/llm/agent/index.ts');
-  const { attachmentReader } = await import('../../apps/documents/host/attachment-reader.ts');
+  const { attachmentReader } = await import('../../apps/sources/attachment-reader.ts');
   const reference = {
     name,
     mediaType: mediaTypeOfName(name),

@@ -1,10 +1,11 @@
 /** `ampmesh add --source`. */
+
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
-import { fillTemplate, takesIdentifier } from '../../apps/documents/records/command/command-template.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
+import { fillTemplate, takesIdentifier } from '../../apps/sources/kinds/command/command-template.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
@@ -15,13 +16,15 @@ import {
 } from '../../server/service/parts/source-part.ts';
 import { serviceFile } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
+import { readDailyFlag } from '../access/rule-flags.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { note } from '../screen.ts';
 import { readToolShare, type ShareFlags } from '../share-flags.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
 
-type SourceFlags = FolderFlags & ShareFlags & { readonly mcp?: string; readonly env: readonly string[] };
+type SourceFlags = FolderFlags &
+  ShareFlags & { readonly daily?: string; readonly mcp?: string; readonly env: readonly string[] };
 
 const ownFlags = [
   'source',
@@ -31,6 +34,8 @@ const ownFlags = [
   'readers',
   'hosted',
   'unmask',
+  'include',
+  'daily',
   'timeout',
   'env',
   'force',
@@ -66,7 +71,10 @@ export async function addSource(
     parts[one]?.source !== undefined && describeEntry(parts[one]).target === words.join(' ');
   const name = flags.name ?? Object.keys(parts).find(isSame) ?? toPartName(basename(words[0] ?? ''));
   const given = await readSettings(words, flags);
-  const entry = { ...(isSame(name) && parts[name]), ...JSON.parse(JSON.stringify(given)) };
+  const entry = {
+    ...(isSame(name) ? parts[name] : { include: ['queries'] }),
+    ...JSON.parse(JSON.stringify(given)),
+  };
 
   await trySource(name, (await openPart(entry)).settings as SourceSettings);
   await saveSecrets(JSON.stringify(entry));
@@ -80,8 +88,8 @@ export async function addSource(
 }
 
 async function readSettings(source: readonly string[], flags: SourceFlags) {
-  const { with: audience, readers, hosted, unmask } = await readFolderFlags(flags);
-  const { with: _, timeout, ...serverFlags } = flags;
+  const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
+  const { with: _, timeout, daily, ...serverFlags } = flags;
   const server = flags.mcp === undefined ? undefined : (await readToolShare(flags.mcp, serverFlags)).settings;
   const timeoutMs = readSpanMs('--timeout', timeout);
   return {
@@ -93,6 +101,8 @@ async function readSettings(source: readonly string[], flags: SourceFlags) {
     readers,
     hosted,
     unmask,
+    include,
+    daily: readDailyFlag(daily),
   };
 }
 

@@ -45,6 +45,7 @@ export {
 export { identityOf, isAddressed, listServing, onePerAgent } from './instances.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
+export { postToSources } from './post-to-sources.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type DatedTrace, pageTraces, senseTraces } from './read-traces.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';

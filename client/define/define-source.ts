@@ -1,6 +1,8 @@
 /** A source in an agent's code. It is a read-only skill, so it runs wherever the agent does, also with replicas. */
+
 import * as z from 'zod';
 import {
+  isSourceRequest,
   rareHitsMax,
   recordCharsMax,
   recordsMax,
@@ -12,15 +14,25 @@ import {
   sourceSkill,
   type TimeWindow,
 } from '../../protocol/sources/index.ts';
+import { postToSources } from '../connection/index.ts';
 import { defineSkill } from './define-skill.ts';
 import { aFunction, checkOptions, fail } from './options.ts';
+import { collectData, type SourceData, sourceDataShape } from './source-data.ts';
 import type { SkillHandler } from './types.ts';
 
 type Records = readonly (string | SourceRecord)[];
 
-export interface SourceInit {
+/** The node checks an `operation`, so a new one needs no change here. */
+const inputSchema = sourceRequestSchema.extend({
+  kind: z.enum([...sourceRequestSchema.shape.kind.options, 'operation']),
+  operation: z.looseObject({ kind: z.string() }).optional(),
+});
+
+export interface SourceInit extends SourceData {
   /** Answers cite it. Agents whose sources have the same name are replicas. */
   readonly name: string;
+  /** Also masks the credentials in the records of `lookup`, `match` and `changes`. @default false */
+  readonly mask?: boolean;
   /** The records about one identifier or name. The identifier is untrusted text. */
   lookup?(identifier: string, window: TimeWindow): Records | Promise<Records>;
   /** The records that match a question. Each may have a `score` from 0 to 1. */
@@ -37,21 +49,34 @@ export interface SourceInit {
 export function defineSource(init: SourceInit): SkillHandler {
   checkOptions('defineSource', init, {
     name: z.string().regex(/^[\w-]{1,36}$/, 'expected up to 36 letters, digits, "_" and "-"'),
+    ...sourceDataShape,
+    mask: z.boolean().optional(),
     lookup: aFunction.optional(),
     match: aFunction.optional(),
     changes: aFunction.optional(),
   });
-  if ((init.lookup ?? init.match ?? init.changes) === undefined)
-    fail(`The source ${init.name} needs \`lookup\`, \`match\` or \`changes\`.`);
+  const hasData = (init.tables ?? init.log) !== undefined;
+  if ((init.lookup ?? init.match ?? init.changes) === undefined && !hasData)
+    fail(`The source ${init.name} needs \`tables\`, \`log\`, \`lookup\`, \`match\` or \`changes\`.`);
 
   return defineSkill({
     name: `${sourceSkill.prefix}${init.name}`,
     description: sourceSkill.description,
-    input: sourceRequestSchema,
+    input: inputSchema,
     output: sourceReplySchema,
     readOnly: true,
     llm: 'hide',
-  }).handle((request) => answer(init, request));
+  }).handle(async (input, { agent }, { signal }) => {
+    const request = input.operation ?? input;
+    const evaluate = (data: object) =>
+      postToSources<SourceReply>(agent, 'evaluate', { name: init.name, request, ...data }, signal);
+
+    if (isSourceRequest(input) && (init[input.kind] !== undefined || !hasData)) {
+      const reply = await answer(init, input);
+      return init.mask ? evaluate({ reply }) : reply;
+    }
+    return hasData ? evaluate(await collectData(init, request)) : { records: [] };
+  });
 }
 
 async function answer(source: SourceInit, request: SourceRequest): Promise<SourceReply> {

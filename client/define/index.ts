@@ -11,6 +11,7 @@ export { defineSource, type SourceInit } from './define-source.ts';
 export { parseState } from './keyed/stored-state.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
 export type { SkillContract } from './skill-contracts.ts';
+export type { SourceTable } from './source-data.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
 export type {
   AgentDefinition,

@@ -6,7 +6,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
 import { toAudienceTags } from '../../protocol/privacy/index.ts';
-import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
+import { isSourceSkill, operationTags, sourceSkill } from '../../protocol/sources/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {
@@ -68,7 +68,13 @@ export function listCapabilities(
       ...listFormTags(skill, fits && (skill.input === undefined || schemas.input !== undefined)),
     ];
     return [
-      { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },
+      {
+        capability: skill.name,
+        text: skill.description,
+        tags,
+        ...(fits && schemas),
+        ...(isSourceSkill(skill.name) && { guarantees: operationTags }),
+      },
       // A shared tool has no key.
       ...(llmRuleOf(skill) === 'hide' || skill.state !== undefined
         ? []

@@ -255,6 +255,7 @@ export const commands = {
   events: 'GET /events',
   discover: 'query discover',
   search: 'say question',
+  query: 'say question',
   share: 'say announce',
   models: 'GET /shared-models',
   tools: 'say award',

@@ -104,6 +104,8 @@ export const evidenceSchema = z.object({
   version: line.optional(),
   /** For the result of a query: that query. */
   query: z.object({ sql: z.string(), sheet: z.string().optional() }).optional(),
+  /** For the result of a query over sources: its request as JSON, which `POST /sources/query` runs again. */
+  sourceQuery: z.string().optional(),
   /** Only a name in another passage led to it. It would mislead an LLM without tools, which therefore does not get it. */
   isAside: z.boolean().optional(),
   /** Log lines, rows or commits, which are no passage of a document. `at` is the time of the first, in Unix ms. */

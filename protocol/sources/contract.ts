@@ -1,5 +1,6 @@
 /** The three requests that a source answers, and its reply. `docs/reference/sources.md` specifies them. */
 import * as z from 'zod';
+import { coverageSchema, timeSchema as time } from './coverage.ts';
 
 /** The most identifiers in one lookup. */
 export const identifiersMax = 32;
@@ -19,8 +20,6 @@ export const sourceSkill = {
 
 export const isSourceSkill = (name: string) => name.startsWith(sourceSkill.prefix);
 
-/** Unix ms, within the range of `Date`. */
-const time = z.number().min(-8e15).max(8e15);
 const line = z.string().max(1_000);
 
 export const sourceRequestSchema = z.object({
@@ -34,7 +33,10 @@ export const sourceRequestSchema = z.object({
 });
 export type SourceRequest = z.infer<typeof sourceRequestSchema>;
 
-const recordSchema = z.object({
+export const isSourceRequest = (request: { readonly kind: string }): request is SourceRequest =>
+  sourceRequestSchema.shape.kind.safeParse(request.kind).success;
+
+export const recordSchema = z.object({
   text: z.string().min(1).max(recordCharsMax),
   /** The file, table or system that has the record. */
   file: z.string().max(4_096).optional(),
@@ -49,6 +51,9 @@ const recordSchema = z.object({
   identifier: z.string().max(200).optional(),
   /** The number of records in its file or table that match as this one does. */
   count: z.int().min(0).optional(),
+  /** The first and the last time of those records. */
+  firstAt: time.optional(),
+  lastAt: time.optional(),
   /** For `match`, from 0 to 1. For `changes`, the logarithm of how surprising the change is. */
   score: z.number().min(0).optional(),
   /** For `changes`: what changed. `text` is then an example. */
@@ -58,7 +63,10 @@ export type SourceRecord = z.infer<typeof recordSchema>;
 
 export const sourceReplySchema = z.object({
   records: z.array(recordSchema).max(recordsMax),
-  /** What the source assumed, or did not read. */
+  coverage: coverageSchema.nullish(),
+  /** From a source in code: the reply to an announced operation, as JSON. */
+  result: z.string().optional(),
+  /** The texts of the coverage's gaps. Release 0.7.0 sends and reads only these. */
   notices: z.array(line).max(16).optional(),
 });
 export type SourceReply = z.infer<typeof sourceReplySchema>;

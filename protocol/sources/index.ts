@@ -6,6 +6,7 @@
  */
 export {
   identifiersMax,
+  isSourceRequest,
   isSourceSkill,
   rareHitsMax,
   recordCharsMax,
@@ -18,6 +19,64 @@ export {
   sourceRequestSchema,
   sourceSkill,
 } from './contract.ts';
+export {
+  bySeverity,
+  type Coverage,
+  type Gap,
+  lacksData,
+  type ReadPart,
+  type Severity,
+  toCoverage,
+} from './coverage.ts';
 export { findIdentifiers, hasWhole, indexOfWhole, isIdentifier } from './identifiers.ts';
+export {
+  type Column,
+  codeColumnTypes,
+  contextLinesMax,
+  followedRecordsMax,
+  type LineFilter,
+  type LogDescription,
+  lineFilterShape,
+  type OperationName,
+  type OperationReply,
+  type OperationRequest,
+  operationRequestSchema,
+  operationSchemas,
+  operationTag,
+  operationTags,
+  placeShape,
+  queryLimits,
+  type Rows,
+  rowsSchema,
+  sqlSchema,
+  type TableDescription,
+} from './operations.ts';
+export { quoteName, quoteText } from './quote.ts';
+export type {
+  Catalogue,
+  FileScope,
+  FollowRequest,
+  FollowResult,
+  FoundRecord,
+  FoundRecords,
+  GrepRequest,
+  GrepResult,
+  MeshCoverage,
+  OpenRequest,
+  QueryResult,
+  QueryValue,
+  SourceName,
+  SourceQuery,
+  SourceScope,
+  Sources,
+} from './results.ts';
 export { failureMark, toTemplate } from './template.ts';
-export { describeWindow, hasBound, isInWindow, readWindow, showTime, type TimeWindow } from './window.ts';
+export {
+  describeWindow,
+  hasBound,
+  isInWindow,
+  joinWindows,
+  readWindow,
+  showTime,
+  type TimeWindow,
+} from './window.ts';

@@ -57,6 +57,13 @@ function readBound(name: Bound, text: string, nowMs: number, dayMs: number): num
   );
 }
 
+/** The smallest window that contains all of these. */
+export function joinWindows(windows: readonly TimeWindow[]): TimeWindow {
+  const since = windows.reduce((first, one) => Math.min(first, one.since ?? Infinity), Infinity);
+  const until = windows.reduce((last, one) => Math.max(last, one.until ?? -Infinity), -Infinity);
+  return { ...(since < Infinity && { since }), ...(until > -Infinity && { until }) };
+}
+
 /** In UTC, to the second. */
 export const showTime = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 

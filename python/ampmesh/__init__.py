@@ -22,7 +22,7 @@ from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
-from .sources import Window
+from .sources import SourceTable, Window
 from .steps import Approval
 from .tasks import Caller, Task
 from .typed import Skill, State, Topic
@@ -59,6 +59,7 @@ __all__ = [
     "QueuedTask",
     "SearchResult",
     "Skill",
+    "SourceTable",
     "State",
     "StepError",
     "Task",

@@ -29,12 +29,13 @@ from .limiter import Limiter, freeing_place
 from .llm import call_llm, call_llm_until_answered
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
+from .querying import Sources, post_to_sources
 from .queues import Queue, QueuedTask
 from .running import call
 from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
-from .sources import FindRecords, ListChanges, define_source
+from .sources import FindRecords, ListChanges, ReadLog, SourceTable, define_source
 from .state_worker import list_state_workers
 from .steps import Steps
 from .streaming import Listeners
@@ -123,13 +124,19 @@ class Agent(Handlers, Steps):
         lookup: FindRecords | None = None,
         match: FindRecords | None = None,
         changes: ListChanges | None = None,
+        tables: dict[str, SourceTable] | None = None,
+        log: ReadLog | None = None,
+        mask: bool = False,
     ) -> None:
         """Add a source, which every question then asks without an LLM. Every member of the mesh can read its records.
 
         `lookup` gets an identifier and a `Window`, `match` the question and a `Window`, and `changes` only a `Window`.
-        Each returns a list of texts, or of dicts with `text`.
+        Each returns a list of texts, or of dicts with `text`. With `mask`, their credentials are masked.
+        `tables` and the lines of `log` can be queried with SQL, and are always masked.
         """
-        skill, answer = define_source(name, lookup, match, changes)
+        finders: dict[str, Callable[..., Any] | None] = {"lookup": lookup, "match": match, "changes": changes}
+        evaluate = partial(self._post_to_sources, "evaluate")
+        skill, answer = define_source(name, finders, tables or {}, log, mask, evaluate)
         self.skill(skill)(answer)
 
     def can(
@@ -455,6 +462,14 @@ class Agent(Handlers, Steps):
         """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
         node = self._joined.node if self._joined else self._find()[0]
         return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until)
+
+    @property
+    def sources(self) -> Sources:
+        """Query, grep and follow the logs, databases and history of all machines."""
+        return Sources(self._post_to_sources)
+
+    async def _post_to_sources(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
+        return await post_to_sources(self._joined.node if self._joined else self._find()[0], operation, request)
 
     @property
     def documents(self) -> Documents:

@@ -48,17 +48,23 @@ class Node:
 
     @contextmanager
     def open(
-        self, method: str, path: str, body: bytes | None = None, media_type: str = "application/json"
+        self,
+        method: str,
+        path: str,
+        body: bytes | None = None,
+        media_type: str = "application/json",
+        timeout: float = 120,
     ) -> Iterator[BinaryIO]:
         """The response while it arrives. Blocks."""
         headers = {"authorization": f"Bearer {self.token}", "content-type": media_type}
         request = urllib.request.Request(self.origin + path, body, headers, method=method)
         try:
             # The token is not for a proxy of the environment.
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(request, timeout=timeout) as response:
                 yield response
         except urllib.error.HTTPError as error:
-            said = error.read(500).decode(errors="replace")
+            said = error.read(8_000).decode(errors="replace")
             usual = "AMP-1202" if error.code == 401 else "AMP-1502" if error.code < 500 else "AMP-1522"
             codes = re.findall(r"AMP-\d{4}", said) or [usual]
             raise AmpError(codes[0], f"The node answers {error.code}: {said}") from None

@@ -17,7 +17,7 @@ from .journal import Step, read_journal
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
-from .sources import SOURCE_PREFIX, SOURCE_TAG
+from .sources import OPERATION_TAGS, SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
@@ -211,7 +211,8 @@ class SkillHandler:
         audience = [f"with:{name}" for name in self.options.get("audience") or []]
         if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
             tags += audience
-        return {"tags": tags, **(schemas if fits else {})}
+        guarantees = {"guarantees": OPERATION_TAGS} if marks[SOURCE_TAG] else {}
+        return {"tags": tags, **guarantees, **(schemas if fits else {})}
 
 
 async def _iterate(made: Any, task: Task) -> AsyncGenerator[Any, None]:

@@ -2,16 +2,18 @@
 
 import asyncio
 import inspect
+import json
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, Literal
 
 from .typed import Skill, misuse
 
 SOURCE_PREFIX = "amp-source-"
 SOURCE_TAG = "amp/source"
+OPERATION_TAGS = [f"amp/source:{name}" for name in ("describe", "query", "open", "follow")]
 DESCRIPTION = "Looks up its own records"
 # The limits of docs/reference/sources.md.
 RECORDS_MAX = 400
@@ -31,14 +33,30 @@ class Window:
 
 FindRecords = Callable[[str, Window], Records | Awaitable[Records]]
 ListChanges = Callable[[Window], Records | Awaitable[Records]]
+ReadLog = Callable[[Window], Sequence[str] | Awaitable[Sequence[str]]]
+Rows = Sequence[Mapping[str, Any]]
+
+
+@dataclass(frozen=True)
+class SourceTable:
+    """A table for SQL. A time window applies to the first column of the type `time`."""
+
+    columns: Mapping[str, Literal["text", "integer", "number", "boolean", "time"]]
+    rows: Callable[[Window], Rows | Awaitable[Rows]]
 
 
 def define_source(
-    name: str, lookup: FindRecords | None, match: FindRecords | None, changes: ListChanges | None
+    name: str,
+    finders: Mapping[str, Callable[..., Any] | None],
+    tables: Mapping[str, SourceTable],
+    log: ReadLog | None,
+    mask: bool,
+    evaluate: Callable[[Mapping[str, Any]], Awaitable[dict[str, Any]]],
 ) -> tuple[Skill[Any, Any], Callable[[Any], Awaitable[Any]]]:
-    """Return the source's skill and its handler."""
-    if not re.fullmatch(r"[\w-]{1,36}", name, re.ASCII) or (lookup or match or changes) is None:
-        raise misuse('A source needs a name such as "billing", and `lookup`, `match` or `changes`.')
+    """Return the source's skill and its handler. `evaluate` lets the node query and mask the source's data."""
+    has_data = bool(tables or log)
+    if not re.fullmatch(r"[\w-]{1,36}", name, re.ASCII) or not (has_data or any(finders.values())):
+        raise misuse('A source needs a name such as "billing", and `tables`, `log`, `lookup`, `match` or `changes`.')
     try:
         from pydantic import BaseModel
     except ImportError:
@@ -50,22 +68,39 @@ def define_source(
         identifiers: list[str] = []
         since: float | None = None
         until: float | None = None
+        operation: dict[str, Any] | None = None
 
     class Reply(BaseModel):
         records: list[dict[str, Any]]
         notices: list[str] = []
+        coverage: dict[str, Any] | None = None
+        result: str = ""
 
-    async def answer(request: Request) -> Reply:
+    async def answer(given: Request) -> Reply:
+        request = given.operation or given.model_dump(exclude_none=True)
+        if given.operation is None and (finders.get(given.kind) or not has_data):
+            reply = await find(given)
+            if not mask:
+                return reply
+            data = {"reply": reply.model_dump()}
+        elif has_data:
+            data = await _collect_data(tables, log, request)
+        else:
+            return Reply(records=[])
+        return Reply(**await evaluate({"name": name, "request": request, **data}))
+
+    async def find(request: Request) -> Reply:
+        finder = finders.get(request.kind)
         window = Window(_to_time(request.since), _to_time(request.until))
         if request.kind == "match":
-            return Reply(records=await _collect(match, request.text, window))
+            return Reply(records=await _collect(finder, request.text, window))
         if request.kind == "changes":
-            notices = [] if changes else ["It does not report changes."]
-            return Reply(records=await _collect(changes, window), notices=notices)
+            notices = [] if finder else ["It does not report changes."]
+            return Reply(records=await _collect(finder, window), notices=notices)
 
         records: list[dict[str, Any]] = []
         for identifier in request.identifiers:
-            found = await _collect(lookup, identifier, window)
+            found = await _collect(finder, identifier, window)
             share = RECORDS_MAX // len(request.identifiers)
             records += [{**record, "identifier": identifier} for record in found[:share]]
         return Reply(records=records)
@@ -77,12 +112,47 @@ def define_source(
 async def _collect(function: Callable[..., Any] | None, *given: Any) -> list[dict[str, Any]]:
     if function is None:
         return []
+    found = await _call(function, *given)
+    return [{"count": len(found), **_to_record(one)} for one in found[:HITS_MAX]]
+
+
+async def _collect_data(
+    tables: Mapping[str, SourceTable], log: ReadLog | None, request: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Call only the functions that the request may need."""
+    kind = request["kind"]
+    # A comparison also needs the past, and a follower the last line that it has read.
+    since = None if kind in ("changes", "follow") else request.get("since")
+    window = Window(_to_time(since), _to_time(request.get("until")))
+
+    def is_named(name: str) -> bool:
+        return "sql" not in request or name.lower() in request["sql"].lower()
+
+    collected = []
+    for name, table in tables.items():
+        rows = await _call(table.rows, window) if kind not in ("describe", "follow") and is_named(name) else []
+        texts = [[_to_text(row.get(column)) for column in table.columns] for row in rows]
+        collected.append({"name": name, "columns": list(table.columns.items()), "rows": texts})
+
+    wants_log = is_named("lines") or is_named("requests")
+    return {"tables": collected, "log": await _call(log, window) if log and wants_log else None}
+
+
+def _to_text(cell: object) -> str | None:
+    if isinstance(cell, datetime):
+        return cell.astimezone(timezone.utc).isoformat()
+    if isinstance(cell, bool | dict | list):
+        return json.dumps(cell, default=str)
+    return None if cell is None else str(cell)
+
+
+async def _call(function: Callable[..., Any], *given: Any) -> Sequence[Any]:
     found = await asyncio.to_thread(function, *given)
     if inspect.isawaitable(found):
         found = await found
     if not isinstance(found, list | tuple):
         raise TypeError("A source must return a list of texts or records.")
-    return [{"count": len(found), **_to_record(one)} for one in found[:HITS_MAX]]
+    return found
 
 
 def _to_record(given: str | Mapping[str, Any]) -> dict[str, Any]:

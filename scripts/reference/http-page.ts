@@ -53,6 +53,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /a2a/*path': 'A2A over REST.',
   'POST /a2a/*path': 'A2A over REST.',
   'DELETE /a2a/*path': 'A2A over REST.',
+  'POST /sources/:operation': 'Runs a [query or another operation](query.md#operations) on all sources.',
   'GET /skills': 'Describe the [skills](../http-skills.md) in OpenAPI.',
   'GET /skills/:name': 'Describe one skill in OpenAPI.',
   'POST /skills/:name': 'Call a skill.',

@@ -5,10 +5,10 @@
 import { promisify } from 'node:util';
 import express from 'express';
 import * as z from 'zod';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { serveLead } from '../../apps/llm/agent/index.ts';
 import { meshModelChoice } from '../../apps/llm/agent-file/agent-fields.ts';
 import { openMeshModel } from '../../apps/llm/providers/mesh-model.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
 import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { fetchModels, openAiAccessOf } from '../../client/models/index.ts';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';

@@ -54,7 +54,7 @@ const resourceBytesMax = 4 * 2 ** 20;
 const sourcesRule =
   "Your team's machines share sources there: documents, notes, code, git history, logs, databases and command output. " +
   'For an error, an incident or a fact that your folder does not explain, call search_documents, then follow each ' +
-  'identifier with search_records.';
+  'identifier with search_records. To count, compare or grep, call query.';
 
 export function createAssistantServer(init: McpServerInit): McpServer {
   const { assistant, access, disk, openBoard, notices = [] } = init;

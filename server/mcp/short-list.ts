@@ -9,6 +9,7 @@ export interface ShortEntry {
 
 /** These change nothing, so `mcp install` tells the user to allow them. */
 export const readingTools: Readonly<Record<string, ShortEntry>> = {
+  query: { leftOut: ['contains'] },
   search_documents: {
     summary: 'Search shared documents and code. Returns passages to cite.',
     leftOut: ['limit', 'owner', 'since', 'until'],

@@ -9,11 +9,11 @@ import {
   filterShape,
   searchDocuments,
   searchToolDescription,
-  sourceTools,
   withFilter,
 } from '../../apps/documents/client/index.ts';
 import { maskCredentials } from '../../apps/host/release/credentials.ts';
 import { type DescribedOperation, meshOperations } from '../../apps/llm/tools/mesh-operations.ts';
+import { sourceTools } from '../../apps/sources/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
 import type { McpToolName } from '../../node/permissions/integration-operations.ts';
@@ -183,7 +183,8 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
     ],
   }),
   list_documents: toDocumentTool(documentTools.list_documents),
-  read_document: toDocumentTool(documentTools.read_document),
+  read_document: toDocumentTool(sourceTools.read_document),
+  query: toDocumentTool(sourceTools.query),
   query_table: toDocumentTool(documentTools.query_table),
   search_records: toDocumentTool(sourceTools.search_records),
   list_changes: toDocumentTool(sourceTools.list_changes),

@@ -184,8 +184,11 @@ export async function addFolder(
       ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
       ...alsoExclude,
     ];
-  if ((known ?? moved ?? entry.include) === undefined) {
-    const { findInclusions } = await import('../../apps/documents/records/find-inclusions.ts');
+  // Alone, this consent extends what the folder shares.
+  const addsQueries = options.include?.join() === 'queries';
+  if (addsQueries) entry.include = [...new Set([parts[chosen]?.include ?? [], 'queries'].flat())];
+  if ((known ?? moved) === undefined && (entry.include === undefined || addsQueries)) {
+    const { findInclusions } = await import('../../apps/sources/folder/find-inclusions.ts');
     const found = findInclusions(folder, entry.exclude);
     if (found.length > 0) entry.include = found;
   }

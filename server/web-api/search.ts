@@ -1,4 +1,5 @@
 /** Federated document search for the web UI and the Python package. */
+
 import type { Response } from 'express';
 import * as z from 'zod';
 import {
@@ -15,13 +16,14 @@ import {
   readSchema,
   relevantScoreMin,
   type SearchResult,
-  searchDocuments,
 } from '../../apps/documents/client/index.ts';
+import { searchSources } from '../../apps/sources/client/index.ts';
 import type { PageViewer } from './person.ts';
 
 export const searchSchema = z.object({
   text: z.string(),
   limit: z.number().optional(),
+  on: z.string().optional(),
   all: z.boolean().optional(),
   owners: z.array(z.string()).optional(),
   path: z.string().optional(),
@@ -40,7 +42,7 @@ export const originalSchema = readSchema.pick({ file: true }).extend({ owner });
 export type ShownSearch = Awaited<ReturnType<typeof searchAs>>;
 
 export async function searchAs({ person }: PageViewer, { text, ...init }: z.infer<typeof searchSchema>) {
-  return showSearch(await searchDocuments(await person!.agent(), text, init));
+  return showSearch(await searchSources(await person!.agent(), text, init));
 }
 
 /** Adds the texts that the web UI and `ampmesh search` show. */

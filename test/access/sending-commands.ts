@@ -24,7 +24,7 @@ export const otherCommands: Readonly<Record<string, readonly string[]>> = {
   'sends no file':
     `access agents approvals backup bench certificate compact completion config conformance correct decisions
     discover doctor down events forget gaps graph group init invite jobs link log logs mail mesh models node notes peers
-    people purge quotas rate read remove restore search sim space status token tools traces uninstall whoami why`.split(
+    people purge query quotas rate read remove restore search sim space status token tools traces uninstall whoami why`.split(
       /\s+/,
     ),
 };

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { readFile } from '../../apps/documents/host/extract/read-file.ts';
-import { createClassifier } from '../../apps/documents/records/classify-file.ts';
+import { createClassifier } from '../../apps/sources/folder/classify-file.ts';
 import { checkConsent } from '../../cli/mcp/install-consent.ts';
 import { createMemoryStore } from '../../client/index.ts';
 import { hookInputSchema, listEditedPaths } from '../../server/assistants/adapters/adapter.ts';

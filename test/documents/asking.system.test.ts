@@ -6,11 +6,11 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { notFound } from '../../apps/documents/client/index.ts';
 import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
-import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { createPassageExpert } from '../../apps/launch/folder/passage-expert.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
+import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { readAttachFlag } from '../../cli/attach.ts';
 import {
   type Agent,

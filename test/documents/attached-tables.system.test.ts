@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { composeAnswer } from '../../apps/jobs/answer/index.ts';
 import { ask } from '../../apps/jobs/ask/index.ts';
 import { type ModelRequest, serveModel } from '../../apps/llm/agent/index.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
 import { type Agent, requestTask } from '../../client/index.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { startOwner, untilRankedFirst, writeFiles } from './owners.ts';

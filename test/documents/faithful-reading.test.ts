@@ -1,10 +1,10 @@
 /** Values, columns and visible text survive in every format. */
 import { CFB, utils, write } from '@e965/xlsx';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { extractDocument, readerStamp } from '../../apps/documents/host/extract/extract-document.ts';
 import { checkConverters } from '../../apps/documents/host/extract/run-tool.ts';
 import { readAttachment } from '../../apps/llm/agent/documents/read-attachment.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import {
   agreementLines,

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { type BookType, CFB, utils, write } from '@e965/xlsx';
 import { expect, onTestFinished, test } from 'vitest';
 import { toEvidence } from '../../apps/documents/client/index.ts';
-import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { FolderIndex } from '../../apps/documents/host/folder-index.ts';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { PassageIndex } from '../../apps/documents/host/passage-index.ts';
+import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { writeZip } from './sample-files.ts';
 

@@ -5,8 +5,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { eraseRemoved, makeErasing } from '../../apps/documents/host/erase-text.ts';
 import { PassageIndex } from '../../apps/documents/host/passage-index.ts';
-import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { startOwner, writeFiles } from './owners.ts';
 

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findOwners } from '../../apps/documents/client/index.ts';
-import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
+import { type Knowledge, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
 import { type Agent, createMemoryStore } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 

@@ -6,7 +6,7 @@ import iconv from 'iconv-lite';
 import { afterAll, expect, test, vi } from 'vitest';
 import { sheetLibrary } from '../../apps/documents/files/spreadsheet.ts';
 import { readFile } from '../../apps/documents/host/extract/read-file.ts';
-import { queryFile } from '../../apps/documents/host/tables/query-file.ts';
+import { queryFile } from '../../apps/sources/sql/query-file.ts';
 import { isLong } from '../tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-tables-'));

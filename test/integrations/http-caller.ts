@@ -13,6 +13,7 @@ const toolArguments: Record<McpToolName, object> = {
   list_documents: {},
   read_document: { file: 'lease.md' },
   search_records: { identifiers: ['ord-7731'] },
+  query: {},
   list_changes: { since: '30m' },
   query_table: { file: 'invoices.csv', sql: 'FROM t' },
   search_memory: { query: 'tea' },

@@ -3,7 +3,8 @@ import { hash } from 'node:crypto';
 import { appendFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { readDocument, sourceTools } from '../../apps/documents/client/index.ts';
+import { readDocument } from '../../apps/documents/client/index.ts';
+import { sourceTools } from '../../apps/sources/client/index.ts';
 import {
   continueConversation,
   defineAgent,

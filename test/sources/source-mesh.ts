@@ -1,16 +1,17 @@
 /** Sources of every kind on two real nodes. What a test starts ends with it. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { onTestFinished } from 'vitest';
-import { askSource, listSources } from '../../apps/documents/client/index.ts';
-import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { createSourceKind } from '../../apps/launch/folder/source-kind.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
+import { askSource, listSources } from '../../apps/sources/client/index.ts';
+import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import {
   type Agent,
   type AgentDefinition,
@@ -29,6 +30,7 @@ import {
   startAgents,
 } from '../../client/index.ts';
 import { hasWhole, type SourceRequest } from '../../protocol/sources/index.ts';
+import { openIntegrations } from '../../server/integrations.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
@@ -36,7 +38,7 @@ export const time = (second: number) => new Date(Date.UTC(2026, 2, 9, 8, 0, seco
 
 export type SourceMesh = Awaited<ReturnType<typeof startSourceMesh>>;
 
-export async function startSourceMesh(mesh = nodesInProcess()) {
+export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations })) {
   const endings: (() => unknown)[] = [];
   onTestFinished(async () => {
     for (const end of endings.reverse()) await end();
@@ -88,14 +90,20 @@ export async function startSourceMesh(mesh = nodesInProcess()) {
   function share(name: string, files: Record<string, string | Buffer>, more: Partial<Knowledge> = {}) {
     const folder = writeFiles(folderOf(name), files);
     return host(
-      createShareKind(name, { folder, share: 'passages', include: ['logs', 'databases'], ...more }),
+      createShareKind(name, {
+        folder,
+        share: 'passages',
+        include: ['logs', 'databases', 'queries'],
+        ...more,
+      }),
     );
   }
 
-  async function run(definition: AgentDefinition): Promise<void> {
+  async function run(definition: AgentDefinition) {
     const [started] = await startAgents([definition], { nodes: [addresses[1]!] });
     endings.push(() => started!.stop());
     await until(async () => (await asker.listAgents([started!.did]))[0]?.capabilities[0] !== undefined);
+    return started!.agent;
   }
 
   /** By default, the LLM passes on every note, and writes nothing of its own. */
@@ -127,10 +135,10 @@ export async function startSourceMesh(mesh = nodesInProcess()) {
 
   const toLog = (facts: readonly string[]) => facts.map((fact, at) => `${time(at)} INFO ${fact}\n`).join('');
   const command = (name: string, words: string[], timeoutMs = 15_000) =>
-    host(createSourceKind(name, { words, cwd: mesh.folder, timeoutMs, rule: {} }));
+    host(createSourceKind(name, { words, cwd: mesh.folder, timeoutMs, rule: {}, allowsQueries: true }));
 
   /** Each starts one source that holds these facts. */
-  const kinds: Record<string, (facts: readonly string[]) => Promise<unknown>> = {
+  const kinds: Record<string, (facts: readonly string[]) => Promise<Agent | undefined>> = {
     documents: (facts) => share('documents', Object.fromEntries(facts.map((fact, at) => [`${at}.md`, fact]))),
     log: (facts) => share('log', { 'app.log': toLog(facts) }),
     gzip: (facts) => share('gzip', { 'app.log.2.gz': gzipSync(toLog(facts)) }),
@@ -159,19 +167,31 @@ export async function startSourceMesh(mesh = nodesInProcess()) {
             stdio: 'pipe',
           });
       }
-      return share('git', {}, { include: ['history'] });
+      return share('git', {}, { include: ['history', 'queries'] });
     },
     command: (facts) => command('command', ['echo', facts.join('\n')]),
     code(facts) {
       const lookup = (identifier: string) => facts.filter((fact) => hasWhole(fact, identifier));
       return run(defineAgent({ name: 'code', skills: [defineSource({ name: 'code', lookup })] }));
     },
-    graph: (facts) =>
-      Promise.all(
+    codeTable(facts) {
+      const tables = {
+        facts: { columns: { text: 'text' }, rows: () => facts.map((text) => ({ text })) },
+      } as const;
+      return run(defineAgent({ name: 'codeTable', skills: [defineSource({ name: 'codeTable', tables })] }));
+    },
+    codeLog(facts) {
+      const log = () => [toLog(facts)];
+      return run(defineAgent({ name: 'codeLog', skills: [defineSource({ name: 'codeLog', log })] }));
+    },
+    async graph(facts) {
+      await Promise.all(
         facts.map((text, at) =>
           openMemory(asker, 'commons').claim({ id: `fact-${at}`, type: 'hypothesis', text }),
         ),
-      ),
+      );
+      return undefined;
+    },
   };
 
   async function ask(query: string, more: Partial<AskInit> = {}, from = asker) {

@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { findOwners } from '../../apps/documents/client/index.ts';
-import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
+import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { connectAgent, createAgentKey, type ModelAgentInit, serveModel } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';

@@ -314,8 +314,11 @@ export function toBriefed(passage: Passage): Evidence {
 }
 
 /** Names a source for an LLM: its owner, place, title, headings and date. */
-export function labelOf({ by, place, context }: Evidence): string {
-  return place === undefined ? by : `${by}: ${place}${context ? ` (${context})` : ''}`;
+export function labelOf({ by, place, context, sourceQuery }: Evidence): string {
+  // An LLM knows the query that it has sent.
+  return place === undefined || sourceQuery !== undefined
+    ? by
+    : `${by}: ${place}${context ? ` (${context})` : ''}`;
 }
 
 /** A source's text, after the first lines of its file if `all` has them nowhere else before it. */

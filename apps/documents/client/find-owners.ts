@@ -21,6 +21,8 @@ export interface Owner {
   readonly hasSummary: boolean;
   /** It also has logs, rows, commits or a command's output. */
   readonly hasRecords?: boolean;
+  /** They name the operations that it answers. */
+  readonly guarantees?: readonly string[] | undefined;
   /** The folder is private, and only its owner knows whether this agent may use it. */
   readonly isRestricted?: boolean;
   /** The audience that a private folder announces. */
@@ -49,6 +51,7 @@ export async function findOwners(
       agent: did,
       similarity: 0,
       hasSummary: record.tags?.includes(noSummaryTag) !== true,
+      guarantees: record.guarantees,
       ...(record.guarantees?.includes(recordsTag) && { hasRecords: true }),
       ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && {
         isRestricted: true,

@@ -5,6 +5,8 @@
  * const { passages } = await searchDocuments(agent, 'When can Acme cancel the contract?');
  * for (const passage of passages) console.log(citePassage(passage), passage.text);
  */
+
+export { toExcerpt } from './answer-source-request.ts';
 export {
   type AttachmentReader,
   type Extracted,
@@ -52,8 +54,10 @@ export {
   documentTools,
   filterShape,
   labelOf,
+  optional,
   toBriefed,
   toEvidence,
+  tool,
   withFilter,
 } from './document-tools.ts';
 export {
@@ -80,7 +84,7 @@ export {
   tableName,
 } from './file-schemas.ts';
 export { findLinks, type LinksResult } from './find-links.ts';
-export { findOwners } from './find-owners.ts';
+export { excludesRequester, findOwners } from './find-owners.ts';
 export { findReferences, type Naming } from './find-references.ts';
 export { passGate, recordAccess } from './gate.ts';
 export { findLaterVersions, isSameFile } from './later-versions.ts';
@@ -126,12 +130,7 @@ export {
   type SearchResult,
   searchDocuments,
 } from './search-documents.ts';
-export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
+export { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence, toWords } from './select-evidence.ts';
-export { askSource, type SourceAnswer } from './sources/ask-source.ts';
-export { citeRecords, groupRecords, narrowToRows } from './sources/cite-records.ts';
-export { listSources, type Source, type SourceAccess } from './sources/list-sources.ts';
-export { rankChanges } from './sources/rank-changes.ts';
-export { sourceTools } from './sources/source-tools.ts';
 export { describeUnreadReferences, withNamings } from './unread-references.ts';
 export { watchAudience } from './watch-audience.ts';

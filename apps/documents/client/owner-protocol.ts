@@ -5,12 +5,21 @@
 
 import * as z from 'zod';
 import type { Agent, Delivered } from '../../../client/connection/index.ts';
-import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
+import {
+  type IncomingCall,
+  makeId,
+  readRequesterIdentity,
+  reasonOf,
+  sendOrReport,
+  waitFor,
+} from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
 import { identifiersMax, sourceReplySchema, sourceRequestSchema } from '../../../protocol/sources/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
+import { answerOperation, type OperationMessage, operationMessageSchema } from './answer-operation.ts';
+import { answerSourceRequest, searchRecords } from './answer-source-request.ts';
 import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
 import { isOwnerOf, judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
 import { findForeignWords, learnWords } from './known-words.ts';
@@ -32,7 +41,6 @@ import {
   referredSchema,
 } from './passage.ts';
 import { filterSchema } from './search-filter.ts';
-import { answerSourceRequest, searchRecords } from './sources/answer-source-request.ts';
 
 const mark = 'amp/1/search';
 const searchSkill = 'amp:search';
@@ -82,6 +90,8 @@ const replySchema = z.object({
   /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
   faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
   records: sourceReplySchema.optional(),
+  /** The JSON of an operation's reply, after the pieces that the call has streamed. */
+  result: z.string().optional(),
   /** For each identifier of a lookup: the number of passages that have it. */
   hitCounts: z.array(z.int().min(0)).max(identifiersMax).optional(),
   links: linkGraphSchema.optional(),
@@ -107,6 +117,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     from: Did,
     name: string,
     content: Readonly<Record<string, unknown>>,
+    call?: IncomingCall,
   ): Promise<Omit<OwnerReply, 'name'>> {
     if (waitingCount > waitingMax) throw new Error('it is busy');
     const request = content[mark];
@@ -140,6 +151,12 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       if (kind === 'list-notes') recordAccess(source, verdict, facts);
       return { ...nothing, ...label, notes };
     }
+    if (kind === 'source') {
+      const record = (action: string, sent: unknown) =>
+        recordAccess(source, verdict, { ...facts, action }, sent);
+      const answer = await answerOperation(source, operationMessageSchema.parse(request), call ?? {}, record);
+      return { ...nothing, ...label, ...answer };
+    }
     const asked = requestSchema.parse(request);
     const answer = await answerRequest(source, asked).catch((error: unknown) => {
       // The reason may name the file's headings or columns.
@@ -154,9 +171,14 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     return { ...answer, ...label };
   }
 
-  async function respond(from: Did, name: string, request: Readonly<Record<string, unknown>>) {
+  async function respond(
+    from: Did,
+    name: string,
+    request: Readonly<Record<string, unknown>>,
+    call?: IncomingCall,
+  ) {
     waitingCount += 1;
-    const found = await reply(from, name, request).catch((error: unknown) => ({
+    const found = await reply(from, name, request, call).catch((error: unknown) => ({
       passages: [],
       score: 0,
       problem: reasonOf(error).slice(0, 1_000),
@@ -167,8 +189,8 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     return { [mark]: { name: agent.name, ...found } };
   }
 
-  const stopCalls = agent.calls.serve(searchSkill, ({ from, name, value }) =>
-    respond(from, name, Object(value)),
+  const stopCalls = agent.calls.serve(searchSkill, (call) =>
+    respond(call.from, call.name, Object(call.value), call),
   );
   const stopMail = agent.on('message', async (message) => {
     const { type, to, from, name = from, id: parent } = message;
@@ -237,14 +259,20 @@ export interface AskOwnerInit {
   readonly signal?: AbortSignal | undefined;
   /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
   readonly delegation?: Delegation | undefined;
+  /** Gets the pieces of a long result. */
+  readonly onPiece?: (piece: unknown) => void;
 }
 
 /** Returns the owner's reply, or the reason why there is none. Every request to an owner goes through here. */
 export async function askOwner(
   agent: Agent,
   owner: Did,
-  request: OwnerRequest | z.infer<typeof admitSchema> | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
-  { timeoutMs, signal, delegation }: AskOwnerInit,
+  request:
+    | OwnerRequest
+    | OperationMessage
+    | z.infer<typeof admitSchema>
+    | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
+  { timeoutMs, signal, delegation, onPiece }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
@@ -261,7 +289,7 @@ export async function askOwner(
     askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
   const answer = await agent.calls
     .call(
-      { skill: searchSkill, value, timeoutMs, signal, isIdempotent },
+      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, onItem: onPiece },
       { replicas: () => [{ did: owner }], byMail, waits: true },
     )
     .then(

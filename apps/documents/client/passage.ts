@@ -4,7 +4,12 @@ import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { AudienceRule, Decision, Identity } from '../../../protocol/privacy/index.ts';
-import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
+import type {
+  OperationReply,
+  OperationRequest,
+  SourceReply,
+  SourceRequest,
+} from '../../../protocol/sources/index.ts';
 import type { FileSource } from './file-schemas.ts';
 import type { LinkGraph } from './link-graph.ts';
 import {
@@ -143,6 +148,8 @@ export interface DocumentSource {
   lookUp?(identifier: string): readonly Excerpt[];
   /** Answers from logs, rows and commits, which are read in place. Its reply has no credentials. */
   readonly records?: ((request: SourceRequest, scope?: RecordScope) => Promise<SourceReply>) | undefined;
+  /** Answers queries and the other announced operations. Its reply has no credentials. */
+  operate?(request: OperationRequest, signal?: AbortSignal): Promise<OperationReply>;
   /** Changes whenever a document is added, edited or deleted. */
   version(): string;
   /** What a hit in a log that is read in place says about its file. */

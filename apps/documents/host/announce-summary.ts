@@ -10,7 +10,7 @@ import {
   noSummaryTag,
 } from '../../../protocol/own-marks.ts';
 import { epochTag, privacyGuarantee, toAudienceTags } from '../../../protocol/privacy/index.ts';
-import { recordsTag } from '../../../protocol/sources/index.ts';
+import { operationTags, recordsTag } from '../../../protocol/sources/index.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { sampleSize, summarise } from './summarise.ts';
 
@@ -75,7 +75,7 @@ export function describeOwner(
   return {
     ...documentsCapability,
     tags: [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy],
-    guarantees: [privacyGuarantee, ...(hasRecords ? [recordsTag] : [])],
+    guarantees: [privacyGuarantee, ...(hasRecords ? [recordsTag] : []), ...operationTags],
     // The answer cache drops an agent's answers when its version changes.
     version: { name: version, trafficShare: 1 },
   };

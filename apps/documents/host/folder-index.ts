@@ -15,7 +15,6 @@ import {
   tooLargeReason,
   type UnreadFile,
 } from '../client/index.ts';
-import type { FolderRecords } from '../records/folder-records.ts';
 import { isMaskingCurrent, needsMasking, recordMasking } from './check-masking.ts';
 import { describeWithheld } from './describe-withheld.ts';
 import { extractDocument, readerStamp } from './extract/extract-document.ts';
@@ -33,6 +32,13 @@ export interface PassageEmbedder {
   embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;
   /** The same for a long backlog: it uses idle cores, and lets queries go first. */
   embedInBackground(texts: readonly string[]): Promise<readonly Float32Array[]>;
+}
+
+export interface InPlaceFiles {
+  /** Returns the files that the index should read. */
+  divide(listing: Listing): readonly ListedFile[];
+  listNames(): readonly string[];
+  isInPlace(path: string): boolean;
 }
 
 export interface FolderIndexInit {
@@ -54,7 +60,7 @@ export interface FolderIndexInit {
   /** The share's entry in the machine's registry of protected files. */
   readonly agentFolder?: string;
   /** Takes the logs and databases, which are read in place. */
-  readonly records?: FolderRecords | undefined;
+  readonly records?: InPlaceFiles | undefined;
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
   readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
@@ -185,7 +191,7 @@ export class FolderIndex {
     const { folders, unread, withheld } = listing;
     const { records } = this.#init;
     const recordsBefore = records?.listNames().join('\n');
-    const files = records?.divide(listing.files) ?? listing.files;
+    const files = records?.divide(listing) ?? listing.files;
     const hasSameRecords = recordsBefore === records?.listNames().join('\n');
     // A change of the registry shows in the folder of all agents.
     const isWatched = this.#watch([

@@ -3,6 +3,7 @@
  * that follow rules. `apps/jobs/ask/` wraps the requester, and `apps/llm/agent/team/` has the members that call an LLM.
  */
 export type { JobOffer } from '../../../protocol/job/offer.ts';
+export { graphName } from '../../sources/client/graph-source.ts';
 export { createDraftWriter, type DraftAddress, mailDraft } from './draft-writer.ts';
 export type { OpenWork, VolunteerInit } from './experts/attention.ts';
 export type { Expert, ExpertInit, Situation } from './experts/expert-types.ts';
@@ -34,7 +35,6 @@ export {
 } from './pooling/match-clue.ts';
 export { poolAmong } from './pooling/pool-facts.ts';
 export { followSources } from './pooling/sources/follow-sources.ts';
-export { graphName } from './pooling/sources/graph-source.ts';
 export { openSources } from './pooling/sources/open-sources.ts';
 export {
   type AskInit,

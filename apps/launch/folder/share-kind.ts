@@ -1,8 +1,8 @@
 /** An agent without an LLM that serves the passages of one folder, as `ampmesh share` starts it. */
 
-import { type Knowledge, serveFolder } from '../../documents/host/serve-folder.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import { runExpert } from '../../jobs/job/index.ts';
+import { type Knowledge, serveFolder } from '../../sources/folder/serve-folder.ts';
 import { createPassageExpert } from './passage-expert.ts';
 
 export function createShareKind(name: string, knowledge: Knowledge): AgentKind {

@@ -1,12 +1,14 @@
 /** An agent without an LLM that serves the output of one read-only command, or of one tool of an MCP server. */
+
 import { makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
-import { checkTemplate } from '../../documents/records/command/command-template.ts';
-import { createCommandRunner, type RunWords } from '../../documents/records/command/run-command.ts';
-import { serveCommand } from '../../documents/records/command/serve-command.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import type { AgentTool } from '../../llm/agent/index.ts';
+import { openCommandShare } from '../../sources/kinds/command/command-share.ts';
+import { checkTemplate } from '../../sources/kinds/command/command-template.ts';
+import { createCommandRunner, type RunWords } from '../../sources/kinds/command/run-command.ts';
+import { serveShare } from '../../sources/serve/serve-share.ts';
 
 export interface SourceKindInit {
   /** A program and its arguments. With `tools`, a tool's name and its arguments as `NAME=VALUE`. */
@@ -15,12 +17,14 @@ export interface SourceKindInit {
   readonly cwd: string;
   readonly timeoutMs: number;
   readonly unmask?: readonly string[] | undefined;
+  readonly allowsQueries?: boolean | undefined;
+  readonly daily?: number | undefined;
   readonly rule: AudienceRule;
 }
 
 /** @throws AmpError AMP-1502 for an unsafe placeholder or an unknown tool */
 export function createSourceKind(name: string, init: SourceKindInit): AgentKind & { readonly run: RunWords } {
-  const { words, tools, timeoutMs, unmask } = init;
+  const { words, tools } = init;
   checkTemplate(words);
   const run = tools === undefined ? createCommandRunner(init.cwd) : createToolRunner(words, tools);
   return {
@@ -28,7 +32,13 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
     run,
     capabilities: [],
     fatalCodes: ['AMP-1212'],
-    serve: (seat) => serveCommand(seat, { words, run, timeoutMs, unmask }, init.rule),
+    serve(seat) {
+      const share = openCommandShare({ ...init, run }, seat.store, (problem) => {
+        seat.onHealth?.({ notice: problem });
+        if (problem !== undefined) seat.note(problem);
+      });
+      return serveShare(seat, share, init.rule, init.daily);
+    },
   };
 }
 

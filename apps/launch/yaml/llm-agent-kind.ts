@@ -10,9 +10,7 @@ import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import { openScratchTools } from '../../build/sandbox/index.ts';
 import { createBuilder, joinBuilds } from '../../build/team/index.ts';
 import { announceRecords } from '../../documents/host/announce-summary.ts';
-import { attachmentReader } from '../../documents/host/attachment-reader.ts';
 import { checkConverters } from '../../documents/host/extract/run-tool.ts';
-import { checkFolder, serveFolder } from '../../documents/host/serve-folder.ts';
 import { lastFileOf, pauseFileOf } from '../../host/agent-home.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import {
@@ -34,6 +32,8 @@ import { findTrouble } from '../../llm/providers/open-model.ts';
 import { openFileTools } from '../../llm/tools/file-tools.ts';
 import { createMeshTools } from '../../llm/tools/mesh-operations.ts';
 import { runInSandbox } from '../../llm/tools/sandbox.ts';
+import { attachmentReader } from '../../sources/attachment-reader.ts';
+import { checkFolder, serveFolder } from '../../sources/folder/serve-folder.ts';
 import { editWithLlm, joinRepositorySearches } from '../../swarm/host/index.ts';
 import { openWorkspace } from './open-builder.ts';
 

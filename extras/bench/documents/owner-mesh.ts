@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { serveFolder } from '../../../apps/documents/host/serve-folder.ts';
+import { serveFolder } from '../../../apps/sources/folder/serve-folder.ts';
 import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../../client/index.ts';
 import { sentenceModels } from '../../../node/adapters/embedders/index.ts';
 import { findModelFiles } from '../../../node/adapters/embedders/model-files.ts';

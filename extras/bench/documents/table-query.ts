@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { queryFile } from '../../../apps/documents/host/tables/query-file.ts';
+import { queryFile } from '../../../apps/sources/sql/query-file.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, round } from '../report.ts';
 
 /** The query's process ends itself at 1 GB, so a result also shows that it stayed below that. */

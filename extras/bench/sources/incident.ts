@@ -1,5 +1,5 @@
 /** A public incident, divided among its owners as a team would have it. */
-import type { Snapshot } from '../../../apps/documents/records/collectors/compare-snapshots.ts';
+import type { Snapshot } from '../../../apps/sources/scan/collectors/compare-snapshots.ts';
 
 export interface OwnerData {
   readonly name: string;

@@ -2,11 +2,11 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rankChanges } from '../../../apps/documents/client/index.ts';
-import { compareSnapshots } from '../../../apps/documents/records/collectors/compare-snapshots.ts';
-import { releaseRecords } from '../../../apps/documents/records/release-records.ts';
-import type { Input } from '../../../apps/documents/records/scan.ts';
-import { scanInputs } from '../../../apps/documents/records/scan-inputs.ts';
+import { rankChanges } from '../../../apps/sources/client/index.ts';
+import type { Input } from '../../../apps/sources/kinds/index.ts';
+import { compareSnapshots } from '../../../apps/sources/scan/collectors/compare-snapshots.ts';
+import { scanInputs } from '../../../apps/sources/scan/scan-inputs.ts';
+import { releaseRecords } from '../../../apps/sources/serve/release-records.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { toTemplate } from '../../../protocol/sources/index.ts';
 import { type BenchReport, describeMachine } from '../report.ts';

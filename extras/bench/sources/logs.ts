@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { listFolder } from '../../../apps/documents/host/list-folder.ts';
-import { openFolderRecords } from '../../../apps/documents/records/folder-records.ts';
+import { openFolderRecords } from '../../../apps/sources/folder/folder-records.ts';
 import type { TimeWindow } from '../../../protocol/sources/index.ts';
 import {
   atLeast,
@@ -46,7 +46,7 @@ export async function runLogsBench({
     const writeBlock = (first: number) =>
       Array.from({ length: blockLines }, (_, at) => writeLine(first + at)).join('');
     for (let first = 0; first < lineCount; first += blockLines) appendFileSync(path, writeBlock(first));
-    records.divide(listFolder(folder).files);
+    records.divide(listFolder(folder));
 
     const wanted = Array.from({ length: identifierCount }, (_, at) =>
       Math.floor(lineCount * (0.5 + at / 400)),

@@ -14,9 +14,10 @@ import { isBidLabel, isHolderLabel } from '../../../protocol/job/standing-bid.ts
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import { assistantTag } from '../../../protocol/own-marks.ts';
+import { assistantTag, documentsCapability } from '../../../protocol/own-marks.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 import { bidFactsSchema } from '../../../protocol/selection/index.ts';
+import { sourceSkill } from '../../../protocol/sources/index.ts';
 import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
@@ -197,6 +198,7 @@ export function listAgents(
     (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
   const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
+  const isGuest = viewer !== undefined && local.get(viewer)?.link?.access?.limits !== undefined;
   const unconnectedMs = planTravelMs(roundTrips);
   return known.map(({ agent, node, name, at, expiresAt }) => {
     const roundTripMs = roundTrips?.get(node as NodeId);
@@ -210,6 +212,10 @@ export function listAgents(
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     const instance = core.instances.find(agent);
+    const isSource = offered.some(
+      ({ text }) => text === documentsCapability.text || text === sourceSkill.description,
+    );
+    const machine = isSource && !isGuest ? core.nameOfNode(node as NodeId) : undefined;
     return {
       did: agent,
       name,
@@ -219,6 +225,7 @@ export function listAgents(
         skills: offered.flatMap(skillOf),
       }),
       node,
+      ...(machine !== undefined && { machine }),
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
       capabilities: offered.map(({ text }) => text),

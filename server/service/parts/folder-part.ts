@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
-import { inclusions } from '../../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
+import { inclusions } from '../../../apps/sources/folder/inclusions.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
@@ -59,5 +59,6 @@ export const folderPart: PartKind<FolderSettings> = {
   cleanUp(name) {
     const folder = folderOfAgent(`${name}-0`);
     for (const file of globSync('documents-*.db*', { cwd: folder })) rmSync(join(folder, file));
+    rmSync(join(folder, 'query-cache'), { recursive: true, force: true });
   },
 };

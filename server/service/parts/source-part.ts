@@ -1,7 +1,9 @@
 /** A read-only command, or one tool of an MCP server, as a source. */
+
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
-import { checkTemplate } from '../../../apps/documents/records/command/command-template.ts';
+import { checkTemplate } from '../../../apps/sources/kinds/command/command-template.ts';
+import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 import { folderNameInMesh } from './folder-part.ts';
@@ -17,6 +19,8 @@ const schema = z
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
     unmask: z.array(z.string().min(1)).optional(),
+    daily: partRuleFields.daily,
+    include: z.array(z.literal('queries')).optional(),
     hosted: z.boolean().optional(),
   })
   .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
@@ -40,6 +44,8 @@ export async function openSourceKind(name: string, settings: SourceSettings, war
       cwd,
       timeoutMs: sourceTimeoutMs(settings),
       unmask: settings.unmask,
+      allowsQueries: settings.include?.includes('queries'),
+      daily: settings.daily,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },
     });
     return { ...kind, close };

@@ -21,6 +21,7 @@ import {
   Unreadable,
 } from './extracted.ts';
 import { linesOf } from './flow.ts';
+import { isMail } from './is-plain-text.ts';
 import { maskContent } from './mask-content.ts';
 import { Package } from './office/package.ts';
 import { readDoc } from './office/read-doc.ts';
@@ -185,12 +186,7 @@ export async function readContent(
     throw new Unreadable('is damaged: its content does not match its name');
   if (extension === 'mbox' || (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head)))
     return (await import('./read-mail.ts')).readMbox(bytes);
-  // Mail servers store messages without an extension, and Word saves web pages in the same format.
-  const isMail =
-    /^[\w-]+: /.test(head) &&
-    /^(MIME-Version|Received|Return-Path): /im.test(head) &&
-    !/^(md|ya?ml)$/.test(extension);
-  if (/^(eml|mht(ml)?)$/.test(extension) || isMail)
+  if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head))
     return (await import('./read-mail.ts')).readEml(bytes, reading);
   const text = decodeText(bytes)?.text;
   if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head)))

@@ -4,12 +4,21 @@ import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { countOf } from '../../../../protocol/count-of.ts';
-import { credentialMask } from '../../../host/release/credentials.ts';
-import { tableName } from '../../client/file-schemas.ts';
+import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
+import { type QueryRequest, tableName } from '../../client/file-schemas.ts';
 import { createConverter } from './convert-column.ts';
 import { openMaskedTable } from './open-masked-table.ts';
 import { type OpenTable, openTable } from './open-table.ts';
-import type { TableQuery } from './query-file.ts';
+
+export interface TableQuery extends QueryRequest {
+  readonly path: string;
+  /** For an attachment. `path` then gives only its type. */
+  readonly content?: Uint8Array;
+  /** If set, credentials are masked before the table is loaded. */
+  readonly mask?: MaskInit | undefined;
+  /** An empty folder, which is removed afterwards. */
+  readonly scratch: string;
+}
 
 export interface LoadedTable {
   /** A description of the table for the author of a query. */
@@ -18,7 +27,7 @@ export interface LoadedTable {
   readonly notices: string[];
 }
 
-const fileBytesMax = 256 * 2 ** 20;
+export const tableBytesMax = 256 * 2 ** 20;
 const noticesMax = 16;
 
 const quote = (text: string, mark = "'") => `${mark}${text.replaceAll(mark, mark + mark)}${mark}`;
@@ -27,11 +36,12 @@ const toField = (cell: string) => (/[",\r\n]/.test(cell) ? quote(cell, '"') : ce
 /** @throws Error with the reason */
 export async function loadTable(
   db: DuckDBConnection,
-  { path, scratch, sheet, sql, mask }: TableQuery,
+  { path, content, scratch, sheet, sql, mask }: TableQuery,
 ): Promise<LoadedTable> {
   if (!tableName.test(path)) throw new Error('it is not a CSV file or a spreadsheet');
-  if (statSync(path).size > fileBytesMax) throw new Error(`it is larger than ${fileBytesMax / 2 ** 20} MiB`);
-  const bytes = readFileSync(path);
+  if ((content?.length ?? statSync(path).size) > tableBytesMax)
+    throw new Error(`it is larger than ${tableBytesMax / 2 ** 20} MiB`);
+  const bytes = content === undefined ? readFileSync(path) : Buffer.from(content);
   const table = mask ? await openMaskedTable(path, bytes, sheet, mask) : openTable(path, bytes, sheet);
   const maskedColumns = new Set<number>();
   const names = nameColumns(table);
@@ -135,7 +145,7 @@ async function describeRepeats(
 }
 
 /** SQL's names ignore case. Columns without a name are numbered as in earlier releases. */
-function nameColumns({ columns, isSheet, hasHeader }: OpenTable): readonly string[] {
+export function nameColumns({ columns, isSheet, hasHeader }: OpenTable): readonly string[] {
   const taken = new Set<string>();
   return columns.map(({ column, at }) => {
     const base =

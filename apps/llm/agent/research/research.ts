@@ -16,10 +16,10 @@ import {
   findLaterVersions,
   labelOf,
   notFound,
-  sourceTools,
   tableName,
 } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
+import { sourceTools } from '../../../sources/client/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { canQuery } from '../documents/attached-files.ts';
 import { countTokens } from '../prompt.ts';
@@ -126,7 +126,7 @@ async function readFreeTokens(member: Member): Promise<number> {
 }
 
 const recordRule =
-  'Some sources have logs, rows and commits. Follow identifiers with search_records, and give it the times that the request names. For an incident, call list_changes. Something always changes, so name a cause only if the records connect it with the symptom.';
+  'Some sources have logs, rows and commits. The numbered records are samples: count, rank and compare only with query. Follow identifiers with search_records, and give it the times that the request names. For an incident, call list_changes. Something always changes, so name a cause only if the records connect it with the symptom.';
 const largeWindowTokens = 100_000;
 /** For capable LLMs. With these, the tools and rules also reach the 1,024 tokens from which providers cache a prefix. */
 const furtherRules = [
@@ -259,6 +259,7 @@ function describeActivity(
     read_document: `is reading ${page ? `page ${page} of ` : ''}${file}`,
     search_records: 'is searching logs and other records',
     list_changes: 'is asking the sources what has changed',
+    query: 'is querying the sources',
     query_table: `is querying ${file}`,
     ask_each: `is asking of each file in ${where}: ${question}`,
   };

@@ -12,6 +12,7 @@ import { describeChecked, readableText } from '../../../jobs/answer/index.ts';
 import type { Action } from '../../../jobs/job/index.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
+import { describeFirstCatalogue } from '../research/first-catalogue.ts';
 import { isSameSource } from '../research/notebook.ts';
 import {
   canResearch,
@@ -237,6 +238,7 @@ async function describeResearchTask(
     `${describeOccasion(member)}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
     ...(await describeBackground(member, hasHistory)),
     ...(await describeAttachments(member)),
+    ...(await describeFirstCatalogue(member)),
     ...describeEvidence(sources, true),
     ...(searchNotes.length === 0
       ? []

@@ -8,11 +8,11 @@ import {
   rareHitsMax,
   type SourceRecord,
 } from '../../../../../protocol/sources/index.ts';
-import { groupRecords, rankChanges, type SourceAnswer } from '../../../../documents/client/index.ts';
+import { graphName } from '../../../../sources/client/graph-source.ts';
+import { groupRecords, rankChanges, type SourceAnswer } from '../../../../sources/client/index.ts';
 import { scoreMin } from '../follow-clues.ts';
 import { listTerms, readNote, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords } from './find.ts';
-import { graphName } from './graph-source.ts';
 import { listClues, shapeOf } from './list-clues.ts';
 import type { JobSources } from './open-sources.ts';
 

@@ -3,7 +3,7 @@
  * records have something else in its place.
  */
 import { indexOfWhole, type SourceRecord } from '../../../../../protocol/sources/index.ts';
-import type { SourceAnswer } from '../../../../documents/client/index.ts';
+import type { SourceAnswer } from '../../../../sources/client/index.ts';
 import type { JobSources } from './open-sources.ts';
 
 /** The wording before a value is at least this many times as frequent as the value. */

@@ -6,7 +6,8 @@ import {
   type SourceRecord,
   toTemplate,
 } from '../../../../../protocol/sources/index.ts';
-import { citeRecords, type SourceAnswer, tableName } from '../../../../documents/client/index.ts';
+import { tableName } from '../../../../documents/client/index.ts';
+import { citeRecords, type SourceAnswer } from '../../../../sources/client/index.ts';
 import { listTerms, scoreNote, type Terms } from '../match-clue.ts';
 import { type Clue, focusOn, listClues, listWords, noteCharsMax } from './list-clues.ts';
 

@@ -6,16 +6,16 @@ import { oneLine } from '../../../../../protocol/fence.ts';
 import type { Checked } from '../../../../../protocol/job/brief.ts';
 import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
 import type { SourceRequest, TimeWindow } from '../../../../../protocol/sources/index.ts';
+import type { SearchResult } from '../../../../documents/client/index.ts';
+import { openAnnouncementSource } from '../../../../sources/client/announcement-source.ts';
+import { openGraphSource } from '../../../../sources/client/graph-source.ts';
 import {
   askSource,
   listSources,
-  type SearchResult,
   type Source,
   type SourceAccess,
   type SourceAnswer,
-} from '../../../../documents/client/index.ts';
-import { openAnnouncementSource } from './announcement-source.ts';
-import { openGraphSource } from './graph-source.ts';
+} from '../../../../sources/client/index.ts';
 
 export type JobSources = Awaited<ReturnType<typeof openSources>>;
 

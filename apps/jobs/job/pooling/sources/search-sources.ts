@@ -5,12 +5,8 @@
 
 import type { PooledFact } from '../../../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, rareHitsMax, toTemplate } from '../../../../../protocol/sources/index.ts';
-import {
-  groupRecords,
-  narrowToRows,
-  type SourceAnswer,
-  toBriefed,
-} from '../../../../documents/client/index.ts';
+import { toBriefed } from '../../../../documents/client/index.ts';
+import { groupRecords, narrowToRows, type SourceAnswer } from '../../../../sources/client/index.ts';
 import { listTerms, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords, isSameFile } from './find.ts';
 import { findValues } from './find-values.ts';

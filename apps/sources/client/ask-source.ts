@@ -1,0 +1,131 @@
+/** One request to one source, of whatever kind. */
+import type { Agent } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import {
+  type Coverage,
+  hasWhole,
+  isSourceRequest,
+  type OperationRequest,
+  type SourceRecord,
+  type SourceReply,
+  type SourceRequest,
+  sourceReplySchema,
+} from '../../../protocol/sources/index.ts';
+import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
+import { listPassages } from '../../documents/client/follow-links.ts';
+import { findForeignWords, learnWords } from '../../documents/client/known-words.ts';
+import {
+  type AskOwnerInit,
+  answerRequest,
+  askOwner,
+  type OwnerReply,
+} from '../../documents/client/owner-protocol.ts';
+import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
+import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
+
+export interface SourceAnswer {
+  readonly name: string;
+  /** The DID of a folder's or a command's owner. */
+  readonly owner?: string | undefined;
+  /** Set if the answer makes a job private. */
+  readonly privateOwner?: PrivateOwner | undefined;
+  readonly records: readonly SourceRecord[];
+  /** For a lookup: passages of documents, each with its identifier as `link`, and their number for each identifier. */
+  readonly passages: readonly Passage[];
+  readonly passageCounts: ReadonlyMap<string, number>;
+  readonly notices: readonly string[];
+  readonly coverage?: Coverage | null | undefined;
+}
+
+/** An owner stops reading its records after ten seconds, and names the rest. */
+const timeoutMs = { records: 20_000, documents: 8_000 } as const;
+const passagesWanted = 30;
+
+/** Resolves with `undefined` if the source is not for this requester, or shares only answers. */
+export function askSource(
+  agent: Agent,
+  source: Source,
+  request: SourceRequest,
+  access: SourceAccess,
+): Promise<SourceAnswer | Unanswered | undefined> {
+  return 'skill' in source
+    ? askCode(agent, source, request, access)
+    : askFolder(agent, source, request, access);
+}
+
+async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
+  const { identifiers = [] } = request;
+  const { signal, delegation, own } = access;
+  // An owner of release 0.6.0 ignores `records`, and searches for the text.
+  const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
+  const asked = { text, limit: passagesWanted, records: request };
+  const init = { timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'], signal, delegation };
+  const reply: OwnerReply | string =
+    owner.agent === agent.did
+      ? await answerRequest(own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+      : await askOwner(agent, owner.agent, asked, init);
+
+  if (typeof reply === 'string') {
+    if (await excludesRequester(agent, owner, delegation)) return undefined;
+    const [known] = await agent.listAgents([owner.agent]);
+    return { name: known?.name ?? owner.agent, reason: reply };
+  }
+  if (reply.isRefused || reply.isWithheld) return undefined;
+
+  const passages = listPassages([[owner.agent, reply]]).flatMap((passage) =>
+    identifiers
+      .filter((link) =>
+        reply.hitCounts === undefined ? hasWhole(passage.text, link) : passage.link === link,
+      )
+      .map((link) => ({ ...passage, link })),
+  );
+  const countOf = (identifier: string, at: number) =>
+    reply.hitCounts?.[at] ?? passages.filter(({ link }) => link === identifier).length;
+  const isPrivate = reply.isRestricted ?? owner.isRestricted;
+  return {
+    name: reply.name,
+    owner: owner.agent,
+    privateOwner: isPrivate ? { agent: owner.agent, epoch: reply.epoch ?? 0 } : undefined,
+    records: reply.records?.records ?? [],
+    passages,
+    passageCounts: new Map(identifiers.map((identifier, at) => [identifier, countOf(identifier, at)])),
+    notices: reply.records?.notices ?? [],
+    coverage: reply.records?.coverage,
+  };
+}
+
+async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, access: SourceAccess) {
+  const { name } = source;
+  const reply = await callCodeSource(agent, source, request, { ...access, timeoutMs: timeoutMs.records });
+  if (typeof reply === 'string') return { name, reason: reply };
+  const { records, notices = [], coverage } = reply;
+  return { name, records, notices, coverage, passages: [], passageCounts: new Map() };
+}
+
+/** Returns the reply of one replica, or the reason why there is none. */
+export async function callCodeSource(
+  agent: Agent,
+  { skill, replicas }: CodeSource,
+  request: SourceRequest | OperationRequest,
+  { signal, delegation, ...init }: AskOwnerInit,
+): Promise<SourceReply | string> {
+  const refusal = delegation && findForeignWords(delegation, skill, request);
+  if (refusal !== undefined) return refusal;
+
+  try {
+    const value = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
+    const output = await agent.calls.call(
+      { skill, value, signal, timeoutMs: init.timeoutMs, isIdempotent: true },
+      { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
+    );
+    const { data } = sourceReplySchema.safeParse(output);
+    if (data === undefined) return 'its reply is invalid';
+    if (delegation !== undefined) learnWords(delegation, skill, data);
+    return data;
+  } catch (error) {
+    signal?.throwIfAborted();
+    return error instanceof AmpError ? error.what : reasonOf(error);
+  }
+}

@@ -1,0 +1,64 @@
+/** Turns records into sources that an answer can cite. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import {
+  describeWindow,
+  hasWhole,
+  joinWindows,
+  type SourceRecord,
+  showTime,
+} from '../../../protocol/sources/index.ts';
+import { tableName } from '../../documents/client/file-schemas.ts';
+import type { SourceAnswer } from './ask-source.ts';
+
+/** The records that one file has for one identifier or one set of words. */
+export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][] {
+  const keyOf = ({ identifier, file, count, score }: SourceRecord) =>
+    JSON.stringify([identifier, file, count, score]);
+  return [...Map.groupBy(records, keyOf).values()];
+}
+
+/** One source for several records of one file. Its place says so if they are only a part of those that match. */
+export function citeRecords(
+  { name, owner }: Pick<SourceAnswer, 'name' | 'owner'>,
+  records: readonly SourceRecord[],
+  count = records[0]!.count ?? records.length,
+): Evidence {
+  const { file, line, at, firstAt, lastAt } = records[0]!;
+  const lines = [...new Set(records.flatMap((record) => record.line ?? []))];
+  const places = new Set(records.flatMap((record) => record.place ?? []));
+  const amount = count > records.length ? `${records.length} of ${count} records` : countOf(count, 'record');
+  const place = [
+    file && oneLine(file, 200),
+    lines.length > 0 && oneLine(`${lines.length === 1 ? 'line' : 'lines'} ${lines.join(', ')}`, 80),
+    oneLine([...places].join('; '), 160),
+  ];
+  const isSample = count > records.length && firstAt !== undefined && lastAt !== undefined;
+  const times = isSample
+    ? `all ${count} are ${describeWindow({ since: firstAt, until: lastAt })}; these are ${describeWindow(joinWindows(records.map((one) => ({ since: one.at, until: one.at }))))}`
+    : undefined;
+
+  return {
+    by: name,
+    place: `${place.filter(Boolean).join(', ') || 'its records'}${count > 1 ? ` (${amount})` : ''}`,
+    text: records.map(({ text, change }) => (change === undefined ? text : `${change}:\n${text}`)).join('\n'),
+    isRecord: true,
+    ...(owner !== undefined && { owner }),
+    ...(file !== undefined && { file }),
+    ...(line !== undefined && { line }),
+    ...(at !== undefined && { at, context: times ?? showTime(at) }),
+  };
+}
+
+/** Of a table's passage, only the header and the rows that have the identifier. The other rows are look-alikes. */
+export function narrowToRows(evidence: Evidence, identifier: string): Evidence {
+  const lines = evidence.text.split('\n');
+  if (!tableName.test(evidence.file ?? '') || !hasWhole(evidence.text, identifier)) return evidence;
+
+  const header = lines.findIndex((line) => /^[^#]/.test(line));
+  const rows = lines.filter((line, at) => at === header || hasWhole(line, identifier));
+  const { version: _, passageCount: __, ...rest } = evidence;
+  const place = rest.place?.replace(/\bline (?=\d+$)/, 'at or after line ');
+  return { ...rest, ...(place !== undefined && { place }), text: rows.join('\n'), isRecord: true };
+}

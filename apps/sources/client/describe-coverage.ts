@@ -1,0 +1,42 @@
+/** A result's coverage in sentences, for people and LLMs. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { lacksData, type MeshCoverage, type SourceName } from '../../../protocol/sources/index.ts';
+
+const gapLinesMax = 8;
+
+/** The first distinct names, and the number of the others. */
+export function listNames(names: readonly string[], countMax = 8): string {
+  const distinct = [...new Set(names)].map((name) => oneLine(name, 200));
+  const rest = distinct.splice(countMax);
+  return rest.length === 0 ? distinct.join(', ') : `${distinct.join(', ')} and ${rest.length} more`;
+}
+
+/** For example `ops/log on web1, web2; ops/shop on db1`. */
+export function describeSources(sources: readonly Partial<SourceName>[]): string {
+  const named = sources.filter(({ source }) => source !== undefined);
+  const lines = [...Map.groupBy(named, ({ source }) => source!)].map(
+    ([source, own]) => `${oneLine(source, 100)} on ${listNames(own.map(({ machine }) => machine!))}`,
+  );
+  const rest = lines.splice(gapLinesMax);
+  return [...lines, ...(rest.length === 0 ? [] : [countOf(rest.length, 'more source')])].join('; ');
+}
+
+/** One line for each gap, the gravest first. Sources with the same gap share a line. */
+export function describeGapLines(gaps: MeshCoverage['gaps']): string[] {
+  const lines = [...Map.groupBy(gaps, ({ text }) => text)].map(([text, own]) =>
+    [describeSources(own), oneLine(text, 1_000)].filter(Boolean).join(': '),
+  );
+  const rest = lines.splice(gapLinesMax);
+  return rest.length === 0 ? lines : [...lines, `There are ${countOf(rest.length, 'more notice')}.`];
+}
+
+export const describeMachines = ({ machines: { answered, total } }: MeshCoverage) =>
+  `${answered} of ${countOf(total, 'machine')} answered.`;
+
+/** The line that stands beside the numbers of an incomplete result. */
+export function describeLack({ isComplete, gaps }: MeshCoverage): string[] {
+  if (isComplete) return [];
+  const sources = describeSources(gaps.filter(lacksData));
+  return [sources === '' ? 'INCOMPLETE' : `INCOMPLETE: lacks data of ${sources}`];
+}

@@ -1,0 +1,84 @@
+/** Returns the new log lines of all machines. The cursor holds every position, so a source keeps no state for a follower. */
+import * as z from 'zod';
+import type { Agent } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { FollowRequest, FollowResult } from '../../../protocol/sources/index.ts';
+import { type AskAccess, askSources, sumCoverage } from './ask-sources.ts';
+import { selectSources } from './select-sources.ts';
+
+/** Sources are polled, so that each batch passes their audience, and a follower that leaves costs them nothing. */
+const pollMs = 1_000;
+const readMs = 10_000;
+
+const cursorSchema = z.object({
+  startedAt: z.number(),
+  /** Each source's own cursor, by its id. */
+  positions: z.record(z.string(), z.string()),
+});
+
+/**
+ * Store the result's cursor after handling its records: delivery is then at least once. A source that is offline keeps its
+ * position. Lines that were lost for good are a gap of the severity `cut`, which is reported once.
+ * @throws AmpError AMP-1502 for an invalid cursor
+ */
+export async function followRecords(
+  agent: Agent,
+  request: FollowRequest = {},
+  access: AskAccess = {},
+): Promise<FollowResult> {
+  const untilMs = Date.now() + (request.waitMs ?? 0);
+  let result = await readBatch(agent, request, access);
+
+  const hasNews = ({ records, coverage }: FollowResult) =>
+    records.length > 0 || coverage.gaps.some(({ severity }) => severity === 'cut');
+  while (request.cursor !== undefined && !hasNews(result) && Date.now() < untilMs) {
+    if (!result.hasMore) await sleep(Math.min(pollMs, untilMs - Date.now()), access.signal);
+    result = await readBatch(agent, { ...request, cursor: result.cursor }, access);
+  }
+  return result;
+}
+
+async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess): Promise<FollowResult> {
+  const { text, pattern, ignoreCase, path, timeoutMs = readMs } = request;
+  const { startedAt, positions } = readCursor(request.cursor);
+  // A source that joins later sends the lines since the start.
+  const since = request.cursor === undefined ? undefined : startedAt;
+  const common = { kind: 'follow', text, pattern, ignoreCase, path, timeoutMs, since } as const;
+
+  const selection = await selectSources(agent, request, access);
+  const outcomes = await askSources(
+    agent,
+    selection,
+    ({ id }) => ({ ...common, cursor: positions[id] }),
+    access,
+  );
+  const [error] = outcomes.flatMap(({ reply }) => reply?.error ?? []);
+  if (error !== undefined) throw new AmpError('AMP-1502', `The pattern is invalid: ${error}.`);
+  for (const { from, reply } of outcomes) if (reply !== undefined) positions[from.id] = reply.cursor;
+
+  return {
+    records: outcomes.flatMap(
+      ({ from: { machine, source }, reply }) =>
+        reply?.records.map((one) => ({ machine, source, ...one })) ?? [],
+    ),
+    cursor: JSON.stringify({ startedAt, positions }),
+    hasMore: outcomes.some(({ reply }) => reply?.hasMore),
+    coverage: sumCoverage(selection, outcomes),
+  };
+}
+
+function readCursor(cursor: string | undefined): z.infer<typeof cursorSchema> {
+  if (cursor === undefined) return { startedAt: Date.now(), positions: {} };
+  try {
+    return cursorSchema.parse(JSON.parse(cursor));
+  } catch (cause) {
+    throw new AmpError(
+      'AMP-1502',
+      'The cursor is invalid.',
+      {},
+      cause,
+      'Pass the cursor of the last result.',
+    );
+  }
+}

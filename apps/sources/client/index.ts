@@ -1,0 +1,18 @@
+/**
+ * Asks the sources of a mesh: logs, databases, history, commands and code. It runs in a browser, and imports no kind.
+ *
+ * @example
+ * const { rows, coverage } = await connectSources(agent).query({
+ *   sql: 'SELECT count(*) AS n FROM requests WHERE status = 500',
+ *   merge: 'SELECT sum(n) FROM parts',
+ * });
+ */
+export { askSource, type SourceAnswer } from './ask-source.ts';
+export { describeCatalogue } from './catalogue.ts';
+export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
+export { describeGapLines, describeLack, describeMachines } from './describe-coverage.ts';
+export { listSources, type Source, type SourceAccess } from './list-sources.ts';
+export { connectSources } from './operations.ts';
+export { rankChanges } from './rank-changes.ts';
+export { searchSources } from './search-sources.ts';
+export { sourceTools } from './source-tools.ts';

@@ -1,0 +1,44 @@
+/** Turns the rows that sources send into the values of a result. */
+import type { Column, QueryResult, QueryValue, Rows, SourceName } from '../../../protocol/sources/index.ts';
+
+const integerType = /^U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)$/;
+/** A double holds every decimal number with this many digits. */
+const exactDigitsMax = 15;
+
+/** Adds the columns `machine` and `source`, where they are missing. */
+export function nameRows(from: SourceName, { columns, rows }: Rows): Rows {
+  const added = (['machine', 'source'] as const).filter((name) =>
+    columns.every((column) => column.name.toLowerCase() !== name),
+  );
+  const values = added.map((name) => from[name]);
+  return {
+    columns: [...added.map((name) => ({ name, type: 'VARCHAR' })), ...columns],
+    rows: rows.map((row) => [...values, ...row]),
+  };
+}
+
+/** Stacks parts by column name. A column that a part lacks is null there. */
+export function stackRows(parts: readonly Rows[]): Pick<QueryResult, 'columns' | 'rows'> {
+  const known = new Map<string, Column>();
+  for (const column of parts.flatMap((part) => part.columns))
+    if (!known.has(column.name)) known.set(column.name, column);
+
+  const columns = [...known.values()];
+  const rows = parts.flatMap((part) => {
+    const positions = columns.map(({ name }) => part.columns.findIndex((own) => own.name === name));
+    return part.rows.map((row) => positions.map((at) => toValue(row[at] ?? null, part.columns[at]?.type)));
+  });
+  return { columns, rows };
+}
+
+function toValue(text: string | null, type = ''): QueryValue {
+  if (text === null) return null;
+  if (type === 'BOOLEAN') return text === 'true';
+  if (type.startsWith('TIMESTAMP')) return text.replace(/^([\d-]+) ([\d:.]+)(?:\+00)?$/, '$1T$2Z');
+
+  const number = Number(text);
+  if (!Number.isFinite(number)) return text;
+  if (integerType.test(type)) return Number.isSafeInteger(number) ? number : text;
+  if (type.startsWith('DECIMAL')) return text.replaceAll(/\D/g, '').length <= exactDigitsMax ? number : text;
+  return type === 'DOUBLE' || type === 'FLOAT' ? number : text;
+}

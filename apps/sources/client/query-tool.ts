@@ -1,0 +1,121 @@
+/** The tool `query`, for a lead or an assistant. */
+import * as z from 'zod';
+import { countOf } from '../../../protocol/count-of.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import {
+  lacksData,
+  type MeshCoverage,
+  type QueryResult,
+  type QueryValue,
+  type SourceQuery,
+} from '../../../protocol/sources/index.ts';
+import { type DocumentToolContext, optional, tool } from '../../documents/client/index.ts';
+import { describeCatalogue } from './catalogue.ts';
+import { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
+import { connectSources } from './operations.ts';
+
+/** Records need more tokens for each character than passages do. */
+const charsPerPassage = 700;
+const resultCharsMax = 16_000;
+const text = optional(z.string());
+
+export const readCharsMax = ({ passagesMax }: Pick<DocumentToolContext, 'passagesMax'>) =>
+  Math.min(resultCharsMax, passagesMax * charsPerPassage);
+
+export const queryTool = tool({
+  description: [
+    'Count, group, grep or join logs, databases, CSV files, code and git history on all machines, exactly. Without sql: list the tables.',
+    'sql (DuckDB) runs separately at each source that has its tables. merge then runs over their stacked results, the table parts, with the added columns machine and source.',
+    'For a merge, send sums and counts, not averages; distinct values, not their count; (value, count) for weighted_quantile(value, count, 0.95). Take a top N of groups only in merge.',
+    "Macros: field(text,'key') and num(text,'key') read JSON and key=value; pattern(text) blanks numbers and ids.",
+  ].join(' '),
+  shape: {
+    sql: optional(z.union([z.string(), z.looseObject({})])).describe(
+      'To join across sources: {name: sql, …}; merge reads those names',
+    ),
+    merge: text,
+    on: text.describe('machines, as in web*'),
+    owner: text.describe('sources'),
+    path: text,
+    contains: text,
+    since: text.describe('ISO time, or 30m'),
+    until: text,
+  },
+  async run({ sql, merge, contains, ...scope }, context) {
+    const sources = connectSources(context.agent, context);
+    if (sql === undefined) {
+      const catalogue = await sources.catalogue(scope);
+      const listing = describeCatalogue(catalogue, readCharsMax(context));
+      return {
+        sources: [{ by: 'the sources', place: 'catalogue', text: listing }],
+        ...noteCoverage(catalogue.coverage),
+      };
+    }
+
+    const result = await sources.query({ ...scope, sql: readQueries(sql), merge, contains });
+    return { sources: [citeResult(result, readCharsMax(context))], ...noteCoverage(result.coverage) };
+  },
+});
+
+/** Some clients send an object as its JSON text. No SQL begins with a brace. */
+function readQueries(sql: string | object): SourceQuery['sql'] {
+  return typeof sql === 'string' && sql.trimStart().startsWith('{') ? JSON.parse(sql) : (sql as never);
+}
+
+export function noteCoverage(coverage: MeshCoverage) {
+  return {
+    notes: [[describeMachines(coverage), ...describeGapLines(coverage.gaps)].join('\n')],
+    limits: describeGapLines(coverage.gaps.filter(lacksData)).map((line) => oneLine(line, 400)),
+  };
+}
+
+function citeResult({ columns, rows, query, coverage }: QueryResult, charsMax: number): Evidence {
+  const senders = coverage.sources.filter(({ rowCount }) => rowCount);
+  // The label names a single source, so its rows need not.
+  const repeatsLabel = (name: string, at: number) =>
+    query.merge === undefined &&
+    senders.length === 1 &&
+    columns.length > 2 &&
+    (name === 'machine' || name === 'source') &&
+    rows.every((row) => row[at] === senders[0]![name]);
+  const shown = columns.flatMap(({ name }, at) => (repeatsLabel(name, at) ? [] : at));
+  const toLine = (row: readonly QueryValue[]) => shown.map((at) => showValue(row[at]!)).join('\t');
+
+  const lines: string[] = [];
+  let chars = 0;
+  for (const line of rows.values().map(toLine)) {
+    chars += line.length + 1;
+    if (chars > charsMax) break;
+    lines.push(line);
+  }
+
+  const cut = `Only ${lines.length} of ${countOf(rows.length, 'row')} fit here. Group, filter or shorten them.`;
+  const isCut = lines.length < rows.length;
+  const end = isCut ? [cut] : rows.length === 0 && coverage.isComplete ? ['(no rows)'] : [];
+  return {
+    by: oneLine(describeSources(senders), 200) || 'the sources',
+    place: oneLine(toCommand(query), 1_000),
+    text: [toLine(columns.map(({ name }) => name)), ...lines, ...end, ...describeLack(coverage)].join('\n'),
+    isRecord: true,
+    sourceQuery: JSON.stringify(query),
+    ...(isCut && { notices: ['A query had more rows than were read.'] }),
+  };
+}
+
+function showValue(value: QueryValue): string {
+  return typeof value === 'string' && /[\t\n]|^NULL$/.test(value)
+    ? JSON.stringify(value)
+    : String(value ?? 'NULL');
+}
+
+/** The command that runs the query again, quoted for a POSIX shell. */
+function toCommand({ sql, timeoutMs: _, ...flags }: SourceQuery): string {
+  const quote = (word: string) =>
+    /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
+  const queries = typeof sql === 'string' ? [sql] : Object.entries(sql).map((pair) => pair.join('='));
+  const options = Object.entries(flags).flatMap(([name, value]) =>
+    value ? `--${name} ${quote(value)}` : [],
+  );
+  return ['ampmesh query', ...queries.map(quote), ...options].join(' ');
+}

@@ -1,0 +1,192 @@
+/** The logs, tables, databases and git history of one shared folder. */
+import { hash, randomBytes } from 'node:crypto';
+import { existsSync, lstatSync } from 'node:fs';
+import { basename, extname, join } from 'node:path';
+import { countOf } from '../../../protocol/count-of.ts';
+import {
+  isSourceRequest,
+  type OperationRequest,
+  type SourceReply,
+  type SourceRequest,
+  showTime,
+} from '../../../protocol/sources/index.ts';
+import type { ListedDocument, ReadRequest, RecordScope } from '../../documents/client/index.ts';
+import { watchMasked } from '../../documents/host/describe-masked.ts';
+import type { ListedFile, Listing } from '../../documents/host/list-folder.ts';
+import { maskCredentials } from '../../host/release/credentials.ts';
+import { type FolderHistoryInit, openFolderHistory } from '../kinds/git/folder-history.ts';
+import type { Input } from '../kinds/index.ts';
+import { type ExitInit, openExit, scanMs } from '../serve/open-exit.ts';
+import { type ClassifiedFile, createClassifier, hasLogName } from './classify-file.ts';
+import { type FolderInputsInit, findUnread, openFolderInputs, sidecar } from './folder-inputs.ts';
+import { type Inclusion, inclusionWords } from './inclusions.ts';
+
+const passageChars = { usual: 1_000, max: 7_900 } as const;
+
+export type FolderRecords = ReturnType<typeof openFolderRecords>;
+
+export function openFolderRecords(
+  init: Omit<FolderHistoryInit, 'wantsDeleted'> &
+    Pick<FolderInputsInit, 'converters'> & { readonly onMasked?: () => void },
+  include: readonly Inclusion[],
+  exitInit: ExitInit = { cursorKey: randomBytes(32) },
+) {
+  const { unmask } = init;
+  const masked = watchMasked(init.onProblem, init.onMasked);
+  const classify = createClassifier();
+  const current = openFolderInputs({ ...init, include, classify });
+  const exit = openExit(
+    {
+      unmask,
+      allowsQueries: include.includes('queries'),
+      listInputs: (request, scope) =>
+        isSourceRequest(request) ? listRecords(request, scope) : listAll(request),
+    },
+    exitInit,
+  );
+  const wantsDeleted = include.includes('deleted');
+  const readCommits = include.includes('history') ? openFolderHistory({ ...init, wantsDeleted }) : undefined;
+  const reported = new Set<Inclusion>();
+  let files: readonly ClassifiedFile[] = [];
+  let listed: ReadonlySet<string> = new Set();
+  let inPlace: ReadonlySet<string> = new Set();
+  let listGaps: ReturnType<typeof findUnread> = () => [];
+  let stamps = new Map<string, string>();
+
+  const isInPlace = (path: string) => inPlace.has(path) || inPlace.has(path.replace(sidecar, ''));
+
+  /** Forgets the cached rows of files that were removed, excluded or edited. Logs and databases are checked by each query. */
+  function forgetChanged({ files: all }: Listing): void {
+    const before = stamps;
+    stamps = new Map(all.map(({ file, path, stamp }) => [file, isInPlace(path) ? '' : stamp]));
+    const unchanged = [...before.keys()].filter((file) => stamps.get(file) === before.get(file));
+    current.forget();
+    if (unchanged.length < before.size) exit.keepCached(unchanged);
+  }
+
+  /** Takes the files that the share may serve, and returns those that the index should read. */
+  function divide(listing: Listing): readonly ListedFile[] {
+    const all = listing.files;
+    const found = classify(all);
+    files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
+    listed = new Set(all.map(({ file }) => file));
+    // The index cannot read what lacks consent either, and would advise a converter.
+    inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
+    listGaps = findUnread(listing, found, include);
+    forgetChanged(listing);
+
+    for (const { needs, file } of found) {
+      if (needs === undefined || include.includes(needs) || reported.has(needs)) continue;
+      reported.add(needs);
+      init.onProblem(
+        `leaves out ${inclusionWords[needs]}, such as ${file}. --include ${[...include, needs].join(',')} shares them.`,
+      );
+    }
+    return all.filter(({ path }) => !isInPlace(path));
+  }
+
+  /** The history is read only for an operation that may use it. */
+  async function listAll(request: OperationRequest) {
+    const isForHistory =
+      request.kind === 'query' ? /commits|diffs/i.test(request.sql) : request.kind !== 'follow';
+    const history = isForHistory ? await readCommits?.(listed) : undefined;
+    const listing = current.list(request.path);
+    const inputs = listing.inputs.filter(({ kind }) => request.kind !== 'follow' || kind === 'log');
+    return { ...listing, inputs: history === undefined ? inputs : [history, ...inputs] };
+  }
+
+  async function listRecords(request: SourceRequest, { path, skipsIndexed }: RecordScope) {
+    const history = path === undefined ? await readCommits?.(listed) : undefined;
+    // Without a window, the index finds the words of a file that it has.
+    const isByWords =
+      request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
+    const isForIndex = (file: string) => skipsIndexed || (isByWords && !hasLogName(file));
+    const chosen = files
+      .filter((file) => !(file.isIndexed && isForIndex(file.file)))
+      .map((file) => ({
+        ...file,
+        modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now(),
+      }))
+      .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
+
+    const inputs = history === undefined ? chosen : [history, ...chosen];
+    return { inputs: inputs as Input[], gaps: listGaps(path) };
+  }
+
+  async function answer(request: SourceRequest, scope?: RecordScope): Promise<SourceReply> {
+    const reply = await exit.records(request, scope);
+    for (const { file, text } of reply.records) masked.inspect(file!, text);
+    return reply;
+  }
+
+  async function readLines(log: ClassifiedFile, { line, lastLine, offset = 0 }: ReadRequest, limit: number) {
+    const request = { kind: 'lines', line, lastLine, offset, limit } as const;
+    const { records, gaps } = await exit.scanner.scan({
+      request,
+      inputs: [log],
+      deadlineAtMs: Date.now() + scanMs,
+    });
+    if (records.length === 0) throw new Error(gaps[0]?.text ?? 'nothing matches. The log has fewer lines');
+
+    const passages = records.map(async (record) => {
+      const text = await maskCredentials(record.text, init);
+      masked.inspect(log.file, text);
+      const isWhole = text.length <= passageChars.max && gaps.length === 0;
+      const shown = text.slice(0, passageChars.max).toWellFormed();
+      return {
+        file: log.file,
+        line: record.line,
+        text: shown,
+        ...(!isWhole && { notices: ['was read only in part'] }),
+      };
+    });
+    return { passages: await Promise.all(passages), count: records[0]!.count! };
+  }
+
+  const listLogs = () => files.filter(({ kind, isIndexed }) => kind === 'log' && !isIndexed);
+
+  return {
+    divide,
+    isInPlace,
+    answer,
+    forgetChanged,
+    operate: exit.operate,
+    close: exit.close,
+    hasRecords: () => files.length > 0 || readCommits !== undefined,
+    listNames: () => files.map(({ file }) => file),
+    listMasked: masked.listFiles,
+    /** What a search hit says about a log, as it does about a document. */
+    describeLog(file: string) {
+      const log = listLogs().find((one) => one.file === file);
+      const info = log && lstatSync(log.path, { throwIfNoEntry: false });
+      return (
+        info && {
+          title: basename(file, extname(file)),
+          version: hash('sha256', `${info.size} ${info.ctimeMs}`).slice(0, 12),
+          passageCount: Math.ceil(info.size / passageChars.usual),
+        }
+      );
+    },
+    listLogs: (): ListedDocument[] =>
+      listLogs().map(({ file, bytes, modifiedAtMs }) => ({
+        file,
+        bytes,
+        date: showTime(modifiedAtMs).slice(0, 10),
+        passageCount: Math.ceil(bytes / passageChars.usual),
+      })),
+    read(request: ReadRequest, limit: number) {
+      const log = listLogs().find(({ file }) => file === request.file);
+      if (log !== undefined && (request.page ?? request.section ?? request.digest) !== undefined)
+        throw new Error('a log is read by lines');
+      return log && readLines(log, request, limit);
+    },
+    /** For `ampmesh status`. */
+    describe(): readonly string[] {
+      const counts = [...Map.groupBy(files, ({ kind }) => kind)].map(([kind, own]) =>
+        countOf(own.length, kind === 'table' ? 'timed table' : kind),
+      );
+      if (readCommits !== undefined) return [...counts, inclusionWords.history];
+      return existsSync(join(init.folder, '.git')) ? [...counts, 'no git history (see --include)'] : counts;
+    },
+  };
+}

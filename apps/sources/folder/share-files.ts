@@ -1,0 +1,102 @@
+/** An indexed folder as whole files, which other agents list, read and query. */
+
+import { lstat, open, realpath } from 'node:fs/promises';
+import { join, sep } from 'node:path';
+import {
+  chunkBytes,
+  type DocumentSource,
+  type DownloadRequest,
+  type FileChunk,
+  type ListedDocument,
+  matchesFilter,
+  originalBytesMax,
+} from '../../documents/client/index.ts';
+import type { FolderIndex } from '../../documents/host/folder-index.ts';
+import type { MaskInit } from '../../host/release/credentials.ts';
+import { checkContent } from '../../host/release/release-files.ts';
+import { readNamedPaths } from '../../host/release/withheld.ts';
+import { queryFile } from '../sql/query-file.ts';
+import type { FolderRecords } from './folder-records.ts';
+
+interface SharedFolder extends MaskInit {
+  readonly folder: string;
+  readonly share: string;
+  readonly exclude?: readonly string[] | undefined;
+}
+
+const onlyPassages = 'it contains credentials, so only its masked passages are shared';
+
+/** `version` changes with the index. Only indexed files can be reached, so the folder's ignore rules apply. */
+export function shareFiles(
+  { folder, share, exclude, unmask }: SharedFolder,
+  folderIndex: FolderIndex,
+  version: () => string,
+  records?: FolderRecords,
+): NonNullable<DocumentSource['files']> {
+  let known: { readonly version: string; readonly files: ReadonlyMap<string, ListedDocument> } | undefined;
+  function listAll(): ReadonlyMap<string, ListedDocument> {
+    const { index } = folderIndex;
+    const now = `${version()} ${index.size}`;
+    if (known?.version !== now)
+      known = { version: now, files: new Map(index.list().map((one) => [one.file, one])) };
+    return known.files;
+  }
+  function hasCredentials(file: string): boolean {
+    const notices = folderIndex.index.unread();
+    return notices.some((notice) => 'hasCredentials' in notice && `${notice.file}/`.startsWith(`${file}/`));
+  }
+  /** An edit that the index has not read yet may have added a credential. */
+  async function isUnchecked(file: string): Promise<boolean> {
+    if (readNamedPaths(exclude)(file)) return false;
+    // The reader reports a file that is missing.
+    const info = await lstat(join(folder, file)).catch(() => undefined);
+    const [stamp] = folderIndex.index.db.column<string>('SELECT stamp FROM files WHERE source = ?', file);
+    return !stamp?.endsWith(` ${info?.size} ${info?.ctimeMs}`);
+  }
+  async function download(request: DownloadRequest): Promise<FileChunk> {
+    if (hasCredentials(request.file)) throw new Error(onlyPassages);
+    const chunk = await readChunk(folder, request);
+    if (!listAll().has(request.file) || (await isUnchecked(request.file))) await checkLog(chunk);
+    return chunk;
+  }
+
+  let checkedLog = '';
+  /** The index has not seen a log or a fresh edit, so each version that leaves whole is scanned. */
+  async function checkLog({ file, version: stamp }: FileChunk): Promise<void> {
+    if (checkedLog === `${stamp} ${file}`) return;
+    if (/\.gz$/i.test(file)) throw new Error('a compressed log can only be searched and read');
+    if ((await checkContent(join(folder, file), { unmask })) !== undefined) throw new Error(onlyPassages);
+    checkedLog = `${stamp} ${file}`;
+  }
+
+  return {
+    list: (filter) =>
+      [...listAll().values(), ...(records?.listLogs() ?? [])].filter((file) => matchesFilter(file, filter)),
+    count: (file) => listAll().get(file)?.passageCount,
+    version: (file) => folderIndex.index.versionOf(file),
+    readInPlace: (request, limit) => records?.read(request, limit),
+    read: (file) => folderIndex.index.read(file),
+    async query(request) {
+      if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
+      const path = join(folder, request.file);
+      const needsMask = hasCredentials(request.file) || (await isUnchecked(request.file));
+      return queryFile(path, { ...request, mask: needsMask ? { unmask } : undefined });
+    },
+    download: share === 'files' ? download : undefined,
+  };
+}
+
+async function readChunk(folder: string, { file, offset }: DownloadRequest): Promise<FileChunk> {
+  const [root, path] = await Promise.all([realpath(folder), realpath(join(folder, file)).catch(() => '')]);
+  // A link may have changed since the folder was indexed.
+  if (!path.startsWith(join(root, sep))) throw new Error('it was removed, or is a part of another file');
+  const handle = await open(path);
+  try {
+    const { size: bytes, mtimeMs } = await handle.stat();
+    if (bytes > originalBytesMax) throw new Error('it is larger than 32 MiB');
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(chunkBytes), 0, chunkBytes, offset);
+    return { file, bytes, version: `${bytes} ${mtimeMs}`, base64: buffer.toString('base64', 0, bytesRead) };
+  } finally {
+    await handle.close();
+  }
+}

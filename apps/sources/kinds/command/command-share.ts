@@ -1,0 +1,203 @@
+/** The output of a read-only command or tool as a share. */
+
+import { basename } from 'node:path';
+import type { AgentStore } from '../../../../client/connection/index.ts';
+import { Limiter, reasonOf } from '../../../../client/internal.ts';
+import { countOf } from '../../../../protocol/count-of.ts';
+import type { Gap, OperationRequest, SourceRequest } from '../../../../protocol/sources/index.ts';
+import { matchesFilter, type RecordScope } from '../../../documents/client/index.ts';
+import type { MaskInit } from '../../../host/release/credentials.ts';
+import { maskFile } from '../../../host/release/mask-file.ts';
+import { compareSnapshots } from '../../scan/collectors/compare-snapshots.ts';
+import type { Scanner } from '../../scan/open-scanner.ts';
+import type { Found } from '../../scan/scan-inputs.ts';
+import type { Listing, ShareScope } from '../../serve/open-exit.ts';
+import type { Input } from '../index.ts';
+import { decodeLines } from '../log/open-text.ts';
+import { sampleLines } from '../log/read-log.ts';
+import { chooseTimeFormat } from '../log/timestamps.ts';
+import { fillTemplate, isSafeValue, takesIdentifier, takesTime } from './command-template.ts';
+import { keepSnapshots, snapshotCharsMax } from './keep-snapshots.ts';
+import type { RunWords } from './run-command.ts';
+
+export interface CommandInit extends MaskInit {
+  readonly words: readonly string[];
+  readonly run: RunWords;
+  /** For all runs of one request. */
+  readonly timeoutMs: number;
+  readonly allowsQueries?: boolean | undefined;
+}
+
+const runsMax = { atOnce: 2, waiting: 64, perLookup: 8 } as const;
+const snapshotEveryMs = 300_000;
+/** The rounds of one question share a run. */
+const reuseMs = 2_000;
+const scanMs = 4_000;
+const hourMs = 3_600_000;
+/** What `{since}` means without a window. */
+const defaultPastMs = 24 * hourMs;
+const timedShareMin = 0.5;
+
+const isLog = (text: string) =>
+  (chooseTimeFormat(sampleLines(text), Date.now())?.share ?? 0) >= timedShareMin;
+
+const withoutRecords = (severity: Gap['severity'], text: string): Found => ({
+  records: [],
+  read: [],
+  gaps: [{ severity, text }],
+});
+
+/** `onResult` gets the reason of each failed run, and `undefined` after each other one. */
+export function openCommandShare(
+  { words, run, timeoutMs, unmask, allowsQueries = false }: CommandInit,
+  store: AgentStore,
+  onResult: (problem: string | undefined) => void,
+) {
+  const file = basename(words[0]!);
+  const snapshots = keepSnapshots(store, words, (text) => maskFile(file, text, { unmask }));
+  const limiter = new Limiter(runsMax.atOnce, runsMax.waiting);
+  const stopped = new AbortController();
+  const isFixed = !takesIdentifier(words) && !takesTime(words);
+  let printsState = false;
+  let last: { readonly key: string; readonly atMs: number; readonly output: Promise<string> } | undefined;
+
+  async function runLimited(filled: readonly string[], deadlineAtMs: number): Promise<string> {
+    const signal = AbortSignal.any([
+      stopped.signal,
+      AbortSignal.timeout(Math.max(1, deadlineAtMs - Date.now())),
+    ]);
+    const place = await limiter.enter(Infinity, signal);
+    try {
+      const output = await run(filled, signal);
+      onResult(undefined);
+      // A key or a table is recognised only before the output is split into records.
+      return await maskFile(file, decodeLines(Buffer.from(output)), { unmask });
+    } catch (error) {
+      if (!stopped.signal.aborted)
+        onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
+      throw new Error(Object(error).message);
+    } finally {
+      place.leave();
+    }
+  }
+
+  function read(
+    request: SourceRequest | OperationRequest,
+    deadlineAtMs: number,
+    identifier?: string,
+  ): Promise<string> {
+    const { until = Date.now(), since = until - defaultPastMs } = request;
+    // A comparison also needs the time before the window.
+    const start = request.kind === 'changes' ? since - Math.max(hourMs, until - since) : since;
+    const filled = fillTemplate(words, { since: Math.max(0, start), until }, identifier);
+    const key = JSON.stringify(filled);
+    if (last?.key !== key || Date.now() - last.atMs > reuseMs)
+      last = { key, atMs: Date.now(), output: runLimited(filled, deadlineAtMs) };
+    return last.output;
+  }
+
+  const describeWindow = ({ since }: SourceRequest | OperationRequest): Gap[] =>
+    takesTime(words) && since === undefined
+      ? [{ severity: 'assumed', text: 'Without a time window, it reads 24 hours.' }]
+      : [];
+
+  /** The command runs only for a request that may use its lines. */
+  async function listInputs(request: SourceRequest | OperationRequest, scope: ShareScope): Promise<Listing> {
+    const isForOthers =
+      request.kind === 'query'
+        ? !/lines|requests/i.test(request.sql)
+        : request.kind === 'open' && request.file !== file;
+    if (takesIdentifier(words) || isForOthers || !matchesFilter({ file }, { path: scope.path }))
+      return { inputs: [] };
+    if (request.kind === 'follow' && printsState) return { inputs: [] };
+
+    const text = await read(request, Math.min(scope.deadlineAtMs, Date.now() + timeoutMs));
+    return {
+      inputs: [{ kind: 'output', file, text }],
+      gaps: request.kind === 'follow' ? [] : describeWindow(request),
+    };
+  }
+
+  const scan = (scanner: Scanner, request: SourceRequest, input: Input) =>
+    scanner.scan({ request, inputs: [input], unmask, deadlineAtMs: Date.now() + scanMs });
+
+  /** Unless it is a log, the whole output of a run is one record. It counts only if it contains the identifier. */
+  async function lookUpEach(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
+    const identifiers = (request.identifiers ?? []).filter(isSafeValue);
+    const skipped = identifiers.splice(runsMax.perLookup);
+    const results = await Promise.allSettled(
+      identifiers.map(async (identifier) => {
+        const text = (await read(request, deadlineAtMs, identifier)).trim();
+        const input: Input = isLog(text)
+          ? { kind: 'output', file, text }
+          : { kind: 'entries', file, entries: [{ file, text }] };
+        return scan(scanner, { ...request, identifiers: [identifier] }, input);
+      }),
+    );
+
+    const replies = results.map((result) =>
+      result.status === 'fulfilled'
+        ? result.value
+        : withoutRecords('unread', `A lookup failed: ${reasonOf(result.reason)}.`),
+    );
+    const gaps = replies.flatMap((reply) => reply.gaps);
+    if (skipped.length > 0)
+      gaps.push({
+        severity: 'unread',
+        text: `It skipped ${countOf(skipped.length, 'clue')}, because it takes ${runsMax.perLookup} at a time.`,
+      });
+    return { records: replies.flatMap(({ records }) => records), read: [{ name: file }], gaps };
+  }
+
+  async function collect(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
+    if (takesIdentifier(words))
+      return request.kind === 'changes'
+        ? withoutRecords('assumed', 'It only looks up identifiers.')
+        : lookUpEach(request, deadlineAtMs, scanner);
+
+    const text = await read(request, deadlineAtMs);
+    const isState = isFixed && !isLog(text);
+    if (isState && request.kind === 'changes') {
+      if (text.length > snapshotCharsMax)
+        return withoutRecords('unread', 'Its output is too long to compare.');
+      await snapshots.add(text);
+      return compareSnapshots(file, snapshots.list(), request);
+    }
+
+    const entries = isState
+      ? text.split('\n').map((line, at) => ({ file, text: line.trim(), line: at + 1 }))
+      : [];
+    const input: Input = isState
+      ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') }
+      : { kind: 'output', file, text };
+    const found = await scan(scanner, request, input);
+    return { ...found, gaps: [...describeWindow(request), ...found.gaps] };
+  }
+
+  /** No event says that a command's output would change, so the command is run again. */
+  async function takeSnapshot(): Promise<void> {
+    // `runLimited` has reported a failure.
+    const text = await runLimited(words, Date.now() + timeoutMs).catch(() => undefined);
+    printsState = Boolean(text) && !isLog(text!);
+    if (text === undefined || isLog(text) || text.length > snapshotCharsMax) return;
+    await snapshots.add(text).catch((error: unknown) => onResult(reasonOf(error)));
+  }
+
+  let snapshot = isFixed ? takeSnapshot() : undefined;
+  const timer = setInterval(() => {
+    if (isFixed) snapshot = takeSnapshot();
+  }, snapshotEveryMs);
+
+  return {
+    unmask,
+    allowsQueries,
+    listInputs,
+    collect: (request: SourceRequest, { deadlineAtMs = Infinity }: RecordScope, scanner: Scanner) =>
+      collect(request, Math.min(deadlineAtMs, Date.now() + timeoutMs), scanner),
+    async close(): Promise<void> {
+      clearInterval(timer);
+      stopped.abort();
+      await snapshot;
+    },
+  };
+}

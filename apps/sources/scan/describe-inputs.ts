@@ -1,0 +1,94 @@
+/** The operation `describe`: a share's logs and tables. It reads only the start and the end of each. */
+import { countOf } from '../../../protocol/count-of.ts';
+import {
+  type Gap,
+  joinWindows,
+  type LogDescription,
+  type OperationReply,
+  type OperationRequest,
+  type TableDescription,
+  toCoverage,
+} from '../../../protocol/sources/index.ts';
+import { maskFile } from '../../host/release/mask-file.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { readAccessLine } from '../kinds/log/access-line.ts';
+import { decodeLines } from '../kinds/log/open-text.ts';
+import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
+import { withoutRotation } from './collectors/collect-changes.ts';
+import { listTables, type NamedTable } from './list-tables.ts';
+import { readBefore, withLines } from './open-lines.ts';
+import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from './order.ts';
+
+type DescribeOrder = Order<OperationRequest<'describe'>>;
+
+const listedMax = 1_000;
+const sampleCharsMax = 300;
+/** After this time, further tables are listed without their columns. */
+const columnsMs = 3_000;
+
+export async function describeInputs(order: DescribeOrder): Promise<OperationReply<'describe'>> {
+  const inputs = order.inputs.filter((input) => !lacksConsent(input, order));
+  const gaps = [
+    ...(order.gaps ?? []),
+    ...order.inputs.filter((one) => lacksConsent(one, order)).map(noConsent),
+  ];
+  const {
+    log = [],
+    command = [],
+    text = [],
+  } = Object.groupBy(inputs, (one) => kindOf(one).lines?.kind ?? 'none');
+  const families = [...Map.groupBy([...log, ...command], ({ file }) => withoutRotation(file))];
+  const listed = await listTables(inputs);
+  const distinct = [...new Map(listed.tables.map((one) => [one.name, one])).values()];
+
+  const logs: LogDescription[] = [];
+  for (const [name, files] of families.sort(([a], [b]) => a.localeCompare(b)).slice(0, listedMax))
+    logs.push(await describeLog(name, files, order, gaps));
+
+  const untilMs = Math.min(order.deadlineAtMs, Date.now() + columnsMs);
+  const tables: TableDescription[] = [];
+  for (const one of distinct.slice(0, listedMax)) {
+    const details = Date.now() < untilMs ? await describeTable(one, order, gaps) : undefined;
+    tables.push({ name: one.name, file: one.input.file, columns: [], ...details });
+  }
+
+  const restCount = families.length + distinct.length - logs.length - tables.length;
+  if (restCount > 0)
+    gaps.push({ severity: 'cut', text: `The list lacks ${countOf(restCount, 'name')}. Give a path.` });
+  return { logs, tables, textFileCount: text.length, coverage: toCoverage([], [...gaps, ...listed.gaps]) };
+}
+
+async function describeLog(name: string, files: readonly Input[], order: DescribeOrder, gaps: Gap[]) {
+  const log: LogDescription = { name, fileCount: files.length, sample: '', isAccessLog: false };
+  const byAge = files.toSorted((a, b) => b.modifiedAtMs! - a.modifiedAtMs!);
+
+  for (const input of byAge)
+    await withLines(input, order, async ({ text, format }) => {
+      checkTime(order);
+      const end = text.canSeek ? decodeLines(await readBefore(text, text.bytes)) : '';
+      // The end of a compressed file is known only after reading all of it.
+      Object.assign(log, joinWindows([log, readTimes(text.head, end, format)]));
+      if (log.sample !== '') return;
+
+      const lines = sampleLines(await maskFile(input.file, text.head, order)).filter(Boolean);
+      const request = lines.find(readAccessLine);
+      const sample = request ?? lines.find((line) => format?.read(line) !== undefined) ?? lines[0] ?? '';
+      log.sample = sample.slice(0, sampleCharsMax).toWellFormed();
+      log.isAccessLog = request !== undefined;
+    }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, 'was not read')));
+  return log;
+}
+
+async function describeTable(
+  { name, table }: NamedTable,
+  { unmask, deadlineAtMs }: DescribeOrder,
+  gaps: Gap[],
+) {
+  try {
+    const { columns, time } = await table.open({ unmask, deadlineAtMs, isForCatalogue: true });
+    return { columns: [...columns], timeColumn: time && columns[time.position]!.name };
+  } catch (error) {
+    gaps.push(describeUnread(name, error, 'was not read'));
+    return undefined;
+  }
+}

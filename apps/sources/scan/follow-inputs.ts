@@ -1,0 +1,127 @@
+/** The operation `follow`: the masked lines that a share's logs have got since a cursor. */
+import {
+  followedRecordsMax,
+  type Gap,
+  type LineFilter,
+  type OperationReply,
+  type OperationRequest,
+  type SourceRecord,
+  toCoverage,
+} from '../../../protocol/sources/index.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { clip } from './clip.ts';
+import { withoutRotation } from './collectors/collect-changes.ts';
+import { openCursor, type Position, sealCursor } from './follow-cursor.ts';
+import { type Batch, followLog } from './follow-log.ts';
+import { type OpenLines, withLines } from './open-lines.ts';
+import { lacksConsent, noConsent, type Order } from './order.ts';
+
+export interface FollowOrder extends Order<OperationRequest<'follow'>> {
+  readonly cursorKey: Uint8Array;
+}
+
+const batchCharsMax = 512 * 1024;
+/** A long backlog is read in turns, so that it blocks no other request. */
+const turnMs = 2_000;
+
+export async function followInputs(order: FollowOrder): Promise<OperationReply<'follow'>> {
+  const { request, cursorKey } = order;
+  const matches = await compileFilter(request).catch((error: Error) => error.message);
+  if (typeof matches === 'string')
+    return { records: [], cursor: '', hasMore: false, error: matches, coverage: toCoverage([], []) };
+
+  const known = openCursor(request.cursor, cursorKey);
+  const gaps: Gap[] = [...(order.gaps ?? [])];
+  const isLost = request.cursor !== undefined && known === undefined;
+  if (isLost) gaps.push({ severity: 'cut', text: 'It does not know this cursor, so lines may be missing.' });
+
+  const records: SourceRecord[] = [];
+  let untilMs = Infinity;
+  let chars = 0;
+  let hasMore = false;
+  const batch: Batch = {
+    unmask: order.unmask,
+    start: known === undefined ? (isLost ? 'end' : (request.since ?? 'end')) : undefined,
+    add(record) {
+      // The turn begins with its first line, so that each one makes progress.
+      if (untilMs === Infinity) untilMs = Date.now() + turnMs;
+      if (!matches(record.text)) return;
+      records.push({ ...record, text: clip(record.text, request.text?.toLowerCase()) });
+      chars += records.at(-1)!.text.length;
+    },
+    isFull() {
+      hasMore ||= records.length >= followedRecordsMax || chars > batchCharsMax || Date.now() > untilMs;
+      return hasMore;
+    },
+    report: (gap) => void gaps.push(gap),
+  };
+
+  const logs = Map.groupBy(order.inputs.filter(hasLog), ({ file }) => withoutRotation(file));
+  const earlier = Map.groupBy(known ?? [], ({ log }) => log);
+  // The logs take turns at being first, so that a flood in one does not starve the others.
+  const [first, ...others] = new Set([...earlier.keys(), ...logs.keys()]);
+  const positions: Position[] = [];
+  for (const log of first === undefined ? [] : [...others, first]) {
+    const inputs = logs.get(log) ?? [];
+    const own = earlier.get(log) ?? [];
+    const output = inputs.find(({ path }) => path === undefined);
+    const next = output
+      ? await withLines(output, order, (lines) => followOutput(output, lines, own[0], batch, order))
+      : await followLog(log, inputs, own, batch);
+    positions.push(...(next ?? []));
+  }
+
+  const read = [...new Set(positions.map(({ log }) => log))].map((name) => ({ name }));
+  return { records, hasMore, cursor: sealCursor(positions, cursorKey), coverage: toCoverage(read, gaps) };
+}
+
+const hasLog = (input: Input) => (kindOf(input).lines?.kind ?? 'text') !== 'text';
+
+/** RE2 takes linear time, whatever the pattern. */
+async function compileFilter({ text = '', pattern, ignoreCase }: LineFilter) {
+  const lower = text.toLowerCase();
+  const hasText = (line: string) => (ignoreCase ? line.toLowerCase().includes(lower) : line.includes(text));
+  if (pattern === undefined) return hasText;
+
+  const { RE2JS } = await import('re2js');
+  const compiled = RE2JS.compile(pattern, ignoreCase ? RE2JS.CASE_INSENSITIVE : 0);
+  return (line: string) => hasText(line) && compiled.test(line);
+}
+
+/** An output has no stable offsets, so its position is the latest time and the number of lines since that appeared. */
+async function followOutput(
+  input: Input,
+  lines: OpenLines,
+  known: Position | undefined,
+  batch: Batch,
+  order: FollowOrder,
+): Promise<Position[]> {
+  // It prints a state, which has no new lines.
+  if (lines.format === undefined && known === undefined && lines.text.bytes > 0) return [];
+  if (lacksConsent(input, order)) {
+    batch.report(noConsent(input));
+    return [];
+  }
+
+  const start = { at: known?.at ?? order.request.since ?? 0, countAt: known?.countAt ?? 0 };
+  let position = start;
+  let own = { at: -Infinity, countAt: 0 };
+  let hasOverlap = start.countAt === 0;
+  for await (const block of lines.readBlocks())
+    for (const text of await lines.mask(block)) {
+      const at = lines.format?.read(text) ?? own.at;
+      own = at > own.at ? { at, countAt: 1 } : { at: own.at, countAt: own.countAt + 1 };
+      hasOverlap ||= own.at === start.at;
+      const isNew = own.at > start.at || (own.at === start.at && own.countAt > start.countAt);
+      if (!isNew || batch.isFull()) continue;
+      if (batch.start !== 'end') batch.add({ file: input.file, text, at });
+      position = own;
+    }
+
+  if (!hasOverlap && position !== start)
+    batch.report({
+      severity: 'cut',
+      text: `${input.file} no longer prints the last line that was read, so lines may be missing.`,
+    });
+  return [{ log: withoutRotation(input.file), head: [0, 0], offset: 0, tail: 0, ...position }];
+}

@@ -1,0 +1,104 @@
+/** The decoded and masked lines of any input, in blocks. Queries, following and citations all read lines through this. */
+import { type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
+import { maskFile } from '../../host/release/mask-file.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { decodeLines, type OpenText } from '../kinds/log/open-text.ts';
+import { sampleLines } from '../kinds/log/read-log.ts';
+import { chooseTimeFormat, type TimeFormat } from '../kinds/log/timestamps.ts';
+
+/** Also the longest line. An append changes only the last block. */
+export const blockBytes = 4 * 2 ** 20;
+/** Longer than a private key with a log's prefix on each line. */
+const beforeBytes = 24_000;
+const newline = 10;
+
+/** Whole lines, apart from the last one of a file. It is valid until the next block is read. */
+export interface Block {
+  readonly bytes: Buffer;
+  readonly position: number;
+  /** What precedes it, because a credential may begin there. */
+  readonly before: Buffer;
+}
+
+export interface OpenLines {
+  readonly text: OpenText;
+  readonly format: TimeFormat | undefined;
+  /** Reads up to the size that a file had when it was opened. `start` must begin a line. */
+  readBlocks(start?: number): AsyncGenerator<Block>;
+  /** One text for each line of the block. */
+  mask(block: Block): Promise<string[]>;
+}
+
+/** Resolves with `undefined` if the input has no lines. */
+export async function withLines<Result>(
+  input: Input,
+  init: MaskInit,
+  use: (lines: OpenLines) => Promise<Result>,
+): Promise<Result | undefined> {
+  const { lines } = kindOf(input);
+  const text = lines?.open(input);
+  if (text === undefined) return undefined;
+
+  try {
+    const sample = lines!.kind === 'text' ? [] : sampleLines(text.head);
+    const format = chooseTimeFormat(sample, input.modifiedAtMs ?? Date.now());
+    // Lines without times may be a table, whose header says which cells are secret.
+    const header = format === undefined ? text.head.slice(0, text.head.indexOf('\n') + 1) : '';
+
+    async function mask({ bytes, before }: Block): Promise<string[]> {
+      const lead =
+        before.length === 0 ? '' : header + decodeLines(before.subarray(before.indexOf(newline) + 1));
+      const whole = lead + decodeLines(bytes);
+      const masked = await (format ? maskCredentials(whole, init) : maskFile(input.file, whole, init));
+      return masked.split('\n').slice(lead.split('\n').length - 1, bytes.at(-1) === newline ? -1 : undefined);
+    }
+
+    return await use({ text, format, mask, readBlocks: (start = 0) => readBlocks(text, start) });
+  } finally {
+    text.close();
+  }
+}
+
+async function* readBlocks(text: OpenText, start: number): AsyncGenerator<Block> {
+  const end = text.canSeek ? text.bytes : Infinity;
+  if (start >= end) return;
+  const buffer = Buffer.allocUnsafe(Math.min(blockBytes, end - start));
+  let before = await readBefore(text, start);
+  let position = start;
+  let filled = 0;
+
+  for (let isLast = false; !isLast; ) {
+    const count = await text.read(buffer.subarray(filled, end - position), position + filled);
+    filled += count;
+    isLast = count === 0 || position + filled === end;
+    if (!isLast && filled < buffer.length) continue;
+
+    // Rotation by truncation can leave zeros at the start of a log.
+    let zeros = 0;
+    while (zeros < filled && buffer[zeros] === 0) zeros += 1;
+    const cut = isLast ? filled : buffer.lastIndexOf(newline) + 1 || zeros;
+    if (cut === 0 && !isLast) throw new Error(`it has a line of more than ${blockBytes / 2 ** 20} MiB`);
+
+    const bytes = buffer.subarray(zeros, cut);
+    if (bytes.length > 0) yield { bytes, position: position + zeros, before };
+    before = Buffer.from(bytes.subarray(-beforeBytes));
+    buffer.copyWithin(0, cut, filled);
+    filled -= cut;
+    position += cut;
+  }
+}
+
+/** The last bytes before `end`. A stream is read up to there. */
+export async function readBefore(text: OpenText, end: number): Promise<Buffer> {
+  let position = text.canSeek ? Math.max(0, end - beforeBytes) : 0;
+  const buffer = Buffer.allocUnsafe(Math.min(blockBytes, end - position));
+  let last: Buffer = Buffer.alloc(0);
+
+  while (position < end) {
+    const count = await text.read(buffer.subarray(0, end - position), position);
+    if (count === 0) break;
+    last = Buffer.concat([last, buffer.subarray(0, count).subarray(-beforeBytes)]).subarray(-beforeBytes);
+    position += count;
+  }
+  return last;
+}

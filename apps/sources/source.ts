@@ -1,0 +1,69 @@
+/**
+ * The interface between the kinds of source and the operations. A kind only reads, and knows no operation. `scan/` and
+ * `sql/` mask its lines and rows before they evaluate anything.
+ */
+
+import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
+import type { MaskInit } from '../host/release/credentials.ts';
+import type { OpenText } from './kinds/log/open-text.ts';
+import type { Scan } from './scan/scan.ts';
+
+/** One thing to read, such as a file. It is plain data, because it is sent to the thread or process that reads it. */
+export interface SourceInput {
+  readonly kind: string;
+  /** The name under which it is cited. */
+  readonly file: string;
+  /** Set for a file. Its lines are then cached, and followed by their position. */
+  readonly path?: string;
+  readonly modifiedAtMs?: number;
+}
+
+export interface FileInput<Kind extends string = string> extends SourceInput {
+  readonly kind: Kind;
+  readonly path: string;
+  readonly modifiedAtMs: number;
+}
+
+/** A kind has `lines`, `listTables` or both, and then supports every operation. */
+export interface SourceKind<Input extends SourceInput> {
+  /** Only samples leave the source, unless its owner has consented to queries. */
+  readonly needsConsent?: boolean;
+  readonly lines?: {
+    /** The value of the column `kind`. A `text` has no times. */
+    readonly kind: 'log' | 'command' | 'text';
+    /** Returns `undefined` if the input turns out to have no lines. */
+    open(input: Input): OpenText | undefined;
+  };
+  /** It must be cheap, because every query calls it. */
+  listTables?(input: Input): readonly Table[] | Promise<readonly Table[]>;
+  /** Passes records to a lookup, a match or a comparison. @default all lines and rows */
+  scan?(input: Input, scan: Scan): void | Promise<void>;
+}
+
+export type Row = readonly (string | null)[];
+
+export interface Table {
+  readonly name: string;
+  /** Changes whenever the rows do. Without it, the table is not cached. */
+  readonly version?: string | undefined;
+  /** Every source of this kind has the table under this name, so it also gets the columns `machine` and `source`. */
+  readonly isStandard?: boolean;
+  open(hints: TableHints): OpenTable | Promise<OpenTable>;
+}
+
+/** A table may leave out other rows, and give null for other columns. A table with a `version` gets neither a window nor columns. */
+export interface TableHints extends TimeWindow, MaskInit {
+  /** Only the columns are wanted. */
+  readonly isForCatalogue?: boolean;
+  readonly usesColumn?: (name: string) => boolean;
+  readonly deadlineAtMs: number;
+}
+
+export interface OpenTable {
+  /** `read` may correct the types. A column becomes `VARCHAR` if a value does not fit its type. */
+  readonly columns: readonly Column[];
+  /** The column to which a time window applies. `read` returns Unix ms. */
+  readonly time?: { readonly position: number; read(cell: string): number | undefined } | undefined;
+  /** Nothing must be held open until this is called, because a catalogue reads no rows. */
+  read(report: (gap: Gap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
+}

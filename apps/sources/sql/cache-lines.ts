@@ -1,0 +1,144 @@
+/**
+ * Brings the cached lines of a share up to date. A large file has a segment for each block, whose key is a checksum of
+ * everything up to its end. So an append costs one block, and no edit or rotation can leave a stale row. Small files share segments.
+ */
+import { lstatSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
+import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { decodeLines } from '../kinds/log/open-text.ts';
+import { readStamp } from '../kinds/read-file.ts';
+import { type Block, type OpenLines, withLines } from '../scan/open-lines.ts';
+import { describeUnread } from '../scan/order.ts';
+import { addTimes, type LineFacts, type TimedLines, writeSegment } from './line-segments.ts';
+import { checkDeadline, type QueryContext } from './query-context.ts';
+import { createKey, LimitError } from './segment-cache.ts';
+
+export interface Segment {
+  readonly key: string;
+  readonly path: string;
+  readonly facts: readonly LineFacts[];
+  readonly gaps?: readonly Gap[];
+}
+
+const smallFileBytes = 128 * 1024;
+const packBytes = 2 ** 20;
+const leftOut = 'is not in the result';
+
+/** Whether the query may read a line of the segment. Only then are its rows stored. */
+export function isWanted(
+  { facts }: Pick<Segment, 'facts'>,
+  { order: { request }, names }: QueryContext,
+): boolean {
+  const { since = -Infinity, until = Infinity } = request;
+  return facts.some(
+    (own) =>
+      (names.tables.has('lines') || own.requestCount > 0) &&
+      (!hasBound(request) || (own.since !== undefined && own.since <= until && own.until! >= since)),
+  );
+}
+
+/** A file that cannot be read to its end has no segment, and is named in the gaps. */
+export async function cacheLines(inputs: readonly Input[], context: QueryContext): Promise<Segment[]> {
+  const sizeOf = ({ path }: Input) =>
+    path ? (lstatSync(path, { throwIfNoEntry: false })?.size ?? 0) : Infinity;
+  const sized = inputs.map((input) => ({ input, bytes: sizeOf(input) }));
+  // A compressed log may be a thousand times its size.
+  const isSmall = ({ input, bytes }: (typeof sized)[number]) =>
+    bytes <= smallFileBytes && !/\.(?:gz|xz|zst|bz2)$/i.test(input.file);
+  const segments: Segment[] = [];
+  const keys: string[] = [];
+
+  for (const { input } of sized.filter((one) => !isSmall(one)))
+    try {
+      const listKey = createKey(input.file, input.path && readStamp(input.path));
+      segments.push(...(await cacheFile(input, listKey, context)));
+      keys.push(listKey);
+    } catch (error) {
+      if (error instanceof LimitError) throw error;
+      context.gaps.push(describeUnread(input.file, error, leftOut));
+    }
+
+  for (const [kind, small] of Map.groupBy(sized.filter(isSmall), ({ input }) => kindOf(input).lines!.kind)) {
+    const totalBytes = small.reduce((sum, { bytes }) => sum + bytes, 0);
+    const packCount = 2 ** Math.ceil(Math.log2(Math.max(1, totalBytes / packBytes)));
+    const packs = Map.groupBy(
+      small.map(({ input }) => input),
+      ({ file }) => crc32(file) % packCount,
+    );
+    for (const pack of packs.values()) segments.push(await cachePack(kind, pack, context));
+  }
+
+  context.cache.dropOutdated([...keys, ...segments.map(({ key }) => key)]);
+  context.gaps.push(...segments.flatMap(({ gaps = [] }) => gaps));
+  return segments;
+}
+
+async function cacheFile(input: Input, listKey: string, context: QueryContext): Promise<Segment[]> {
+  const { order } = context;
+  const cache = input.path === undefined ? context.temporary : context.cache;
+  const isReady = (segment: Segment) => !isWanted(segment, context) || cache.has(segment.key);
+  const listed = cache.readFacts<Segment[]>(listKey);
+  if (listed?.every(isReady)) return listed;
+
+  const segments: Segment[] = [];
+  const target = { kind: kindOf(input).lines!.kind, scratch: order.scratch };
+
+  async function readBlock(lines: OpenLines, block: Block, key: string): Promise<readonly LineFacts[]> {
+    const toTimed = (texts: readonly string[]) =>
+      addTimes(input.file, texts, lines.format, segments.at(-1)?.facts[0]);
+    // Masking and storing cost most, so a block that is probably not wanted gets only its times read.
+    const isLikely = segments.length > 0 && isWanted(segments.at(-1)!, context);
+    if (!isLikely) {
+      const facts = [toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n')).facts];
+      if (!isWanted({ facts }, context)) return facts;
+    }
+    return writeSegment(cache, key, target, [toTimed(await lines.mask(block))]);
+  }
+
+  await withLines(input, order, async (lines) => {
+    for await (const block of lines.readBlocks()) {
+      checkDeadline(context);
+      const key = createKey(
+        input.file,
+        segments.at(-1)?.key ?? target.kind,
+        block.bytes.length,
+        crc32(block.bytes),
+      );
+      let segment = cache.readFacts<Segment>(key);
+      if (segment === undefined || !isReady(segment)) {
+        segment = { key, path: cache.pathOf(key), facts: await readBlock(lines, block, key) };
+        cache.writeFacts(key, segment);
+      }
+      segments.push(segment);
+    }
+  });
+  cache.writeFacts(listKey, segments);
+  return segments;
+}
+
+async function cachePack(kind: string, inputs: readonly Input[], context: QueryContext): Promise<Segment> {
+  const { cache, order } = context;
+  const stamps = inputs.map(({ file, path }) => `${file} ${readStamp(path!)}`).sort();
+  // No file has such a name, so the group is forgotten whenever the share's files change.
+  const key = createKey(`/${kind}${order.request.path === undefined ? '' : '/some'}`, stamps);
+  const known = cache.readFacts<Segment>(key);
+  if (known?.gaps?.length === 0 && cache.has(key)) return known;
+
+  const parts: TimedLines[] = [];
+  const gaps: Gap[] = [];
+  for (const input of inputs) {
+    checkDeadline(context);
+    await withLines(input, order, async (lines) => {
+      const own: TimedLines[] = [];
+      for await (const block of lines.readBlocks())
+        own.push(addTimes(input.file, await lines.mask(block), lines.format, own.at(-1)?.facts));
+      parts.push(...own);
+    }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, leftOut)));
+  }
+
+  const facts = await writeSegment(cache, key, { kind, scratch: order.scratch }, parts);
+  const segment = { key, path: cache.pathOf(key), facts, gaps };
+  cache.writeFacts(key, segment);
+  return segment;
+}

@@ -1,0 +1,107 @@
+/** One DuckDB instance for one query: it is loaded, locked, and only then given the asker's SQL. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import {
+  type Column,
+  queryLimits,
+  quoteName,
+  quoteText,
+  type Rows,
+} from '../../../protocol/sources/index.ts';
+import { SqlError } from './inspect-sql.ts';
+import { macros } from './macros.ts';
+
+/** One thread leaves the host's other cores to its own work. */
+const usualLimits = { threads: '1', memory_limit: '400MB' };
+const rowBytesMax = 8 * 2 ** 20;
+const messageCharsMax = 400;
+
+export async function withDatabase<Result>(
+  use: (db: DuckDBConnection) => Promise<Result>,
+  limits = usualLimits,
+): Promise<Result> {
+  const { DuckDBInstance } = await import('@duckdb/node-api');
+  const instance = await DuckDBInstance.create(':memory:', {
+    ...limits,
+    temp_directory: '',
+    enable_external_file_cache: 'false',
+    autoinstall_known_extensions: 'false',
+    autoload_known_extensions: 'false',
+  });
+  const db = await instance.connect();
+  try {
+    await db.run("SET TimeZone = 'UTC'");
+    return await use(db);
+  } finally {
+    db.closeSync();
+    instance.closeSync();
+  }
+}
+
+/** The first field keeps a row of one null from being a blank line. */
+export function toCsv(rows: readonly (readonly (string | null)[])[]): string {
+  const toField = (cell: string | null) => (cell === null ? '' : quoteName(cell));
+  return rows.map((row) => `0,${row.map(toField).join()}\n`).join('');
+}
+
+/** A query for a file that `toCsv` has written. A type is only ever a text value, because it may come from a peer. */
+export function selectCsv(file: string, columns: readonly Column[]): string {
+  const types = columns.map(({ type }, at) => `c${at}: ${quoteText(type)}`);
+  const names = columns.map(({ name }, at) => `c${at} AS ${quoteName(name)}`);
+  return `SELECT ${names.join()} FROM read_csv(${quoteText(file)}, auto_detect = false, header = false,
+    delim = ',', quote = '"', escape = '"', new_line = '\\n', allow_quoted_nulls = false,
+    max_line_size = ${rowBytesMax}, buffer_size = ${2 * rowBytesMax}, columns = {first: 'TINYINT', ${types.join()}})`;
+}
+
+/**
+ * Locks the database, so that it can read only `files`, and runs the query.
+ * @throws SqlError that lists the columns of the tables
+ */
+export async function runLocked(
+  db: DuckDBConnection,
+  sql: string,
+  { files, bytesMax }: { readonly files: readonly string[]; readonly bytesMax: number },
+): Promise<Rows> {
+  for (const [name, body] of Object.entries(macros)) await db.run(`CREATE MACRO ${name}${body}`);
+  await db.run(`SET allowed_paths = [${files.map(quoteText).join()}]::VARCHAR[];
+    SET enable_external_access = false; SET lock_configuration = true`);
+
+  try {
+    return await readRows(db, sql, bytesMax);
+  } catch (error) {
+    const [reason = ''] = (error as Error).message.split('\n');
+    if (reason.startsWith('Out of Memory'))
+      throw new Error(`the query needs more than ${usualLimits.memory_limit}. Filter, or make fewer groups`);
+    // Its message names paths.
+    if (reason.startsWith('IO Error')) throw new Error('its files changed during the query');
+    throw new SqlError(`${reason.slice(0, messageCharsMax).replace(/[.!]$/, '')}. ${await listColumns(db)}`);
+  }
+}
+
+async function readRows(db: DuckDBConnection, sql: string, bytesMax: number): Promise<Rows> {
+  const from = `FROM query(${quoteText(sql)})`;
+  const described = await db.runAndReadAll(`DESCRIBE ${from}`);
+  const columns = described.getRows().map(([name, type]) => ({
+    name: String(name),
+    type: type === '"NULL"' ? 'INTEGER' : String(type),
+  }));
+
+  // A streamed result could end early at an error without reporting it.
+  const result = await db.run(`SELECT ${columns.map((_, at) => `#${at + 1}::VARCHAR`).join()} ${from}
+    LIMIT ${queryLimits.rowsMax + 1}`);
+  const rows: Rows['rows'] = [];
+  let bytes = 0;
+  for await (const batch of result.yieldRows())
+    for (const row of batch as Rows['rows']) {
+      bytes += Buffer.byteLength(JSON.stringify(row)) + 1;
+      if (bytes > bytesMax || rows.length === queryLimits.rowsMax) return { columns, rows, isCut: true };
+      rows.push(row);
+    }
+  return { columns, rows };
+}
+
+async function listColumns(db: DuckDBConnection): Promise<string> {
+  const reader = await db.runAndReadAll(`
+    SELECT table_name || '(' || string_agg(column_name || ' ' || data_type, ', ' ORDER BY column_index) || ')'
+    FROM duckdb_columns() WHERE NOT internal GROUP BY table_name ORDER BY table_name`);
+  return `Columns: ${reader.getRows().join('; ').slice(0, 6_000)}`;
+}

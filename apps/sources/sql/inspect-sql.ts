@@ -1,0 +1,99 @@
+/** Finds the tables and columns that a query names, with DuckDB's own parser. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+
+/** A mistake in the asker's SQL. Its message may be sent to the asker. */
+export class SqlError extends Error {}
+
+export interface SqlNames {
+  /** In lower case, without the query's own common table expressions. */
+  readonly tables: ReadonlySet<string>;
+  /** Whether the result may depend on this column. */
+  usesColumn(name: string): boolean;
+}
+
+/** The others read files, settings or SQL that was not inspected. */
+const tableFunctions = ['range', 'generate_series', 'unnest', 'json_each', 'json_tree'];
+/** These would show the owner's paths. */
+const internalName = /^(?:current_setting$|getenv$|json_serialize_|pg_|duckdb_|sqlite_|pragma_)/;
+
+interface SyntaxNode {
+  readonly type?: unknown;
+  readonly alias?: string;
+  readonly table_name?: string;
+  readonly schema_name?: string;
+  readonly cte_name?: string;
+  readonly ref_type?: string;
+  readonly function_name?: string;
+  readonly function?: SyntaxNode;
+  readonly column_names?: readonly string[];
+  readonly using_columns?: readonly string[];
+  readonly column_name_alias?: readonly string[];
+  readonly cte_map?: { readonly map?: readonly { readonly key: string; readonly value: unknown }[] };
+}
+
+/** @throws SqlError unless `sql` is one SELECT statement that reads only tables */
+export async function inspectSql(db: DuckDBConnection, sql: string): Promise<SqlNames> {
+  const tables = new Set<string>();
+  const columns = new Set<string>();
+  const aliases = new Set<string>();
+  let usesAll = false;
+
+  function visit(value: unknown, outer: readonly string[]): void {
+    if (typeof value !== 'object' || value === null) return;
+    const { cte_map: expressions, ...node } = value as SyntaxNode;
+    const own = node.cte_name === undefined ? [...outer] : [...outer, node.cte_name.toLowerCase()];
+    for (const expression of expressions?.map ?? []) {
+      visit(expression.value, own);
+      own.push(expression.key.toLowerCase());
+    }
+
+    checkNode(node);
+    const table = node.table_name?.toLowerCase();
+    if (table !== undefined && !own.includes(table)) {
+      tables.add(table);
+      aliases.add(node.alias?.toLowerCase() ?? table);
+    }
+    for (const name of [...(node.column_names?.slice(-1) ?? []), ...(node.using_columns ?? [])])
+      columns.add(name.toLowerCase());
+    // In `text.lower()`, the column stands in the place of a schema.
+    if (node.schema_name !== undefined) columns.add(node.schema_name.toLowerCase());
+    usesAll ||= readsUnnamedColumns(node);
+
+    for (const child of Object.values(node)) visit(child, own);
+  }
+
+  visit(await parse(db, sql), []);
+  const usesWholeRow = [...aliases].some((alias) => columns.has(alias));
+  return { tables, usesColumn: (name) => usesAll || usesWholeRow || columns.has(name.toLowerCase()) };
+}
+
+async function parse(db: DuckDBConnection, sql: string): Promise<unknown> {
+  if (sql.includes('\0')) throw new SqlError('The query has a null character');
+  const reader = await db.runAndReadAll(
+    'SELECT json_serialize_sql($1::VARCHAR, skip_empty := true, skip_null := true)',
+    [sql],
+  );
+  const parsed = JSON.parse(String(reader.getRows()[0]![0]));
+
+  if (parsed.error_type === 'parser') throw new SqlError(parsed.error_message);
+  if (parsed.statements?.length !== 1) throw new SqlError('Only one SELECT statement is allowed');
+  return parsed.statements[0];
+}
+
+function checkNode(node: SyntaxNode): void {
+  const name = (node.function?.function_name ?? node.function_name ?? node.table_name)?.toLowerCase();
+  if (name === undefined) return;
+
+  if (internalName.test(name) || (node.type === 'TABLE_FUNCTION' && !tableFunctions.includes(name)))
+    throw new SqlError(`${name} is not available. A query reads only the tables of the catalogue`);
+  if (node.table_name !== undefined && node.schema_name !== undefined)
+    throw new SqlError(`${node.schema_name}.${name} has a schema. Name a table as the catalogue does`);
+}
+
+function readsUnnamedColumns(node: SyntaxNode): boolean {
+  return (
+    ['STAR', 'POSITIONAL_REFERENCE', 'PIVOT'].includes(String(node.type)) ||
+    node.ref_type === 'NATURAL' ||
+    node.column_name_alias !== undefined
+  );
+}

@@ -1,0 +1,104 @@
+/** Creates the views `lines` and `requests` over a share's masked segments. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { hasBound, joinWindows, quoteText } from '../../../protocol/sources/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { readAccessLine } from '../kinds/log/access-line.ts';
+import { sampleLines } from '../kinds/log/read-log.ts';
+import { withLines } from '../scan/open-lines.ts';
+import { lacksConsent, noConsent } from '../scan/order.ts';
+import { cacheLines, isWanted, type Segment } from './cache-lines.ts';
+import { type LineFacts, lineColumns } from './line-segments.ts';
+import { type QueryContext, selectNames, selectParquet, selectWindow } from './query-context.ts';
+
+const quotedField = String.raw`"((?:[^"\\]|\\.)*)"`;
+const selectHeader = (group: number) =>
+  String.raw`nullif(nullif(regexp_extract(text, '" \d{3} \S+ ${quotedField} ${quotedField}', ${group}), ''), '-')`;
+const noRows = `(SELECT '' AS kind, ${Object.entries(lineColumns).map(([name, type]) => `NULL::${type} AS "${name}"`)} LIMIT 0)`;
+const maskableColumns = ['text', 'path', 'query', 'username', 'referer', 'agent'];
+const filesNamedMax = 3;
+
+/** Returns false if the share lacks a view that the query names. */
+export async function loadLines(context: QueryContext): Promise<boolean> {
+  const { db, order, names } = context;
+  const inputs = await chooseInputs(context);
+  const segments = await cacheLines(inputs, context);
+  const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
+  if (names.tables.has('requests') ? !hasRequests : inputs.length === 0) return false;
+
+  const paths = segments.filter((one) => isWanted(one, context)).map(({ path }) => path);
+  const { contains } = order.request;
+  const columns = `${selectNames(context)}, kind, file, line, epoch_ms(at_ms) AS time, text`;
+  const from = `FROM ${paths.length === 0 ? noRows : selectParquet(paths)} WHERE ${selectWindow(context, 'at_ms')}
+    ${contains === undefined ? '' : `AND contains(text, ${quoteText(contains)})`}`;
+
+  if (names.tables.has('lines')) await db.run(`CREATE VIEW lines AS SELECT ${columns} ${from}`);
+  if (names.tables.has('requests'))
+    await db.run(`CREATE VIEW requests AS SELECT ${columns}, client, username, method, path, query, status, bytes,
+      ${selectHeader(1)} AS referer, ${selectHeader(2)} AS agent ${from} AND status IS NOT NULL AND kind != 'text'`);
+
+  context.files.push(...paths);
+  reportCoverage(segments, context);
+  return true;
+}
+
+async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input[]> {
+  const wantsLines = names.tables.has('lines');
+  const hasRequests = (input: Input) =>
+    withLines(input, order, async ({ text }) => sampleLines(text.head).some(readAccessLine));
+  const chosen: Input[] = [];
+
+  for (const input of order.inputs) {
+    const kind = kindOf(input).lines?.kind;
+    if (kind === undefined || (kind === 'text' && (!wantsLines || hasBound(order.request)))) continue;
+    if (!lacksConsent(input, order)) chosen.push(input);
+    else if (wantsLines || (await hasRequests(input))) gaps.push(noConsent(input));
+  }
+  gaps.push(...(order.gaps ?? []));
+  return chosen;
+}
+
+function reportCoverage(segments: readonly Segment[], context: QueryContext): void {
+  const { order, names, read, gaps } = context;
+  const { since = -Infinity, until = Infinity } = order.request;
+  const all = segments
+    .flatMap(({ facts }) => facts)
+    .filter((one) => names.tables.has('lines') || one.requestCount > 0);
+  const used = all.filter((one) => isWanted({ facts: [one] }, context));
+  const nameFiles = (facts: readonly LineFacts[]) =>
+    listNames(
+      facts.map(({ file }) => file),
+      filesNamedMax,
+    );
+
+  for (const [name, own] of Map.groupBy(used, ({ file }) => file)) {
+    const { since: first, until: last = Infinity } = joinWindows(own);
+    read.push({
+      name,
+      ...(first !== undefined && { since: Math.max(since, first), until: Math.min(until, last) }),
+    });
+  }
+
+  function report(
+    severity: 'masked' | 'assumed',
+    among: typeof all,
+    count: (one: LineFacts) => number,
+    what: string,
+  ) {
+    const own = among.filter((one) => count(one) > 0);
+    const total = own.reduce((sum, one) => sum + count(one), 0);
+    if (total > 0) gaps.push({ severity, text: `${nameFiles(own)}: ${countOf(total, 'line')} ${what}.` });
+  }
+
+  if (order.request.contains !== undefined || maskableColumns.some(names.usesColumn))
+    report('masked', used, (one) => one.maskedCount, 'with masked credentials');
+  if (hasBound(order.request))
+    report('assumed', all, (one) => one.untimedCount, 'without a time, left out of the window');
+  if (!names.tables.has('lines'))
+    report('assumed', used, (one) => one.lineCount - one.requestCount, 'in another format, only in lines');
+
+  if (!hasBound(order.request) && !names.usesColumn('time')) return;
+  for (const [assumption, own] of Map.groupBy(all, (one) => one.assumption))
+    if (assumption !== undefined)
+      gaps.push({ severity: 'assumed', text: `${nameFiles(own)}: ${assumption}.` });
+}

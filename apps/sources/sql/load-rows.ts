@@ -1,0 +1,132 @@
+/** Masks the rows of a table of any kind, and stores them with their types. */
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  type Column,
+  type Gap,
+  hasBound,
+  joinWindows,
+  quoteName,
+  type TimeWindow,
+} from '../../../protocol/sources/index.ts';
+import { credentialMask } from '../../host/release/credentials.ts';
+import { maskRows } from '../../host/release/mask-rows.ts';
+import type { NamedTable } from '../scan/list-tables.ts';
+import type { OpenTable } from '../source.ts';
+import { selectCsv, toCsv } from './database.ts';
+import {
+  checkDeadline,
+  type QueryContext,
+  selectNames,
+  selectParquet,
+  selectWindow,
+} from './query-context.ts';
+import { createKey, LimitError } from './segment-cache.ts';
+
+interface TableFacts extends TimeWindow {
+  readonly columns: readonly Column[];
+  readonly timeColumn: string | undefined;
+  readonly maskedColumns: readonly string[];
+  readonly gaps: readonly Gap[];
+}
+
+/** The temporary copy of one table. */
+const copyCharsMax = 2 ** 30;
+/** A column has the first type that all its values fit. A cast alone would round a fraction, and drop a time of day. */
+const widerTypes: Readonly<Record<string, readonly string[]>> = { BIGINT: ['DOUBLE'], DATE: ['TIMESTAMP'] };
+const exactForms: Readonly<Record<string, string>> = { BIGINT: '-?[0-9]+', DATE: '[0-9-]+' };
+
+/** Returns a query for the table's rows in the request's window. */
+export async function loadRows({ name, table, input }: NamedTable, context: QueryContext): Promise<string> {
+  const { order, names, gaps } = context;
+  const { since, until } = order.request;
+  const cache = table.version === undefined ? context.temporary : context.cache;
+  // The key lacks the version, so that new rows replace the old ones.
+  const key = createKey(input.file, table.name);
+  let facts = cache.readFacts<TableFacts & { version?: string | undefined }>(key);
+
+  if (facts === undefined || facts.version !== table.version || !cache.has(key)) {
+    const hints = table.version === undefined ? { since, until, usesColumn: names.usesColumn } : {};
+    const open = await table.open({ ...hints, unmask: order.unmask, deadlineAtMs: order.deadlineAtMs });
+    const copy = join(order.scratch, 'rows');
+    facts = { ...(await writeCopy(copy, table.name, open, context)), version: table.version };
+    await cache.write(key, await selectTyped(copy, facts.columns, context));
+    cache.writeFacts(key, facts);
+    rmSync(copy);
+  }
+
+  const masked = facts.maskedColumns.filter(names.usesColumn);
+  gaps.push(...facts.gaps.map((gap) => ({ ...gap, text: `${name}: ${gap.text}` })));
+  if (masked.length > 0)
+    gaps.push({
+      severity: 'masked',
+      text: `${name}: credentials in ${masked.join(', ')} are masked, and count as equal.`,
+    });
+  if (hasBound(order.request) && !table.isStandard) {
+    const effect = facts.timeColumn
+      ? `was applied to ${facts.timeColumn}`
+      : 'does not apply, because it has no times';
+    gaps.push({ severity: 'assumed', text: `${name}: the window ${effect}.` });
+  }
+  context.read.push({ name: `${input.file}, table ${name}`, since: facts.since, until: facts.until });
+  context.files.push(cache.pathOf(key));
+
+  const columns = facts.columns.map((column, at) => `v${at} AS ${quoteName(column.name)}`);
+  return `SELECT ${table.isStandard ? `${selectNames(context)},` : ''} ${columns.join()}
+    FROM ${selectParquet([cache.pathOf(key)])} WHERE ${facts.timeColumn ? selectWindow(context, 'at_ms') : 'true'}`;
+}
+
+async function writeCopy(
+  copy: string,
+  table: string,
+  open: OpenTable,
+  context: QueryContext,
+): Promise<TableFacts> {
+  const { time } = open;
+  const columns = open.columns.map(({ name }) => name);
+  const masked = new Set<string>();
+  const gaps: Gap[] = [];
+  let times: TimeWindow = {};
+  let chars = 0;
+  writeFileSync(copy, '');
+
+  for await (const batch of open.read((gap) => gaps.push(gap))) {
+    checkDeadline(context);
+    context.temporary.checkDisk();
+    const { rows } = await maskRows({ table, columns, unmask: context.order.unmask }, batch);
+    for (const [at, name] of columns.entries())
+      if (rows.some((row) => row[at]?.includes(credentialMask))) masked.add(name);
+
+    const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
+    times = joinWindows([times, ...ats.map((at) => ({ since: at, until: at }))]);
+    const text = toCsv(rows.map((row, at) => [...row, ats[at]?.toString() ?? null]));
+    chars += text.length;
+    if (chars > copyCharsMax) throw new LimitError(`${table} is larger than ${copyCharsMax / 2 ** 30} GiB`);
+    appendFileSync(copy, text);
+  }
+
+  const timeColumn = time && columns[time.position];
+  return { columns: open.columns, timeColumn, maskedColumns: [...masked], gaps, ...times };
+}
+
+async function selectTyped(copy: string, columns: readonly Column[], { db }: QueryContext): Promise<string> {
+  const texts = columns.map((_, at) => ({ name: `v${at}`, type: 'VARCHAR' }));
+  const from = `FROM (${selectCsv(copy, [...texts, { name: 'at_ms', type: 'BIGINT' }])})`;
+  // A cast to TIMESTAMP would ignore a zone.
+  const cast = (at: number, type: string) =>
+    type === 'TIMESTAMP' ? `TRY_CAST(v${at} AS TIMESTAMPTZ)::TIMESTAMP` : `TRY_CAST(v${at} AS ${type})`;
+
+  const candidates = columns.flatMap(({ type }, at) =>
+    type === 'VARCHAR' ? [] : [type, ...(widerTypes[type] ?? [])].map((one) => ({ at, type: one })),
+  );
+  const checks = candidates.map(({ at, type }) => {
+    const form = exactForms[type] ? `FILTER (regexp_full_match(v${at}, '${exactForms[type]}'))` : '';
+    return `count(v${at}) = count(${cast(at, type)}) ${form}`;
+  });
+  const [fits = []] =
+    checks.length === 0 ? [] : (await db.runAndReadAll(`SELECT ${checks.join()} ${from}`)).getRows();
+
+  const typeOf = (at: number) =>
+    candidates.find((one, index) => one.at === at && fits[index])?.type ?? 'VARCHAR';
+  return `SELECT ${columns.map((_, at) => `${cast(at, typeOf(at))} AS v${at}`).join()}, at_ms ${from}`;
+}

@@ -1,0 +1,83 @@
+/** The operation `query`: mask, load, lock, and then run. Only the tables that the SQL names are loaded. */
+import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { type OperationReply, quoteName, toCoverage } from '../../../protocol/sources/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
+import { kindOf } from '../kinds/index.ts';
+import { lineTables, listTables, type NamedTable } from '../scan/list-tables.ts';
+import { describeUnread, lacksConsent, noConsent } from '../scan/order.ts';
+import { runLocked } from './database.ts';
+import { inspectSql, SqlError } from './inspect-sql.ts';
+import { loadLines } from './load-lines.ts';
+import { loadRows } from './load-rows.ts';
+import type { QueryContext, QueryOrder } from './query-context.ts';
+import { LimitError, openSegmentCache } from './segment-cache.ts';
+
+const tablesNamedMax = 200;
+
+export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Promise<OperationReply<'query'>> {
+  const { sql, bytesMax } = order.request;
+  try {
+    const names = await inspectSql(db, sql);
+    const temporary = openSegmentCache(db, join(order.scratch, 'segments'));
+    const cache = order.cacheFolder === undefined ? temporary : openSegmentCache(db, order.cacheFolder);
+    const context: QueryContext = { db, order, names, cache, temporary, files: [], read: [], gaps: [] };
+
+    const { isLoaded, tables } = await loadAll(context);
+    if (!isLoaded) return { tables: tables.slice(0, tablesNamedMax), coverage: toCoverage([], context.gaps) };
+    const result = await runLocked(db, sql, { files: context.files, bytesMax });
+    return { result, coverage: toCoverage(context.read, context.gaps) };
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error;
+    return { error: error.message.slice(0, 8_000), coverage: toCoverage([], []) };
+  }
+}
+
+async function loadAll(context: QueryContext) {
+  const { order, names, gaps } = context;
+  const wanted = [...names.tables].filter((name) => !lineTables.includes(name));
+  const listed = await listTables(wanted.length === 0 ? [] : order.inputs);
+  const byName = Map.groupBy(listed.tables, ({ name }) => name.toLowerCase());
+  const hasLines = order.inputs.some((input) => kindOf(input).lines !== undefined);
+  const allowed = listed.tables.filter(({ input }) => !lacksConsent(input, order)).map(({ name }) => name);
+  const absent = { isLoaded: false, tables: [...(hasLines ? ['lines'] : []), ...allowed] };
+
+  const lacking = wanted.filter((name) => !byName.has(name));
+  for (const name of lacking) refuseAmbiguous(name, listed.tables);
+  // A file that could not be opened may have the table.
+  if (lacking.length > 0 || wanted.some((name) => byName.get(name)![0]!.table.isStandard))
+    gaps.push(...listed.gaps);
+  if (lacking.length > 0 && lacking.length < wanted.length)
+    gaps.push({
+      severity: 'assumed',
+      text: `it is left out, because it has no table ${lacking.join(', ')}.`,
+    });
+  if (lacking.length > 0) return absent;
+
+  for (const name of wanted) if (!(await loadView(byName.get(name)!, context))) return absent;
+  return { ...absent, isLoaded: wanted.length === names.tables.size || (await loadLines(context)) };
+}
+
+function refuseAmbiguous(name: string, tables: readonly NamedTable[]): void {
+  const namesakes = tables.filter(({ table }) => table.name.toLowerCase() === name).map((one) => one.name);
+  if (namesakes.length > 1)
+    throw new SqlError(`Several files have a table ${name}. Give a path, or use ${listNames(namesakes)}`);
+}
+
+async function loadView(parts: readonly NamedTable[], context: QueryContext): Promise<boolean> {
+  const selects: string[] = [];
+  for (const part of parts)
+    try {
+      if (lacksConsent(part.input, context.order)) context.gaps.push(noConsent(part.input));
+      else selects.push(await loadRows(part, context));
+    } catch (error) {
+      if (error instanceof LimitError) throw error;
+      context.gaps.push(
+        describeUnread(`${part.input.file}, table ${part.name},`, error, 'is not in the result'),
+      );
+    }
+
+  if (selects.length === 0) return false;
+  await context.db.run(`CREATE VIEW ${quoteName(parts[0]!.name)} AS ${selects.join(' UNION ALL BY NAME ')}`);
+  return true;
+}

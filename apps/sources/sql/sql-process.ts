@@ -1,0 +1,117 @@
+/**
+ * Runs SQL in a process of its own, so that no query can block its host or exhaust its memory. All sources of this process
+ * share it. It starts on demand, runs one order at a time, and ends when it is idle.
+ */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { extname, join } from 'node:path';
+import { Limiter } from '../../../client/internal.ts';
+import type { SqlTasks } from './sql-worker.ts';
+
+const idleMs = 60_000;
+/** One query is an order of each source on this host. */
+const waitingMax = 256;
+
+const limiter = new Limiter(1, waitingMax);
+let worker: ChildProcess | undefined;
+let idleTimer: NodeJS.Timeout | undefined;
+
+export interface SqlLimits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+type Order<Task extends keyof SqlTasks> = Omit<Parameters<SqlTasks[Task]>[0], 'scratch'>;
+type Result<Task extends keyof SqlTasks> = Awaited<ReturnType<SqlTasks[Task]>>;
+
+/** `timeoutMs` applies to the wait, and again to the work. @throws Error whose message the asker may read */
+export async function runSql<Task extends keyof SqlTasks>(
+  task: Task,
+  order: Order<Task>,
+  limits: SqlLimits,
+): Promise<Result<Task>> {
+  const place = await withDeadline(limits, (signal) => limiter.enter(Infinity, signal)).catch((cause) => {
+    throw new Error('it is busy with other queries', { cause });
+  });
+  try {
+    return (await runInScratch({ ...order, task }, limits)) as Result<Task>;
+  } finally {
+    place.leave();
+  }
+}
+
+/** The process id of the worker, if it runs. */
+export const readSqlProcessId = () => worker?.pid;
+
+export async function stopSqlProcess(): Promise<void> {
+  const stopped = worker;
+  worker = undefined;
+  clearTimeout(idleTimer);
+  stopped?.ref();
+  if (stopped?.kill('SIGKILL')) await once(stopped, 'exit');
+}
+
+async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> {
+  const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
+  try {
+    const reply = await withDeadline(limits, (signal) => send({ ...order, scratch }, signal));
+    if (reply === undefined)
+      throw new Error(
+        `the query was stopped: it may take ${Math.round(limits.timeoutMs / 1_000)} s and 1 GB`,
+      );
+    if ('problem' in reply) throw new Error(reply.problem.replaceAll(scratch, ''));
+    return reply.result;
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Resolves with `undefined` if the worker has ended, or had to be stopped. */
+async function send(order: object, signal: AbortSignal) {
+  clearTimeout(idleTimer);
+  if (worker?.connected !== true) worker = start();
+  const child = worker;
+  const { promise, resolve } = Promise.withResolvers<{ result: unknown } | { problem: string } | undefined>();
+  const giveUp = () => resolve(undefined);
+
+  signal.addEventListener('abort', giveUp);
+  child.once('message', resolve).once('exit', giveUp).once('error', giveUp);
+  if (signal.aborted) giveUp();
+  else child.send(order, (error) => error && giveUp());
+  const reply = await promise;
+  child.off('message', resolve).off('exit', giveUp).off('error', giveUp);
+
+  child.channel?.unref();
+  if (reply === undefined) await stopSqlProcess();
+  else idleTimer = setTimeout(stopSqlProcess, idleMs).unref();
+  return reply;
+}
+
+function start(): ChildProcess {
+  const { NODE_COMPILE_CACHE = join(tmpdir(), 'node-compile-cache'), TZ, PATH, HOME } = process.env;
+  const child = fork(new URL(`./sql-worker${extname(import.meta.url)}`, import.meta.url), {
+    // It gets none of the service's secrets. Readers need the zone, and find programs such as git.
+    env: { NODE_COMPILE_CACHE, TZ, PATH, HOME },
+    execArgv: ['--v8-pool-size=1'],
+    serialization: 'advanced',
+    stdio: 'ignore',
+  });
+  child.unref();
+  return child;
+}
+
+/** The timer also keeps this process alive while it waits for the worker. */
+async function withDeadline<Value>(
+  { timeoutMs, signal }: SqlLimits,
+  act: (signal: AbortSignal) => Promise<Value>,
+): Promise<Value> {
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), timeoutMs);
+  try {
+    return await act(signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]));
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,46 @@
+/** The process in which all SQL runs. `sql-process.ts` starts it, and stops it at a deadline. */
+import { flushCompileCache } from 'node:module';
+import type { TableQuery } from '../../documents/host/tables/load-table.ts';
+import { withDatabase } from './database.ts';
+import { type MergeOrder, mergeParts } from './merge-parts.ts';
+import type { QueryOrder } from './query-context.ts';
+
+/** DuckDB's own limit does not cover every allocation, so the process also watches its memory. */
+const memory = { processBytesMax: 1e9, checkMs: 50 } as const;
+/** `query_table` holds its whole table in memory. */
+const tableLimits = { threads: '2', memory_limit: '600MB' };
+
+const tasks = {
+  query: (order: QueryOrder) =>
+    withDatabase(async (db) => (await import('./query-inputs.ts')).queryInputs(db, order)),
+  merge: (order: MergeOrder & { readonly scratch: string }) =>
+    withDatabase((db) => mergeParts(db, order, order.scratch)),
+  table: (order: TableQuery) =>
+    withDatabase(
+      async (db) => (await import('../../documents/host/tables/query-table.ts')).runTableQuery(db, order),
+      tableLimits,
+    ),
+};
+export type SqlTasks = typeof tasks;
+
+const stop = () => process.kill(process.pid, 'SIGKILL');
+
+process.once('disconnect', stop);
+// A running service of an earlier release names no task.
+process.on('message', async ({ task = 'table', ...order }: { task?: keyof SqlTasks }) => {
+  const watchdog = setInterval(
+    () => process.memoryUsage.rss() > memory.processBytesMax && stop(),
+    memory.checkMs,
+  );
+  const reply = await tasks[task](order as never).then(
+    (result) => ({ result }),
+    // The messages of the file system name paths.
+    ({ syscall, code, message }: NodeJS.ErrnoException) => ({
+      problem: syscall ? `${syscall} failed (${code})` : message,
+    }),
+  );
+  clearInterval(watchdog);
+  // This process is killed when it is idle, so it would never write the cache.
+  flushCompileCache();
+  process.send!(reply);
+});

@@ -1,0 +1,109 @@
+/** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
+import { describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
+import { countOf } from '../protocol/count-of.ts';
+import { AmpError } from '../protocol/errors.ts';
+import {
+  describeWindow,
+  type FoundRecord,
+  hasBound,
+  type LineFilter,
+  type Sources,
+} from '../protocol/sources/index.ts';
+import { exitCodes } from './exit.ts';
+import { readWhole } from './jobs/as-person.ts';
+import { flushOutput, json, note, print } from './screen.ts';
+import { readScope, reportCoverage, type SourceFlags, withSources } from './source-flags.ts';
+
+export interface LineFlags extends SourceFlags {
+  readonly grep?: boolean;
+  readonly regex?: boolean;
+  readonly tail?: boolean;
+  readonly open?: string;
+  readonly ignoreCase?: boolean;
+  readonly context?: string;
+  readonly limit?: string | undefined;
+}
+
+const waitMs = 2_000;
+const otherSources =
+  'Only logs, text files and commands were searched. "ampmesh query" reads tables and history, and a plain search other documents.';
+
+export function searchLines(text: string, flags: LineFlags): Promise<void> {
+  const filter = { [flags.regex ? 'pattern' : 'text']: text || undefined, ignoreCase: flags.ignoreCase };
+  return withSources(flags, (sources) => {
+    if (flags.open !== undefined) return open(sources, text, flags.open, flags);
+    return flags.tail ? tail(sources, filter, flags) : grep(sources, filter, flags);
+  });
+}
+
+async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Promise<void> {
+  const context = readWhole('--context', flags.context);
+  const result = await sources.grep({
+    ...readScope(flags),
+    ...filter,
+    context,
+    limit: readWhole('--limit', flags.limit),
+  });
+  const { records, total, firstAt, lastAt } = result;
+  if (flags.json === true) print(json(result));
+  else for (const record of records) print(showRecord(record));
+
+  const shownCount = records.filter(({ isContext }) => !isContext).length;
+  const all =
+    `${countOf(total, 'matching line')} ${describeWindow({ since: firstAt, until: lastAt })}`.trim();
+  reportCoverage(
+    result.coverage,
+    shownCount < total ? `The newest ${shownCount} of ${all}; see --limit.` : `${all}.`,
+  );
+  if (total > 0) return;
+  note(otherSources);
+  process.exitCode = exitCodes.failure;
+}
+
+/** Runs until it is interrupted. A lasting gap is reported when it begins. */
+async function tail(sources: Sources, filter: LineFilter, flags: LineFlags): Promise<never> {
+  const { since, until, ...scope } = readScope(flags);
+  if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      '--tail prints only new lines. Use --grep for --since, --until, --context or --limit.',
+    );
+
+  let cursor: string | undefined;
+  let reported: readonly string[] = [];
+  for (;;) {
+    const result = await sources.follow({ ...scope, ...filter, cursor, waitMs });
+    const { true: lost = [], false: lasting = [] } = Object.groupBy(
+      result.coverage.gaps,
+      (gap) => `${gap.severity === 'cut'}`,
+    );
+    const state = [`Following. ${describeMachines(result.coverage)}`, ...describeGapLines(lasting)];
+    for (const line of [...state.filter((one) => !reported.includes(one)), ...describeGapLines(lost)])
+      note(line);
+    for (const record of result.records) print(flags.json === true ? json(record) : showRecord(record));
+
+    await flushOutput();
+    cursor = result.cursor;
+    reported = state;
+  }
+}
+
+async function open(sources: Sources, file: string, place: string, flags: LineFlags): Promise<void> {
+  const line = /^(?:line )?(\d+)$/.exec(place)?.[1];
+  const result = await sources.open({
+    file,
+    ...(line === undefined ? { place } : { line: Number(line) }),
+    machine: flags.on,
+    source: flags.owner,
+    context: readWhole('--context', flags.context),
+  });
+  if (flags.json === true) print(json(result));
+  else for (const record of result.records) print(showRecord(record));
+  reportCoverage(result.coverage);
+}
+
+/** As in grep, a line of context has a hyphen in the place of the colon. */
+function showRecord({ machine, source, file, line, text, isContext }: FoundRecord): string {
+  const mark = isContext ? '-' : ':';
+  return `${machine} ${source} ${file}${line === undefined ? '' : mark + line}${mark} ${text.replaceAll('\t', '  ')}`;
+}
