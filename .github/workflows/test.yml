@@ -1,4 +1,4 @@
-# Checked with actionlint. It has not run on GitHub yet, so only Linux is known to pass.
+# Checked with actionlint. It has not run on GitHub yet: only `.ci/run` on Debian 12 is known to pass.
 name: test
 on:
   push:
@@ -7,7 +7,39 @@ on:
 permissions:
   contents: read
 jobs:
-  test:
+  checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - quick
+          - system --shard=1/4
+          - system --shard=2/4
+          - system --shard=3/4
+          - system --shard=4/4
+    runs-on: ubuntu-latest
+    # `.ci/run` installs Debian's packages as root. Tests create network namespaces and sandboxes, which need privileges,
+    # and stop detached services, which an init process must reap.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --shm-size=1g
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Compatibility tests check out earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - name: Give the clone and the home folder to root, as git and pip require
+        run: chown -R root:root . "$HOME"
+      - name: Install what a development machine already has
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-pip python3-setuptools python3-wheel
+      - run: .ci/run ${{ matrix.part }}
+
+  install:
     strategy:
       fail-fast: false
       matrix:
@@ -35,4 +67,7 @@ jobs:
           ampmesh search "vacation days"
           ampmesh doctor
           ampmesh down
-      - run: npm test
+      - name: Run the quick tier, without the tests that need Debian's tools
+        if: runner.os != 'Linux'
+        shell: bash
+        run: env -u CI npm test
