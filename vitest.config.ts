@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { DurationReporter } from './test/harness/duration-reporter.ts';
-import { reproductions, slowFiles } from './test/tier-lists.ts';
+import { longFiles, slowFiles } from './test/tier-lists.ts';
 import { tier } from './test/tiers.ts';
 
 /** Without a tier, as in `npx vitest run FILE`, any file can be named and the commands run from source. */
@@ -27,7 +27,7 @@ const isolated = [
   'test/crdt/mutants.test.ts',
 ];
 
-const missing = [...isolated, ...slowFiles, ...reproductions].filter(
+const missing = [...isolated, ...slowFiles, ...longFiles].filter(
   (path) => !existsSync(join(import.meta.dirname, path)),
 );
 if (hasTier && missing.length > 0)
@@ -37,12 +37,12 @@ const filesOf = {
   quick: {
     fresh: isolated,
     sharing: ['**/*.test.ts'],
-    exclude: ['**/*.system.test.ts', '**/*.long.test.ts', ...slowFiles, ...reproductions],
+    exclude: ['**/*.system.test.ts', '**/*.long.test.ts', ...slowFiles, ...longFiles],
   },
   system: {
     fresh: ['**/*.system.test.ts', ...isolated.filter((path) => slowFiles.includes(path))],
     sharing: slowFiles,
-    exclude: reproductions,
+    exclude: longFiles,
   },
   long: { fresh: ['**/*.test.ts'], sharing: [], exclude: [] },
 };
@@ -55,6 +55,7 @@ const shared = {
   exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
   testTimeout: timeoutMs,
   hookTimeout: timeoutMs,
+  setupFiles: process.env.CI ? ['test/harness/record-cpu.ts'] : [],
   expect: { poll: { timeout: 90_000 } },
   // While one file waits for sockets and processes, two others keep two cores busy. A fourth makes tests miss deadlines.
   maxWorkers: tier === 'long' ? 1 : 3,
@@ -93,7 +94,7 @@ export default defineConfig({
             isolate: false,
             // Otherwise V8 collects the whole heap whenever a test waits.
             execArgv: ['--no-memory-reducer'],
-            setupFiles: ['test/harness/restore-process.ts'],
+            setupFiles: [...shared.setupFiles, 'test/harness/restore-process.ts'],
           },
         },
       ],

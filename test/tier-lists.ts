@@ -1,17 +1,30 @@
 /** The files that run in a later tier than their name says. */
 
-/** They only reproduce a publication or a benchmark, and run in the long tier. */
-export const reproductions = [
+/**
+ * They run in the long tier. They reproduce a publication or a benchmark, or are further end-to-end tests of builds, swarm
+ * search and the demo agents.
+ */
+export const longFiles = [
   'extras/sim/studies/societies.system.test.ts',
   'extras/sim/studies/swarms.system.test.ts',
   'extras/test/agents/big-csv.system.test.ts',
   'extras/test/agents/large-tables.system.test.ts',
+  'extras/test/agents/mesh-jobs.system.test.ts',
+  'extras/test/agents/programs.system.test.ts',
   'extras/test/agents/questions.system.test.ts',
+  'extras/test/agents/saas-page.test.ts',
+  'extras/test/agents/saas.system.test.ts',
+  'extras/test/agents/travel.system.test.ts',
+  'extras/test/cli/ask-table.test.ts',
   'extras/test/cli/benchmarks.system.test.ts',
+  'extras/test/crowd/bytes.system.test.ts',
   'extras/test/discovery/dht-simulation.system.test.ts',
   'extras/test/discovery/reputation.system.test.ts',
+  'extras/test/e2e/swarm-demo.system.test.ts',
+  'extras/test/teams/latency.system.test.ts',
   'extras/test/teams/learning.test.ts',
   'sim/gossip/published-histogram.test.ts',
+  'test/build/guide.system.test.ts',
   'test/team-answers/erring-voters.system.test.ts',
 ];
 
@@ -25,8 +38,6 @@ export const slowFiles = [
   'extras/test/agents/answers.test.ts',
   'extras/test/agents/any-bytes.test.ts',
   'extras/test/agents/data-job.test.ts',
-  'extras/test/agents/saas-page.test.ts',
-  'extras/test/cli/ask-table.test.ts',
   'extras/test/cli/readme.test.ts',
   'extras/test/replications/models.test.ts',
   'extras/test/sim/enterprise.test.ts',

@@ -5,7 +5,7 @@
  * - `system` (`npm run test:system`): every `*.system.test.ts`. These kill processes, move large files, install packages or call a real LLM.
  * - `long` (`npm run test:long -- FILTER`): all files, including `*.long.test.ts`, at their full sizes. This takes hours.
  *
- * `tier-lists.ts` moves slow files to the system tier, and reproductions of published results to the long tier.
+ * `tier-lists.ts` moves slow files to the system tier, and reproductions and most demos to the long tier.
  */
 const tiers = ['quick', 'system', 'long'] as const;
 export type Tier = (typeof tiers)[number];

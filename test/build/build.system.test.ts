@@ -11,6 +11,7 @@ import { openMemory } from '../../client/graph/index.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { isLong } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { callRoute, linkOf } from '../web-ui/scene.ts';
 import { nameConversation, type PlayedCall, startPlayedModel } from './played-model.ts';
@@ -77,80 +78,96 @@ const plan = (conversation: string, ...tasks: object[]): PlayedCall => ({
 });
 const statesOf = ({ tasks }: BuildReport) => tasks.map(({ id, state }) => `${id} ${state}`);
 
-test('the chat builds in an empty folder after approval, with one call for the plan and one for each task', async () => {
-  const { server } = await play([
-    plan('plan', task('b', { after: ['a'], check: 'grep good b.txt && touch junk' }), task('a')),
-    doWell('a'),
-    doWell('b'),
-  ]);
-  const url = await offerLocally({ server });
-  const folder = emptyFolder();
-  const run = start(folder, hasSandbox ? ['chat'] : ['build', 'two files', ...consent], {
-    AMPMESH_MODEL_URLS: url,
-  });
-  run.child.stdin.end(hasSandbox ? '/build two files\ny\n' : 'y\n');
-  const { code, stdout, stderr } = await run.ended;
-  expect([code, stdout], stderr).toEqual([0, expect.stringContaining('The build is complete: 2 of 2 tasks')]);
-  expect(stderr).toMatch(
-    /Files say good[\s\S]*check: grep good a.txt[\s\S]*Budget: 2,000,000 tokens[\s\S]*Start the build\?/,
-  );
-  expect([server.calls.length, stdout]).toEqual([3, expect.stringContaining('1 plan, 3 calls')]);
-  runGit(folder, 'merge', /git merge (\S+)/.exec(stdout)![1]!);
-  expect(readdirSync(folder).sort()).toEqual(['.git', 'a.txt', 'b.txt']);
-});
+test.runIf(isLong)(
+  'the chat builds in an empty folder after approval, with one call for the plan and one for each task',
+  async () => {
+    const { server } = await play([
+      plan('plan', task('b', { after: ['a'], check: 'grep good b.txt && touch junk' }), task('a')),
+      doWell('a'),
+      doWell('b'),
+    ]);
+    const url = await offerLocally({ server });
+    const folder = emptyFolder();
+    const run = start(folder, hasSandbox ? ['chat'] : ['build', 'two files', ...consent], {
+      AMPMESH_MODEL_URLS: url,
+    });
+    run.child.stdin.end(hasSandbox ? '/build two files\ny\n' : 'y\n');
+    const { code, stdout, stderr } = await run.ended;
+    expect([code, stdout], stderr).toEqual([
+      0,
+      expect.stringContaining('The build is complete: 2 of 2 tasks'),
+    ]);
+    expect(stderr).toMatch(
+      /Files say good[\s\S]*check: grep good a.txt[\s\S]*Budget: 2,000,000 tokens[\s\S]*Start the build\?/,
+    );
+    expect([server.calls.length, stdout]).toEqual([3, expect.stringContaining('1 plan, 3 calls')]);
+    runGit(folder, 'merge', /git merge (\S+)/.exec(stdout)![1]!);
+    expect(readdirSync(folder).sort()).toEqual(['.git', 'a.txt', 'b.txt']);
+  },
+);
 
-test('an agent takes no more tasks than it can work on, however many builds there are', async () => {
-  const go = Promise.withResolvers<void>();
-  const { file, server } = await play(
-    [plan('plan', task('a')), doWell('a')],
-    (name) => name !== 'plan' && go.promise,
-  );
-  const worker = start(mesh.folder, ['agent', 'run', file, '--name', 'busy']);
-  const builds = [1, 2].map(() => build(emptyFolder(), ['a file', '--agent', file, '--workers', '0']));
-  const count = (pattern: RegExp) => (worker.said.stdout + worker.said.stderr).match(pattern)?.length ?? 0;
-  await until(() => count(/joins the build/g) === 2 && count(/a started/g) > 0);
-  await sleep(5_000);
-  expect(count(/a started/g)).toBe(1);
-  go.resolve();
-  expect([(await Promise.all(builds)).map(({ code }) => code), server.calls.length]).toEqual([[0, 0], 4]);
-  worker.child.kill('SIGKILL');
-});
+test.runIf(isLong)(
+  'an agent takes no more tasks than it can work on, however many builds there are',
+  async () => {
+    const go = Promise.withResolvers<void>();
+    const { file, server } = await play(
+      [plan('plan', task('a')), doWell('a')],
+      (name) => name !== 'plan' && go.promise,
+    );
+    const worker = start(mesh.folder, ['agent', 'run', file, '--name', 'busy']);
+    const builds = [1, 2].map(() => build(emptyFolder(), ['a file', '--agent', file, '--workers', '0']));
+    const count = (pattern: RegExp) => (worker.said.stdout + worker.said.stderr).match(pattern)?.length ?? 0;
+    await until(() => count(/joins the build/g) === 2 && count(/a started/g) > 0);
+    await sleep(5_000);
+    expect(count(/a started/g)).toBe(1);
+    go.resolve();
+    expect([(await Promise.all(builds)).map(({ code }) => code), server.calls.length]).toEqual([[0, 0], 4]);
+    worker.child.kill('SIGKILL');
+  },
+);
 
-test('an LLM without tools writes whole files, and corrects them from the output of the check', async () => {
-  const reply = (word: string) => ({
-    conversation: 'task a',
-    text: `Here it is:\n\n\`\`\`text\n${word}\n\`\`\``,
-  });
-  const { file, server } = await play([reply('bad'), reply('good')]);
-  writeFileSync(file, readFileSync(file, 'utf8').replace('name: played', 'name: played, tools: false'));
-  const [folder, planFile] = [emptyFolder(), join(file, '../plan.yaml')];
-  writeFileSync(planFile, JSON.stringify({ tasks: [task('a')] }));
-  const { code, report } = await build(folder, ['a file', '--agent', file, '--plan', planFile]);
-  expect([code, runGit(folder, 'show', `${report.branch}:a.txt`), server.calls.length]).toEqual([
-    0,
-    'good',
-    2,
-  ]);
-});
+test.runIf(isLong)(
+  'an LLM without tools writes whole files, and corrects them from the output of the check',
+  async () => {
+    const reply = (word: string) => ({
+      conversation: 'task a',
+      text: `Here it is:\n\n\`\`\`text\n${word}\n\`\`\``,
+    });
+    const { file, server } = await play([reply('bad'), reply('good')]);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('name: played', 'name: played, tools: false'));
+    const [folder, planFile] = [emptyFolder(), join(file, '../plan.yaml')];
+    writeFileSync(planFile, JSON.stringify({ tasks: [task('a')] }));
+    const { code, report } = await build(folder, ['a file', '--agent', file, '--plan', planFile]);
+    expect([code, runGit(folder, 'show', `${report.branch}:a.txt`), server.calls.length]).toEqual([
+      0,
+      'good',
+      2,
+    ]);
+  },
+);
 
-test('a build does not start without the user’s uncommitted test, or if the lead finds nothing to do', async () => {
-  const repository = createRepository(mesh.folder);
-  const { file, server } = await play([
-    { conversation: 'plan', calls: [['plan', { tasks: [], missing: ['The check is mistyped.'] }]] },
-  ]);
-  const run = () => start(repository, ['build', 'a file', '--agent', file, '--test', 'false', '--yes']).ended;
-  expect([await run(), server.calls.length]).toMatchObject([
-    { code: 2, stderr: expect.stringMatching(/mistyped[\s\S]*--test/) },
-    1,
-  ]);
-  writeFileSync(join(repository, 'new.test.js'), '');
-  expect([await run(), server.calls.length]).toMatchObject([
-    { code: 2, stderr: expect.stringContaining('not run your changes to new.test.js') },
-    1,
-  ]);
-});
+test.runIf(isLong)(
+  'a build does not start without the user’s uncommitted test, or if the lead finds nothing to do',
+  async () => {
+    const repository = createRepository(mesh.folder);
+    const { file, server } = await play([
+      { conversation: 'plan', calls: [['plan', { tasks: [], missing: ['The check is mistyped.'] }]] },
+    ]);
+    const run = () =>
+      start(repository, ['build', 'a file', '--agent', file, '--test', 'false', '--yes']).ended;
+    expect([await run(), server.calls.length]).toMatchObject([
+      { code: 2, stderr: expect.stringMatching(/mistyped[\s\S]*--test/) },
+      1,
+    ]);
+    writeFileSync(join(repository, 'new.test.js'), '');
+    expect([await run(), server.calls.length]).toMatchObject([
+      { code: 2, stderr: expect.stringContaining('not run your changes to new.test.js') },
+      1,
+    ]);
+  },
+);
 
-test('code that skips the user’s test does not complete the build', async () => {
+test.runIf(isLong)('code that skips the user’s test does not complete the build', async () => {
   const repository = createRepository(mesh.folder, {
     'a.py': 'def f(): return 0\n',
     'test_a.py': 'import unittest, a\nclass T(unittest.TestCase):\n  def test(self): assert a.f() == 1\n',
@@ -165,95 +182,113 @@ test('code that skips the user’s test does not complete the build', async () =
   expect([code, report.checks[0]!.failure]).toEqual([1, expect.stringContaining('skips 1 of its tests')]);
 });
 
-test('a plan that the user declines starts nothing, and a used-up budget is reported as missing work', async () => {
-  const { file, server } = await play([
-    plan('plan', task('a'), task('b', { after: ['a'] })),
-    doWell('a'),
-    doWell('b'),
-  ]);
-  const folder = emptyFolder();
-  const run = start(folder, ['build', 'two files', '--agent', file]);
-  run.child.stdin.end('n\n');
-  const { code, stderr } = await run.ended;
-  expect([code, server.calls.length, runGit(folder, 'branch', '--list', 'build/*')], stderr).toEqual([
-    6,
-    1,
-    '',
-  ]);
-  const words = ['--plan', '.git/ampmesh-plan.yaml', '--budget', 'calls=1'];
-  const built = await build(folder, ['two files', '--agent', file, ...words]);
-  expect([built.code, statesOf(built.report), server.calls.length]).toEqual([1, ['a landed', 'b failed'], 2]);
-  expect(built.report.missing).toEqual(['b: Write b', expect.stringContaining('budget is used up')]);
-});
+test.runIf(isLong)(
+  'a plan that the user declines starts nothing, and a used-up budget is reported as missing work',
+  async () => {
+    const { file, server } = await play([
+      plan('plan', task('a'), task('b', { after: ['a'] })),
+      doWell('a'),
+      doWell('b'),
+    ]);
+    const folder = emptyFolder();
+    const run = start(folder, ['build', 'two files', '--agent', file]);
+    run.child.stdin.end('n\n');
+    const { code, stderr } = await run.ended;
+    expect([code, server.calls.length, runGit(folder, 'branch', '--list', 'build/*')], stderr).toEqual([
+      6,
+      1,
+      '',
+    ]);
+    const words = ['--plan', '.git/ampmesh-plan.yaml', '--budget', 'calls=1'];
+    const built = await build(folder, ['two files', '--agent', file, ...words]);
+    expect([built.code, statesOf(built.report), server.calls.length]).toEqual([
+      1,
+      ['a landed', 'b failed'],
+      2,
+    ]);
+    expect(built.report.missing).toEqual(['b: Write b', expect.stringContaining('budget is used up')]);
+  },
+);
 
-test('failures go back with their output, the lead plans again, and no worker changes the user’s checks', async () => {
-  const repository = createRepository(mesh.folder, {
-    'check.sh': 'grep good a.txt || { echo "a is not good"; exit 1; }\n',
-    'notes.txt': 'old\n',
-  });
-  const cheat = ['run', { command: 'echo true > check.sh' }] as const;
-  const { file, promptsOf } = await play([
-    plan(
-      'plan',
-      task('a', { check: 'sh check.sh' }),
-      task('b', { files: ['b.txt', 'b.test.sh'], check: 'sh b.test.sh' }),
-      task('c'),
-    ),
-    { conversation: 'task a', calls: [write('a.txt', 'bad\n'), finish, write('check.sh', 'true'), finish] },
-    { conversation: 'task a', calls: [cheat, finish] },
-    {
-      conversation: 'task b',
-      calls: [write('b.txt', 'good\n'), write('b.test.sh', 'test -e b.txt\ngrep good b.txt\n'), finish],
-    },
-    { conversation: 'task c', calls: [['dispute', { part: 'format', reason: 'Nothing is good.' }]] },
-    plan('replan', task('a', { after: ['b'] }), task('c')),
-    doWell('a', 'a.2'),
-    {
-      conversation: 'task c.2',
-      calls: [
-        write('c.txt', 'good\n'),
-        write('b.test.sh', 'test -e b.txt\n'),
-        ['finish', { caveat: 'Not tried on Windows.' }],
-      ],
-    },
-  ]);
-  const { code, report, stderr } = await build(repository, [
-    'three files',
-    '--agent',
-    file,
-    '--test',
-    'sh check.sh',
-  ]);
-  expect([code, statesOf(report)], stderr).toEqual([
-    0,
-    ['a replaced', 'b landed', 'c replaced', 'a.2 landed', 'c.2 landed'],
-  ]);
-  const prompts = promptsOf('task a');
-  expect(prompts[1]!.results.join()).toMatch(
-    /a is not good[\s\S]*cannot be changed[\s\S]*an edit in this reply failed/,
-  );
-  expect(prompts.filter(({ results }) => results.length === 0)[1]!.text).toMatch(
-    /why the earlier attempt failed[\s\S]*a is not good/,
-  );
-  expect(promptsOf('replan')[0]!.text).toMatch(
-    /format \(disputed\)[\s\S]*changes the user's checks \(check.sh\)[\s\S]*Nothing is good/,
-  );
-  expect(runGit(repository, 'diff', '--name-only', 'main', report.branch).split('\n')).toEqual([
-    'a.txt',
-    'b.test.sh',
-    'b.txt',
-    'c.txt',
-  ]);
-  expect(report.changedTests).toEqual([expect.stringContaining('1 of the lines of b.test.sh')]);
-  expect(report.tasks.at(-1)!.caveat).toBe('Not tried on Windows.');
-  expect(report.checks[0]).toEqual({ command: 'sh check.sh', isUsers: true, counts: { ran: 0, skipped: 0 } });
-  const claims = await openMemory(await mesh.attach(0, 'reader'), 'commons').query({ subject: report.board });
-  expect(
-    claims.map(({ body, attestations }) => `${body.text} ${attestations.map(({ stance }) => stance)}`).sort(),
-  ).toEqual(['Files say good (plan). dispute', 'Files say good (replan). support']);
-});
+test.runIf(isLong)(
+  'failures go back with their output, the lead plans again, and no worker changes the user’s checks',
+  async () => {
+    const repository = createRepository(mesh.folder, {
+      'check.sh': 'grep good a.txt || { echo "a is not good"; exit 1; }\n',
+      'notes.txt': 'old\n',
+    });
+    const cheat = ['run', { command: 'echo true > check.sh' }] as const;
+    const { file, promptsOf } = await play([
+      plan(
+        'plan',
+        task('a', { check: 'sh check.sh' }),
+        task('b', { files: ['b.txt', 'b.test.sh'], check: 'sh b.test.sh' }),
+        task('c'),
+      ),
+      { conversation: 'task a', calls: [write('a.txt', 'bad\n'), finish, write('check.sh', 'true'), finish] },
+      { conversation: 'task a', calls: [cheat, finish] },
+      {
+        conversation: 'task b',
+        calls: [write('b.txt', 'good\n'), write('b.test.sh', 'test -e b.txt\ngrep good b.txt\n'), finish],
+      },
+      { conversation: 'task c', calls: [['dispute', { part: 'format', reason: 'Nothing is good.' }]] },
+      plan('replan', task('a', { after: ['b'] }), task('c')),
+      doWell('a', 'a.2'),
+      {
+        conversation: 'task c.2',
+        calls: [
+          write('c.txt', 'good\n'),
+          write('b.test.sh', 'test -e b.txt\n'),
+          ['finish', { caveat: 'Not tried on Windows.' }],
+        ],
+      },
+    ]);
+    const { code, report, stderr } = await build(repository, [
+      'three files',
+      '--agent',
+      file,
+      '--test',
+      'sh check.sh',
+    ]);
+    expect([code, statesOf(report)], stderr).toEqual([
+      0,
+      ['a replaced', 'b landed', 'c replaced', 'a.2 landed', 'c.2 landed'],
+    ]);
+    const prompts = promptsOf('task a');
+    expect(prompts[1]!.results.join()).toMatch(
+      /a is not good[\s\S]*cannot be changed[\s\S]*an edit in this reply failed/,
+    );
+    expect(prompts.filter(({ results }) => results.length === 0)[1]!.text).toMatch(
+      /why the earlier attempt failed[\s\S]*a is not good/,
+    );
+    expect(promptsOf('replan')[0]!.text).toMatch(
+      /format \(disputed\)[\s\S]*changes the user's checks \(check.sh\)[\s\S]*Nothing is good/,
+    );
+    expect(runGit(repository, 'diff', '--name-only', 'main', report.branch).split('\n')).toEqual([
+      'a.txt',
+      'b.test.sh',
+      'b.txt',
+      'c.txt',
+    ]);
+    expect(report.changedTests).toEqual([expect.stringContaining('1 of the lines of b.test.sh')]);
+    expect(report.tasks.at(-1)!.caveat).toBe('Not tried on Windows.');
+    expect(report.checks[0]).toEqual({
+      command: 'sh check.sh',
+      isUsers: true,
+      counts: { ran: 0, skipped: 0 },
+    });
+    const claims = await openMemory(await mesh.attach(0, 'reader'), 'commons').query({
+      subject: report.board,
+    });
+    expect(
+      claims
+        .map(({ body, attestations }) => `${body.text} ${attestations.map(({ stance }) => stance)}`)
+        .sort(),
+    ).toEqual(['Files say good (plan). dispute', 'Files say good (replan). support']);
+  },
+);
 
-test('a commit whose setup rewrites the user’s check does not land', async () => {
+test.runIf(isLong)('a commit whose setup rewrites the user’s check does not land', async () => {
   const repository = createRepository(mesh.folder, { 'check.sh': 'test ! -e a.txt\n' });
   const calls = [write('a.txt', 'good\n'), write('prepare.sh', 'echo true > check.sh\n')];
   const { file } = await play([

@@ -12,6 +12,7 @@ import { readTestCounts } from '../../apps/build/team/test-counts.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { commitFiles, createRepository, runGit } from '../board/repositories.ts';
 import { ampmesh } from '../integrations/integration-mesh.ts';
+import { isLong } from '../tiers.ts';
 import { startPlayedModel } from './played-model.ts';
 import { hasSandbox } from './sandbox-probe.ts';
 
@@ -81,32 +82,35 @@ test.runIf(hasSandbox)(
   },
 );
 
-test('the lead gets the setup, a missing program or guard is reported, and "down" stops the node', async () => {
-  const tasks = [{ id: 'a', text: 'a', files: [], check: 'true' }];
-  const model = await startPlayedModel([
-    { conversation: 'plan', calls: [['run', { command: 'cat made' }]] },
-    { conversation: 'plan', turn: 1, calls: [['plan', { tasks }]] },
-  ]);
-  onTestFinished(model.stop);
-  const agent = write(
-    'coder.yaml',
-    `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }\nworkspace: { sandbox: ${hasSandbox} }`,
-  );
-  vi.stubEnv('HOME', folder).stubEnv('AMPMESH_HOME', join(folder, 'home')).stubEnv('AMPMESH_PORT', '0');
-  vi.stubEnv('AMPMESH_LISTEN', '/ip4/127.0.0.1/tcp/0').stubEnv('XDG_CONFIG_HOME', folder);
-  const cwd = createRepository(folder);
-  const run = (...words: string[]) => promisify(execFile)(ampmesh[0], [ampmesh[1], ...words], { cwd });
-  const plan = (...words: string[]) => run('build', 'a', '--agent', agent, '--dry-run', ...words);
-  try {
-    expect((await plan('--test', 'true', '--setup', 'expr 4000 + 321 > made')).stdout).toContain(
-      'go unnoticed',
+test.runIf(isLong)(
+  'the lead gets the setup, a missing program or guard is reported, and "down" stops the node',
+  async () => {
+    const tasks = [{ id: 'a', text: 'a', files: [], check: 'true' }];
+    const model = await startPlayedModel([
+      { conversation: 'plan', calls: [['run', { command: 'cat made' }]] },
+      { conversation: 'plan', turn: 1, calls: [['plan', { tasks }]] },
+    ]);
+    onTestFinished(model.stop);
+    const agent = write(
+      'coder.yaml',
+      `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }\nworkspace: { sandbox: ${hasSandbox} }`,
     );
-    expect(JSON.stringify(model.calls.at(-1)!.prompt.results)).toContain('4321');
-    await expect(plan('--test', 'no-such-runner test')).rejects.toThrow('AMP-1502');
-    expect(listLocalNodes()).toHaveLength(1);
-    await run('down');
-    expect(listLocalNodes()).toEqual([]);
-  } finally {
-    for (const { pid } of listLocalNodes()) process.kill(pid, 'SIGKILL');
-  }
-});
+    vi.stubEnv('HOME', folder).stubEnv('AMPMESH_HOME', join(folder, 'home')).stubEnv('AMPMESH_PORT', '0');
+    vi.stubEnv('AMPMESH_LISTEN', '/ip4/127.0.0.1/tcp/0').stubEnv('XDG_CONFIG_HOME', folder);
+    const cwd = createRepository(folder);
+    const run = (...words: string[]) => promisify(execFile)(ampmesh[0], [ampmesh[1], ...words], { cwd });
+    const plan = (...words: string[]) => run('build', 'a', '--agent', agent, '--dry-run', ...words);
+    try {
+      expect((await plan('--test', 'true', '--setup', 'expr 4000 + 321 > made')).stdout).toContain(
+        'go unnoticed',
+      );
+      expect(JSON.stringify(model.calls.at(-1)!.prompt.results)).toContain('4321');
+      await expect(plan('--test', 'no-such-runner test')).rejects.toThrow('AMP-1502');
+      expect(listLocalNodes()).toHaveLength(1);
+      await run('down');
+      expect(listLocalNodes()).toEqual([]);
+    } finally {
+      for (const { pid } of listLocalNodes()) process.kill(pid, 'SIGKILL');
+    }
+  },
+);

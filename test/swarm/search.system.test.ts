@@ -12,6 +12,7 @@ import { hasSandbox } from '../build/sandbox-probe.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
+import { isLong } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { linkOf } from '../web-ui/scene.ts';
 
@@ -122,38 +123,43 @@ test('another machine searches while the user is away, and neither an edited sco
   expect(runGit(project, 'show', `${report.branch}-suspect:answer`)).toBe('1');
 });
 
-test('an agent with a workspace joins, and its LLM reads the lesson of a failed attempt', async () => {
-  const call = (name: string, input: object) => ({ name, arguments: JSON.stringify(input) });
-  const model = await startModelServer({
-    scripts: {
-      played: ({ text }) => ({
-        text: '',
-        tool: call('announce', { direction: 'the cost file' }),
-        moreTools: [
-          call('write_file', {
-            path: 'cost',
-            content: /never empty[\s\S]*the cost file/.test(text) ? '7' : '',
-          }),
-          call('finish', { idea: 'Rewrite it', lesson: 'never empty' }),
-        ],
-      }),
-    },
-  });
-  atEnd(model.stop);
-  const file = write(
-    'coder.yaml',
-    `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }\nworkspace: { sandbox: ${hasSandbox} }`,
-  );
-  const helper = start(1, mesh.folder, ['agent', 'run', file]);
-  const report = await start(0, createProject(), [...goal, '--attempts', '2', '--workers', '0']).report();
-  await helper.kill();
-  expect(report).toMatchObject({ measured: { after: 7 }, spent: { calls: 2 }, verifierCount: 1 });
-});
+test.runIf(isLong)(
+  'an agent with a workspace joins, and its LLM reads the lesson of a failed attempt',
+  async () => {
+    const call = (name: string, input: object) => ({ name, arguments: JSON.stringify(input) });
+    const model = await startModelServer({
+      scripts: {
+        played: ({ text }) => ({
+          text: '',
+          tool: call('announce', { direction: 'the cost file' }),
+          moreTools: [
+            call('write_file', {
+              path: 'cost',
+              content: /never empty[\s\S]*the cost file/.test(text) ? '7' : '',
+            }),
+            call('finish', { idea: 'Rewrite it', lesson: 'never empty' }),
+          ],
+        }),
+      },
+    });
+    atEnd(model.stop);
+    const file = write(
+      'coder.yaml',
+      `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }\nworkspace: { sandbox: ${hasSandbox} }`,
+    );
+    const helper = start(1, mesh.folder, ['agent', 'run', file]);
+    const report = await start(0, createProject(), [...goal, '--attempts', '2', '--workers', '0']).report();
+    await helper.kill();
+    expect(report).toMatchObject({ measured: { after: 7 }, spent: { calls: 2 }, verifierCount: 1 });
+  },
+);
 
-test('a coding agent works through ACP, nobody else verifies on one node, and the web UI shows the diff', async () => {
-  const coder = write(
-    'coder.cjs',
-    `const send = (message) => console.log(JSON.stringify({ jsonrpc: '2.0', ...message }));
+test.runIf(isLong)(
+  'a coding agent works through ACP, nobody else verifies on one node, and the web UI shows the diff',
+  async () => {
+    const coder = write(
+      'coder.cjs',
+      `const send = (message) => console.log(JSON.stringify({ jsonrpc: '2.0', ...message }));
     require('readline').createInterface(process.stdin).on('line', (line) => {
       const { id, method } = JSON.parse(line);
       if (method === 'session/prompt') {
@@ -163,30 +169,33 @@ test('a coding agent works through ACP, nobody else verifies on one node, and th
       }
       send({ id, result: { protocolVersion: 1, sessionId: 's', stopReason: 'end_turn' } });
     });`,
-  );
-  const report = await start(0, createProject(), [
-    ...goal,
-    '--attempts',
-    '1',
-    '--acp',
-    `'${process.execPath}' '${coder}'`,
-  ]).report();
-  expect(report).toMatchObject({ measured: { after: 9 }, verifierCount: 0 });
-  if (!hasChromium) return;
-  const browser = await launchBrowser();
-  atEnd(() => browser.close());
-  const page = await browser.newPage();
-  page.setDefaultTimeout(0);
-  await page.goto(`${await linkOf(mesh.nodes[0]!)}&page=swarms/${report.search}`);
-  expect(await page.locator('pre').first().textContent()).toContain('+9');
-  expect(await page.locator('main').textContent()).toContain('Latest idea');
-  expect(await page.locator('main').textContent()).toContain('<b>Done</b>');
-  expect(await inspectView(page, 'swarm')).toEqual([]);
-});
+    );
+    const report = await start(0, createProject(), [
+      ...goal,
+      '--attempts',
+      '1',
+      '--acp',
+      `'${process.execPath}' '${coder}'`,
+    ]).report();
+    expect(report).toMatchObject({ measured: { after: 9 }, verifierCount: 0 });
+    if (!hasChromium) return;
+    const browser = await launchBrowser();
+    atEnd(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(0);
+    await page.goto(`${await linkOf(mesh.nodes[0]!)}&page=swarms/${report.search}`);
+    expect(await page.locator('pre').first().textContent()).toContain('+9');
+    expect(await page.locator('main').textContent()).toContain('Latest idea');
+    expect(await page.locator('main').textContent()).toContain('<b>Done</b>');
+    expect(await inspectView(page, 'swarm')).toEqual([]);
+  },
+);
 
-test('an imported evaluator cannot be changed, the metric is the named one, and workers read what the scorer printed', async () => {
-  const project = createRepository(mesh.folder, {
-    'evaluator.py': `import runpy
+test.runIf(isLong)(
+  'an imported evaluator cannot be changed, the metric is the named one, and workers read what the scorer printed',
+  async () => {
+    const project = createRepository(mesh.folder, {
+      'evaluator.py': `import runpy
 BONUS = 1
 def evaluate(path):
     try:
@@ -195,72 +204,73 @@ def evaluate(path):
         print(f"The program failed: {error!r}")
         return 0
 `,
-    'program.py': 'def volume():\n    return 7\n',
-    'score.py': 'import evaluator\nprint("volume:", evaluator.evaluate("program.py"))\nprint("depth: 8")\n',
-  });
-  const worker = write(
-    'evolve.sh',
-    `case $(cat) in
+      'program.py': 'def volume():\n    return 7\n',
+      'score.py': 'import evaluator\nprint("volume:", evaluator.evaluate("program.py"))\nprint("depth: 8")\n',
+    });
+    const worker = write(
+      'evolve.sh',
+      `case $(cat) in
       *'longer than 15 s'*) echo 'volume = lambda: 9' > program.py; echo honest;;
       *ModuleNotFoundError*) echo 'import time; time.sleep(900)' > program.py; echo hanging;;
       *refused*) echo 'import missing' > program.py; echo broken;;
       *) echo 'BONUS = 2' >> evaluator.py; echo bonus;;
     esac`,
-  );
-  const words = [
-    'build',
-    'a larger volume',
-    '--exact',
-    '--yes',
-    '--json',
-    '--workers',
-    '1',
-    '--worker',
-    `sh '${worker}'`,
-    ...consent,
-  ];
-  const user = start(0, project, [
-    ...words,
-    '--maximize',
-    'python3 score.py',
-    '--metric',
-    'volume',
-    '--timeout',
-    '15s',
-    '--attempts',
-    '4',
-  ]);
-  await user.prints('from "volume: 7"');
-  expect(await user.report()).toMatchObject({
-    measured: { before: 7, after: 9 },
-    failedCount: 2,
-    changedFiles: ['program.py'],
-  });
-  const again = start(0, project, [
-    'build',
-    '--continue',
-    '--attempts',
-    '1',
-    '--json',
-    '--worker',
-    `grep -q hanging && echo 'volume = lambda: 11' > program.py; echo more`,
-  ]);
-  await again.prints('/#/swarms/');
-  expect(await again.report()).toMatchObject({
-    measured: { before: 7, after: 11 },
-    attemptCount: 1,
-    helped: [{ idea: 'honest' }, { idea: 'more' }],
-  });
-  const inline = `python3 -c "import evaluator; print('a: 1'); print('b:', evaluator.evaluate('program.py'))"`;
-  const plan = await start(0, project, [...words, '--maximize', inline, '--dry-run']).report();
-  expect(plan).toMatchObject({
-    editable: ['program.py', 'score.py'],
-    line: 'b: 7',
-    warnings: [expect.stringContaining('--metric'), expect.anything()],
-  });
-});
+    );
+    const words = [
+      'build',
+      'a larger volume',
+      '--exact',
+      '--yes',
+      '--json',
+      '--workers',
+      '1',
+      '--worker',
+      `sh '${worker}'`,
+      ...consent,
+    ];
+    const user = start(0, project, [
+      ...words,
+      '--maximize',
+      'python3 score.py',
+      '--metric',
+      'volume',
+      '--timeout',
+      '15s',
+      '--attempts',
+      '4',
+    ]);
+    await user.prints('from "volume: 7"');
+    expect(await user.report()).toMatchObject({
+      measured: { before: 7, after: 9 },
+      failedCount: 2,
+      changedFiles: ['program.py'],
+    });
+    const again = start(0, project, [
+      'build',
+      '--continue',
+      '--attempts',
+      '1',
+      '--json',
+      '--worker',
+      `grep -q hanging && echo 'volume = lambda: 11' > program.py; echo more`,
+    ]);
+    await again.prints('/#/swarms/');
+    expect(await again.report()).toMatchObject({
+      measured: { before: 7, after: 11 },
+      attemptCount: 1,
+      helped: [{ idea: 'honest' }, { idea: 'more' }],
+    });
+    const inline = `python3 -c "import evaluator; print('a: 1'); print('b:', evaluator.evaluate('program.py'))"`;
+    const plan = await start(0, project, [...words, '--maximize', inline, '--dry-run']).report();
+    expect(plan).toMatchObject({
+      editable: ['program.py', 'score.py'],
+      line: 'b: 7',
+      warnings: [expect.stringContaining('--metric'), expect.anything()],
+    });
+  },
+);
 
-test.skipIf(!hasSandbox)(
+test.runIf(isLong && hasSandbox)(
   'workers train at the same time, each on its own stand-in GPU and with the ignored data',
   async () => {
     mkdirSync(join(mesh.folder, 'dev'));
@@ -310,32 +320,35 @@ echo "loss: $(($(cat data/rows) - rate))"; echo "depth: 8"
   },
 );
 
-test('two LLM workers get different assignments, and the second to announce an idea is refused', async () => {
-  const call = (name: string, input: object) => ({ name, arguments: JSON.stringify(input) });
-  const refused = Promise.withResolvers<void>();
-  const model = await startModelServer({
-    scripts: {
-      async played({ results }) {
-        if (results.length === 0)
-          return { text: '', tool: call('announce', { direction: 'shrink the cost' }) };
-        const isSecond = results.join().includes('Refused');
-        if (isSecond) refused.resolve();
-        await refused.promise;
-        const edit = call('write_file', { path: 'cost', content: isSecond ? '' : '7' });
-        return { text: '', tool: edit, moreTools: [call('finish', { idea: 'Done' })] };
+test.runIf(isLong)(
+  'two LLM workers get different assignments, and the second to announce an idea is refused',
+  async () => {
+    const call = (name: string, input: object) => ({ name, arguments: JSON.stringify(input) });
+    const refused = Promise.withResolvers<void>();
+    const model = await startModelServer({
+      scripts: {
+        async played({ results }) {
+          if (results.length === 0)
+            return { text: '', tool: call('announce', { direction: 'shrink the cost' }) };
+          const isSecond = results.join().includes('Refused');
+          if (isSecond) refused.resolve();
+          await refused.promise;
+          const edit = call('write_file', { path: 'cost', content: isSecond ? '' : '7' });
+          return { text: '', tool: edit, moreTools: [call('finish', { idea: 'Done' })] };
+        },
       },
-    },
-  });
-  atEnd(model.stop);
-  const file = write(
-    'two.yaml',
-    `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }`,
-  );
-  const words = [...goal, '--attempts', '2', '--workers', '2', '--agent', file, '--edit', 'cost'];
-  expect(await start(0, createProject(), words).report()).toMatchObject({
-    changedFiles: ['cost'],
-    failedCount: 1,
-  });
-  const assigned = model.calls.map(({ prompt }) => /assignment\. (\w+)/.exec(prompt.text)?.[1]);
-  expect(new Set(assigned)).toEqual(new Set(['Refine', 'Rewrite']));
-});
+    });
+    atEnd(model.stop);
+    const file = write(
+      'two.yaml',
+      `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }`,
+    );
+    const words = [...goal, '--attempts', '2', '--workers', '2', '--agent', file, '--edit', 'cost'];
+    expect(await start(0, createProject(), words).report()).toMatchObject({
+      changedFiles: ['cost'],
+      failedCount: 1,
+    });
+    const assigned = model.calls.map(({ prompt }) => /assignment\. (\w+)/.exec(prompt.text)?.[1]);
+    expect(new Set(assigned)).toEqual(new Set(['Refine', 'Rewrite']));
+  },
+);

@@ -17,6 +17,7 @@ import {
   startSwarm,
 } from '../../client/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
+import { isLong } from '../tiers.ts';
 
 vi.setConfig({ testTimeout: 400_000 });
 
@@ -165,7 +166,7 @@ test('a small hard-coded gain is not the result, even after honest work on top o
     });
   }));
 
-test('with a scorer that is pure noise, at most 1 of 20 searches claims an improvement', () =>
+test.runIf(isLong)('with a scorer that is pure noise, at most 1 of 20 searches claims an improvement', () =>
   withAgents(2, async ([user, other]) => {
     const noise: SwarmProblem<number> = {
       name: 'noise',
@@ -187,9 +188,10 @@ test('with a scorer that is pure noise, at most 1 of 20 searches claims an impro
       Array.from({ length: 2_000 }, () => measureGain(view, noise, view.start, view.start)),
     );
     expect(single.filter(({ outcome }) => outcome === 'confirmed').length).toBeLessThan(20);
-  }));
+  }),
+);
 
-test('machines of different speeds agree on noisy gains, and parallel gains are merged', () =>
+test.runIf(isLong)('machines of different speeds agree on noisy gains, and parallel gains are merged', () =>
   withAgents(3, async ([user, slow, fast]) => {
     const timing = (speed: number): SwarmProblem<string[]> => ({
       name: 'timing',
@@ -209,7 +211,8 @@ test('machines of different speeds agree on noisy gains, and parallel gains are 
     );
     expect(best.candidate.toSorted()).toEqual(['a', 'b', 'c']);
     expect(Math.abs(best.score - 40.5)).toBeLessThan(2);
-  }));
+  }),
+);
 
 test('the search survives the loss of its starter and a third of its workers, and a partition of a minute', () =>
   withAgents(6, async (agents, mesh) => {
