@@ -1,11 +1,13 @@
 /** A machine with a home folder of its own, on which `ampmesh` is typed as people type it. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { json, text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandFlags } from '../../node/local/own-command.ts';
+import { prepareSocket } from '../../node/local/private-socket.ts';
 import type { PartStatus, ServiceStatus } from '../../server/service/service-client.ts';
 import type { Namespace } from '../cluster/hosts/network.ts';
 import { bin } from '../harness/command.ts';
@@ -20,6 +22,10 @@ export interface MachineStatus {
 
 /** On a busy machine, a service with eight parts can take more than a minute to start. */
 const patienceMs = 150_000;
+
+/** Each poll starts a command, and takes CPU time from the work that it waits for. So the pauses grow up to this limit. */
+const pauseMsMax = 2_000;
+const pauseAfter = (pollCount: number) => sleep(Math.min(pollCount * 500, pauseMsMax));
 
 /**
  * Flags of `ampmesh up` for a node on loopback. Test files run at the same time, so they must not compete for the default
@@ -85,21 +91,53 @@ export class ServiceMachine {
 
   /** Polls the status, and throws with the last one after `timeoutMs`. */
   async until(holds: (status: MachineStatus) => unknown, timeoutMs = patienceMs): Promise<MachineStatus> {
-    for (const untilMs = Date.now() + timeoutMs; ; await sleep(300)) {
+    const untilMs = Date.now() + timeoutMs;
+    for (let pollCount = 1; ; await pauseAfter(pollCount++)) {
       const status = await this.status();
       if (holds(status)) return status;
       if (Date.now() > untilMs) throw new Error(`Never ${holds}: ${JSON.stringify(status)}`);
     }
   }
 
+  /** Waits on the control socket, which costs no process, and then confirms with `ampmesh status`. */
   async untilPart(name: string, holds: (part: PartStatus) => unknown): Promise<PartStatus> {
-    const find = ({ service }: MachineStatus) => service?.parts.find((part) => part.name === name);
-    return find(await this.until((status) => find(status) !== undefined && holds(find(status)!)))!;
+    const find = (service: ServiceStatus | null) =>
+      service?.parts.find((part) => part.name === name && holds(part));
+
+    // The service sends no events. The command adds to its report, as on a full disk, so it also runs every few seconds.
+    for (const untilMs = Date.now() + patienceMs; ; await sleep(300)) {
+      for (const confirmAtMs = Date.now() + 5_000; Date.now() < confirmAtMs; await sleep(200)) {
+        const service = await this.#askService();
+        if (service === null || find(service)) break;
+      }
+
+      const status = await this.status();
+      const part = find(status.service);
+      if (part !== undefined) return part;
+      if (Date.now() > untilMs) throw new Error(`Never ${holds} for ${name}: ${JSON.stringify(status)}`);
+    }
+  }
+
+  /** Returns `null` if no service answers in the usual folder. */
+  async #askService(): Promise<ServiceStatus | null> {
+    const folder = this.env.AMPMESH_HOME ?? join(this.home, '.ampmesh');
+    if (!existsSync(join(folder, 'service'))) return null;
+
+    const socket = connect({
+      path: prepareSocket(folder, 'service', 'control'),
+      signal: AbortSignal.timeout(10_000),
+    });
+    socket.write('status\n');
+    return json(socket).then(
+      (status) => status as ServiceStatus,
+      () => null,
+    );
   }
 
   /** Repeats a command until its output matches, as while nodes reconnect. */
   async untilOutput(wanted: RegExp, ...words: readonly string[]): Promise<string> {
-    for (const untilMs = Date.now() + patienceMs; ; await sleep(500)) {
+    const untilMs = Date.now() + patienceMs;
+    for (let pollCount = 1; ; await pauseAfter(pollCount++)) {
       const { out, said } = await this.try(...words);
       if (wanted.test(out)) return out;
       if (Date.now() > untilMs) throw new Error(`Never ${wanted}: ${said}`);
