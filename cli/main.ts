@@ -1,4 +1,5 @@
 /** The command line: `ampmesh <command>`. Data goes to stdout, messages to stderr. */
+
 import { Command, CommanderError } from 'commander';
 import { followSupervisor } from '../node/local/follow-supervisor.ts';
 import { separateHost } from '../node/local/shared-home.ts';
@@ -7,6 +8,7 @@ import { readProjectVersion } from '../node/package-info.ts';
 import { suggest } from '../protocol/suggest.ts';
 import { commandGroups, commandModules, mainCommands } from './commands/index.ts';
 import { exitCodeOf, exitCodes, reportError } from './exit.ts';
+import { joinRepeatedLists } from './repeated-lists.ts';
 import { note } from './screen.ts';
 
 const helpWords = ['help', '--help', '-h'];
@@ -61,16 +63,6 @@ export function createOverview(): Command {
       'after',
       '\n"ampmesh help --all" lists every command, and "ampmesh help COMMAND" explains one.',
     );
-}
-
-/** A flag that takes a list may also be repeated. Commander would keep only its last value. */
-function joinRepeatedLists(command: Command): void {
-  for (const option of command.options)
-    if (option.description.includes('separated by commas') && option.parseArg === undefined)
-      option.argParser((value: string, earlier: string) =>
-        command.getOptionValueSource(option.attributeName()) === 'cli' ? `${earlier},${value}` : value,
-      );
-  command.commands.forEach(joinRepeatedLists);
 }
 
 /** Commander would show the default of a repeatable flag as `[]`. */

@@ -16,6 +16,7 @@ import {
   listServiceFaults,
   type ServiceStatus,
 } from '../../server/service/service-client.ts';
+import { findDatabaseLeftovers } from '../database-leftovers.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, findServiceNode } from '../find-nodes.ts';
 import { describeFullStore } from '../jobs/queue-notices.ts';
@@ -69,7 +70,8 @@ export function addDoctorCommand(program: Command): void {
       const service = await awaitService((now) => !isStarting(now), settleMs);
       const own = hasService() ? findServiceNode(flags, service) : 'other';
       const faults = own === 'other' ? [] : listServiceFaults(service);
-      if (own === undefined) return reportStopped(faults, flags);
+      const leftovers = findDatabaseLeftovers();
+      if (own === undefined) return reportStopped([...faults, ...leftovers], flags);
       const node = own === 'other' ? findNodes(flags, 'operator')[0]! : own;
       const status = await readFirstView<Status>(node, '/status', answerMs);
       if (status.release === undefined)
@@ -81,7 +83,14 @@ export function addDoctorCommand(program: Command): void {
       const count = checkup.neighbours.length;
       const blocks = [...(await findLanBlock(checkup.problems)), ...(await findSandboxBlock())];
       const degraded = await findDegraded(node, flags);
-      const problems = [...faults, ...blocks, ...checkup.problems, ...findMore(status, checkup), ...degraded];
+      const problems = [
+        ...faults,
+        ...blocks,
+        ...checkup.problems,
+        ...findMore(status, checkup),
+        ...degraded,
+        ...leftovers,
+      ];
       if (count < peerCount)
         problems.push({
           kind: 'peers',

@@ -11,6 +11,7 @@ import { findBaseCommit, readWorkerName } from '../../apps/build/git/index.ts';
 import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
 import { folderOfAgent, keepKey } from '../../apps/host/agent-home.ts';
 import { saveFile } from '../../apps/host/fetch-file.ts';
+import { releaseFiles } from '../../apps/host/release/release-files.ts';
 import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -223,6 +224,10 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
         throw new AmpError('AMP-1502', `${path} is a folder: attach its files.`);
       if (isOutside(stepsTo(file.path)))
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
+
+      // A model has named the file, so it gets no exemption as a file that the user typed does.
+      const [withheld] = (await releaseFiles([file.path], 'mesh', { root })).withheld;
+      if (withheld !== undefined) throw new AmpError('AMP-2204', `${path} ${withheld.reason}.`);
       return upload(agent, file);
     },
     async save(agent, { sha256, name }, from) {

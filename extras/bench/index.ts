@@ -69,6 +69,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ifTiny(flags, { megabytes: 4, growth: 2, roundCount: 1 }),
       ),
   },
+  masking: {
+    about: 'CPU time of masking credentials in logs, or the lines of a folder that are masked (--data)',
+    run: async (flags) =>
+      (await import('./sources/masking.ts')).runMaskingBench({
+        data: flags.data,
+        ...ifTiny(flags, { megabytes: 1 }),
+      }),
+  },
   incidents: {
     about:
       'how often the changes that sources report rank the faulty service first, on public incidents (--data), against grep',

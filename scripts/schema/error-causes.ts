@@ -212,7 +212,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2203':
     'A client has too many jobs or tasks running at once. This limit applies to clients of MCP, A2A and the OpenAI API.',
   'AMP-2204':
-    'A coding assistant tried to attach a forbidden file. The file is hidden, or is outside the folder that the MCP server may read.',
+    'A coding assistant tried to attach a forbidden file. The file is hidden, private or excluded, has credentials, or is outside the folder that the MCP server may read.',
   'AMP-2205':
     'You tried to add a command, coding agent or A2A agent to the mesh, but ampmesh cannot start or reach that program.',
   'AMP-2301': 'The data folder was written by a newer release, in a format that this release cannot read.',

@@ -1,12 +1,15 @@
 /** Assistants as real ones behave: they start `ampmesh mcp`, call tools, lie idle, and are closed. */
+
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport, type Transport } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { lexer } from 'marked';
 import { beforeAll, expect, test, vi } from 'vitest';
+import { rememberPlace } from '../../apps/host/release/registry.ts';
 import { offerForAsks, serveWork } from '../../client/index.ts';
 import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
+import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
@@ -181,6 +184,25 @@ test('only visible files of the project can be attached, and over HTTP none of t
   for (const path of ['../outside.txt', 'link.txt', '.env'])
     expect(await send(anna, path)).toContain('FAILED AMP-2204');
   expect(await send(await openByHttp('carl'), outside)).toContain('FAILED AMP-2204');
+});
+
+test('an assistant cannot attach a file of secrets, one with a credential, or one of a private folder', async () => {
+  const files = {
+    'secrets.json': '{}',
+    'setup.md': 'password=tulip42',
+    'users.csv': 'user,password\nann,tulip',
+    'pay/may.md': 'Salaries',
+  };
+  writeFiles(project, files);
+  const rule = { audience: ['dana'] };
+  writeFiles(join(home.AMPMESH_HOME, 'agents', 'pay-0'), {
+    'audience.json': JSON.stringify({ given: rule, rule }),
+  });
+  rememberPlace(join(home.AMPMESH_HOME, 'agents', 'pay-0'), join(project, 'pay'));
+  for (const path of Object.keys(files))
+    expect(await anna.call('send_message', { to: 'ben', text: 'See', files: [{ path }] })).toContain(
+      'FAILED AMP-2204',
+    );
 });
 
 test('the same name under another token is another assistant, and a shared name chooses nobody', async () => {

@@ -1,5 +1,12 @@
+import { rules as vendorRules } from '@secretlint/secretlint-rule-preset-recommend';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { docker, encodings, forms, inventKeyLines, marker } from '../../../test/sources/planted.ts';
+import { isLong } from '../../../test/tiers.ts';
 import { findCredentials, maskCredentials, maskEach } from './credentials.ts';
+import { maskFile } from './mask-file.ts';
+import { maskRows } from './mask-rows.ts';
+import { vendorTriggers } from './masker/vendor-formats.ts';
 
 /** Built at run time, so that scanners find nothing in this file. */
 const random = (length: number) => 'zQ7xKW4p'.repeat(30).slice(0, length);
@@ -23,6 +30,7 @@ test.each([
   ['PRINTER_KEY=§', random(9)],
   ["ALTER ROLE shop PASSWORD '§'", 'sunshine'],
   ['redis://:§@cache:6379', 'p@ss'],
+  ['connect postgres://shop:§@db-2.internal:5432/shop', 'Kettle93x'],
   ['my token is §.', `ampt_${random(43)}`],
   ['§\n', random(43)],
   ['ampmesh up "ampmesh:join#§"', random(90)],
@@ -40,6 +48,19 @@ test.each([
   'Give --password or --token TOKEN.',
   'mysql -u root -p shop',
   'password=[credential]',
+  'Price per token: 0.00002 euros',
+  'pad_token = "endoftext"',
+  'Filter: low-pass=200Hz',
+  'Password: required',
+  'API key: optional',
+  'Set PARTITION_KEY=customer_2024',
+  'Boarding-pass: LH4410',
+  'IDEMPOTENCY_KEY=ord-70009',
+  'PWD=/srv/shop/r4411 ; USER=root',
+  '"cookie-signature": "^1.2.1"',
+  'token=Token{a64f992 Activity}',
+  '{"prompt":"Password:","password":"","user":"ann"}',
+  'password="" user="ann"',
 ])('%j stays as it is', async (text) => {
   expect(await findCredentials(text)).toEqual([]);
 });
@@ -60,4 +81,123 @@ test('every credential of a long text is found once, and the scan leaves no perf
   const before = performance.getEntriesByType('mark').length;
   expect(await findCredentials(`${'word '.repeat(10)}${gitlab}\n`.repeat(700))).toHaveLength(700);
   expect(performance.getEntriesByType('mark')).toHaveLength(before);
+});
+
+const vendorKeys = [
+  `ops_${btoa(JSON.stringify({ a: random(89) }))}`,
+  `sk-ant-api03-${'a'.repeat(93)}AA`,
+  `dapi${'a1'.repeat(16)}`,
+  `dckr_pat_${random(27)}`,
+  `figd_${random(40)}`,
+  ...[
+    'ghp',
+    'gho',
+    'ghu',
+    'ghs',
+    'ghr',
+    'npm',
+    'glc',
+    'lin_api',
+    'shppa',
+    'shpca',
+    'shpat',
+    'shpss',
+    'vcp',
+    'vci',
+    'vca',
+    'vcr',
+    'vck',
+  ].map((prefix) => `${prefix}_${random(36)}`),
+  `github_pat_${'a'.repeat(82)}`,
+  `glsa_${random(32)}_0123abcd`,
+  `gsk_${random(52)}`,
+  `hvs.${random(95)}`,
+  `hvr.${random(95)}`,
+  `hvb.${random(140)}`,
+  `hf_${'a'.repeat(34)}`,
+  `ntn_${'1'.repeat(11)}${random(35)}`,
+  `sk-${'a'.repeat(20)}T3BlbkFJ${random(20)}`,
+  `SG.${random(22)}.${random(43)}`,
+  `xoxb-1-${random(9)}-${random(9)}`,
+  `xapp-1-${random(9)}-${random(9)}`,
+  `https://hooks.slack.com/services/T1/B1/${random(24)}`,
+];
+
+test("the prefilter passes every vendor's key, and a new rule of secretlint is noticed", async () => {
+  for (const key of vendorKeys) expect(await maskCredentials(`use ${key} now`)).toBe('use [credential] now');
+  const ids = vendorRules.map(({ meta }) => meta.id.replace('@secretlint/secretlint-rule-', ''));
+  expect(ids.filter((id) => !(id in vendorTriggers)).sort()).toEqual([
+    'aws',
+    'basicauth',
+    'database-connection-string',
+    'filter-comments',
+    'gcp',
+    'privatekey',
+  ]);
+});
+
+test('the prefilter changes no result, and every line break stays', async () => {
+  const key = inventKeyLines(1);
+  const piece = fc.oneof(
+    fc.constantFrom(...forms.map((form) => form(1))),
+    fc.constantFrom(
+      ...vendorKeys,
+      `${random(43)}.${random(64)}`,
+      `/#code=${random(30)}`,
+      'curl -u ada:hunter2',
+      "identified by 'tulip'",
+    ),
+    fc.constantFrom(...key, key.join('\n'), key.map(docker).join('\n'), `secret_access_key:\n${random(40)}`),
+    fc.constantFrom('GET /cart 200', 'Köln 東京 😀', 'ann@example.org', 'max_tokens=9', '"', ''),
+  );
+  const part = fc
+    .tuple(fc.constantFrom(...encodings), piece, fc.constantFrom('\n', '\r\n', ' '))
+    .map(([encode, text, end]) => encode(text) + end);
+
+  async function agrees(parts: string[]): Promise<void> {
+    const text = parts.join('');
+    expect(await findCredentials(text)).toEqual(await findCredentials(text, {}, true));
+    expect((await maskCredentials(text)).match(/[\r\n]/g)).toEqual(text.match(/[\r\n]/g));
+  }
+  await fc.assert(fc.asyncProperty(fc.array(part), agrees), { seed: 1, numRuns: isLong ? 5_000 : 150 });
+});
+
+test('masked lines of JSON stay valid', async () => {
+  const key = inventKeyLines(1);
+  const texts = [
+    ...forms.map((form) => form(1)),
+    ...key,
+    key.join('\n'),
+    '{"token":123456}',
+    `password: \x1b[1m${marker}42`,
+  ];
+  const lines = [...texts.map(docker), ...texts.map((text) => JSON.stringify({ text, password: 123456 }))];
+  for (const line of (await maskCredentials(lines.join('\n'))).split('\n'))
+    expect(JSON.stringify(JSON.parse(line))).not.toMatch(new RegExp(`${marker}|123456`));
+});
+
+test('rows are masked by column, row and content, and an allowed field still hides a known key', async () => {
+  const names = { table: 'shops', columns: ['name', 'value', 'password', 'token'], unmask: ['shops.token'] };
+  const rows = [
+    ['smtp_password', 'tulip', 123456n, 'cursor-4471'],
+    ['smtp_host', 'mail-1', null, `a\n${gitlab}`],
+  ];
+  expect(await maskRows(names, rows)).toEqual({
+    rows: [
+      ['smtp_password', '[credential]', '[credential]', 'cursor-4471'],
+      ['smtp_host', 'mail-1', null, 'a\n[credential]'],
+    ],
+    maskedColumns: ['value', 'password', 'token'],
+  });
+});
+
+test.each([
+  ['a.csv', 'Report,May\nuser,Password,note\nann,§,ok\n\nbo,"§","a,\nb"\n'],
+  ['a.csv', 'password\n§\n'],
+  ['a.csv', 'key,token,has_password\nSHOP-12,ETH,yes\n'],
+  ['a.csv', 'reason,ticket\nForgot password,SHOP-1234\n'],
+  ['psql', ' user | password\n------+---------\n ann  | §\n(1 row)\n'],
+  ['a.md', '| Setting | Value |\n|---|---|\n| Wi-Fi password | § |\n| Network | guests |\n'],
+])('in %s, only the secret cells of %j are masked', async (file, text) => {
+  expect(await maskFile(file, text.replaceAll('§', 'tulip'))).toBe(text.replaceAll('§', '[credential]'));
 });

@@ -15,6 +15,10 @@ const assignment = new RegExp(
 const fieldStart = /(?<=([\w.-]{0,80}))/y;
 /** A template, a structure, or the gap between two strings, as in `"Password:", "Name:"`. */
 const syntax = /^(?:[<{[]|[\s,:}\]{]+$)/;
+/** Of a dependency, as in `"cookie-signature": "^1.2.1"`. */
+const version = /^[~^]?\d{1,2}\.\d{1,2}\.\d{1,2}$/;
+/** A handle that a program prints by its class, as in `Token{a64f992` or `android.os.Binder@2bd79ce`. */
+const objectName = /^(?:(?:[A-Z][a-z]+)+\{|[a-z]{2,}\.[a-z]{2,}\.[A-Za-z.]+[@/][\da-f]{1,8}\b)/;
 /** A shorter id numbers a session, and cannot authenticate it. */
 const sessionCharsMin = 16;
 
@@ -39,7 +43,8 @@ export function* findAssignments(text: string): Generator<FoundCredential> {
 function isHarmlessValue(name: string, value: string): boolean {
   if (name === 'PWD') return value.startsWith('/');
   if (/^sess.*[_-]id$/i.test(name)) return value.length < sessionCharsMin;
-  return /token/i.test(name) && isFraction(value);
+  if (version.test(value)) return true;
+  return /token/i.test(name) && (isFraction(value) || objectName.test(value));
 }
 
 /** A value without quotation marks may also be code (`token = read()`) or prose (`Password: at least 12 characters`). */

@@ -55,7 +55,8 @@ function createPass(needles: readonly Buffer[]): (bytes: Buffer) => number[] {
   };
 }
 
-function startsWith(bytes: Buffer, start: number, needle: Buffer): boolean {
+/** Ignores ASCII case. */
+export function startsWith(bytes: Buffer, start: number, needle: Buffer): boolean {
   if (start < 0 || start + needle.length > bytes.length) return false;
   for (let at = 0; at < needle.length; at += 1)
     if ((bytes[start + at]! | 0x20) !== (needle[at]! | 0x20)) return false;

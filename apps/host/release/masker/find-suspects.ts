@@ -1,23 +1,51 @@
 /** The prefilter: one pass finds the few lines that each rule has to see. */
+
 import { type DerivedText, findSegment } from './decode-escapes.ts';
-import { createNeedleFinder } from './find-needles.ts';
+import { startsWith } from './find-needles.ts';
 import type { Rule } from './rules.ts';
 
-/** Returns a function that lists the suspect positions for each rule. */
+const caseBits = 0x20202020;
+const paddingBytes = 4;
+const slotCount = 2 ** 16;
+
+/** Hashes the three lower bytes. */
+const slotOf = (gram: number) => Math.imul(gram << 8, 0x9e3779b1 | 0) >>> 16;
+
+/**
+ * Returns a function that lists the suspect positions for each rule. Triggers are too short for `createNeedleFinder`
+ * to skip bytes, and it does not say which needle it has found.
+ */
 export function createSuspectFinder(rules: readonly Pick<Rule, 'triggers' | 'suspect'>[]) {
-  const triggers = rules.flatMap((rule, index) => rule.triggers.map((text) => ({ text, index })));
-  const findNeedles = createNeedleFinder([...new Set(triggers.map(({ text }) => text))]);
-  const readStart = (bytes: Buffer, at: number) => bytes.readUIntLE(at, 3) | 0x202020;
-  const byStart = Map.groupBy(triggers, ({ text }) => readStart(Buffer.from(text), 0));
+  const triggers = rules.flatMap((rule, index) =>
+    rule.triggers.map((text) => ({ needle: Buffer.from(text), index })),
+  );
+  const bySlot = Map.groupBy(triggers, ({ needle }) => slotOf(needle.readUIntLE(0, 3) | caseBits));
+  const isUsed = new Uint8Array(slotCount);
+  for (const slot of bySlot.keys()) isUsed[slot] = 1;
 
   return (text: string): number[][] => {
     // Latin-1 keeps the positions. Other characters can only add suspects.
-    const bytes = Buffer.from(text, 'latin1');
+    const bytes = Buffer.allocUnsafe(text.length + paddingBytes).fill(0, text.length);
+    bytes.write(text, 'latin1');
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const suspects = rules.map(({ suspect }) => suspect?.(text) ?? []);
-    for (const at of findNeedles(bytes))
-      for (const { index } of byStart.get(readStart(bytes, at))!) suspects[index]!.push(at);
+
+    for (const at of listCandidates(view, text.length, isUsed))
+      for (const { needle, index } of bySlot.get(slotOf(view.getInt32(at, true) | caseBits))!)
+        if (startsWith(bytes, at, needle)) suspects[index]!.push(at);
     return suspects;
   };
+}
+
+/** Most of the masker's time is spent here. Each read of four bytes serves two positions. */
+function listCandidates(view: DataView, length: number, isUsed: Uint8Array): number[] {
+  const found: number[] = [];
+  for (let at = 0; at < length; at += 2) {
+    const gram = view.getInt32(at, true) | caseBits;
+    if (isUsed[slotOf(gram)] !== 0) found.push(at);
+    if (isUsed[slotOf(gram >> 8)] !== 0) found.push(at + 1);
+  }
+  return found;
 }
 
 /** The lines that contain these positions, as one text. */

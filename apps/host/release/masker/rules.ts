@@ -7,7 +7,7 @@ import type { FoundCredential } from './found-credential.ts';
 import { findPrivateKeys } from './private-keys.ts';
 
 export interface Rule {
-  /** A line with a match contains one of these texts, in any case. Each has 3 to 11 characters, so one pass finds all. */
+  /** A line with a match contains one of these texts, in any case. Each has at least three characters. */
   readonly triggers: readonly string[];
   /** Further suspect positions, in ascending order, for a rule that has no such text. */
   readonly suspect?: (text: string) => number[];

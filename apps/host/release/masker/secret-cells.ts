@@ -82,6 +82,8 @@ export function createCellJudge(names: TableNames): (row: readonly unknown[]) =>
     for (const field of labels.map(read)) {
       const test = /pass|pw|secret|key|token|code|seed|cred/i.test(field) ? judgeField(field) : undefined;
       if (test === undefined || isAllowed(field)) continue;
+      // Without a column of values, a phrase such as "Forgot password" is more often a topic than a setting.
+      if (isPair && field.includes(' ')) continue;
       for (const position of values)
         if ((isPair ? isOpaque : test)(read(position))) found.push({ position, field });
     }
