@@ -1,4 +1,5 @@
 /** Credentials stay at their owner and harmless values leave, through the public operations. All data is invented. */
+
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -14,6 +15,7 @@ import {
   searchDocuments,
 } from '../../client/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
+import { unpackRelease } from '../package/unpack-release.ts';
 import { docker, encodings, forms, invent, inventKeyLines, marker } from './planted.ts';
 import { startSourceMesh, time } from './source-mesh.ts';
 
@@ -220,4 +222,39 @@ test('an owner sees what is masked and allows a field, and a stored index follow
   expect(withoutConsent.warnings.filter((line) => line.includes('shop.db'))).toEqual([
     expect.stringContaining('--include databases'),
   ]);
+});
+
+test('an index of release 0.7.0 stops serving what is now masked, and keeps its other files', async () => {
+  const { mesh, folderOf } = await startSourceMesh();
+  const rows = [
+    ['user', 'password'],
+    ['ann', invent(1, 9)],
+  ];
+  const files = {
+    'users.csv': toCsv(rows),
+    'users.xlsx': toWorkbook(rows),
+    'prices.md': 'Price per token: 0.00002',
+    'plain.md': 'Nothing secret',
+  };
+  const folder = writeFiles(folderOf('office'), files);
+  const home = writeFiles(folderOf('home'), { 'documents-2.db': '' });
+  unpackRelease('0.7.0', folderOf('release'));
+  const program = `
+    import { FolderIndex } from './apps/documents/host/folder-index.ts';
+    import { PassageIndex } from './apps/documents/host/passage-index.ts';
+    const index = new PassageIndex(process.argv[2]);
+    await new Promise((onChange) => new FolderIndex({ folder: process.argv[1], index, onChange, onProgress() {}, onProblem() {} }));
+    console.log(index.read('users.csv')[0].text);
+    process.exit();`;
+  const words = ['--input-type=module', '-e', program, folder, join(home, 'documents-2.db')];
+  expect(execFileSync(process.execPath, words, { cwd: folderOf('release'), encoding: 'utf8' })).toContain(
+    marker,
+  );
+
+  const { source, stop, read } = await startOwner(await mesh.attach(1, 'owner'), home, { folder });
+  onTestFinished(stop);
+  const served = JSON.stringify(Object.keys(files).map((file) => source.files!.read(file)));
+  expect(served).not.toContain(marker);
+  expect(served).toContain('0.00002');
+  expect(read).toHaveLength(3);
 });

@@ -7,8 +7,8 @@ const assignment = new RegExp(
     '(?<name>pass(?:word|wd|phrase)(?:_?hash)?|[_.-]pass|pwd|secret|token|sess(?:ion)?[_-]?id|[?&]sig|[?&-]signature',
     '|(?:api|access|account|private|secret|swarm|signing|encryption)[ _-]?key)',
     String.raw`(?<quote>\\?["'])?(?<sign>[ \t]{0,8}(?:=>|:=|=(?!=)|:(?!:))[ \t]{0,8})`,
-    String.raw`(?:\\"(?<escaped>[^"\\\r\n]{1,4096})\\"|"(?<double>(?:[^"\\\r\n]|\\.){1,4096})"`,
-    String.raw`|'(?<single>[^'\r\n]{1,4096})'|(?<bare>[^\s"'\x60&,;\\\x1b]+))`,
+    String.raw`(?:\\"(?<escaped>[^"\\\r\n]{1,4096})\\"|b?"(?<double>(?:[^"\\\r\n]|\\.){1,4096})"`,
+    String.raw`|b?'(?<single>[^'\r\n]{1,4096})'|(?<bare>[^\s"'\x60&,;\\\x1b]+))`,
   ].join(''),
   'dgi',
 );
@@ -42,6 +42,7 @@ export function* findAssignments(text: string): Generator<FoundCredential> {
 
 function isHarmlessValue(name: string, value: string): boolean {
   if (name === 'PWD') return value.startsWith('/');
+  if (/^sess/i.test(name) && /^0x[\da-f]{1,16}$/.test(value)) return true;
   if (/^sess.*[_-]id$/i.test(name)) return value.length < sessionCharsMin;
   if (version.test(value)) return true;
   return /token/i.test(name) && (isFraction(value) || objectName.test(value));
@@ -49,7 +50,7 @@ function isHarmlessValue(name: string, value: string): boolean {
 
 /** A value without quotation marks may also be code (`token = read()`) or prose (`Password: at least 12 characters`). */
 function isSecretValue({ name = '', sign, bare = '' }: Record<string, string>, endsLine: boolean): boolean {
-  const isCode = /^[a-z_.]+[([]|^[a-z_.]+\):?$/i.test(bare) || bare === name;
+  const isCode = /^[a-z_.]+[([]|^[a-z_.]+[)}]+:?$/i.test(bare) || bare === name;
   if (isCode) return false;
   if (sign === '=') return true;
 
