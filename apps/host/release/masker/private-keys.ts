@@ -3,7 +3,7 @@ import type { FoundCredential } from './found-credential.ts';
 
 const kind = 'private-key';
 const plainKey =
-  /-----BEGIN ?[A-Z ]{0,20}PRIVATE KEY(?: BLOCK)?-----(?:\s|\\{1,4}[rn]){0,80}((?:[\w-]{1,20}: .{1,80}\s{1,4}){0,3}[A-Za-z\d+/]{12}(?:[A-Za-z\d+/=\s]|\\(?!\\{0,4}")){0,12000})/dg;
+  /-----BEGIN ?[A-Z ]{0,20}PRIVATE KEY(?: BLOCK)?-----(?:\s|\\{1,4}[rn]){0,80}((?:[\w-]{1,20}: .{1,80}\s{1,4}){0,3}(?:[A-Za-z\d+/]{12}|[A-Za-z\d+/]{3,11}(?![^\r\n\\=]))(?:[A-Za-z\d+/=\s]|\\(?!\\{0,4}")){0,12000})/dg;
 const marker = /-----(BEGIN|END) ?[A-Z ]{0,20}PRIVATE KEY/g;
 /** A key of 8,192 bits with a log's prefix on each line. */
 const keyCharsMax = 24_000;
