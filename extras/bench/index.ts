@@ -69,6 +69,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ifTiny(flags, { megabytes: 4, growth: 2, roundCount: 1 }),
       ),
   },
+  queries: {
+    about:
+      'CPU time and memory of a percentile by route over a large access log, against DuckDB on the raw file',
+    run: async (flags) =>
+      (await import('./sources/queries.ts')).runQueriesBench(
+        ifTiny(flags, { megabytes: 1, growth: 2, roundCount: 1 }),
+      ),
+  },
   masking: {
     about: 'CPU time of masking credentials in logs, or the lines of a folder that are masked (--data)',
     run: async (flags) =>

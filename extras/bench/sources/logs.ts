@@ -110,7 +110,7 @@ export async function runLogsBench({
       ],
     };
   } finally {
-    records.close();
+    await records.close();
     rmSync(folder, { recursive: true, force: true });
   }
 }

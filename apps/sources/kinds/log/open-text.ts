@@ -66,7 +66,10 @@ export function decodeLines(bytes: Buffer): string {
   const text = bytes.toString();
   // A cut may have split the last character.
   const isLegacy = text.slice(0, -1).includes('\ufffd') && !/[\xa0-\ufffc]/.test(text);
-  const plain = (isLegacy ? bytes.toString('latin1') : text).replaceAll(decoration, '');
+  const decoded = isLegacy ? bytes.toString('latin1') : text;
+  // Searching for single characters is many times faster than the pattern.
+  const isDecorated = ['\x1b', '\\u001b', '\r', '\ufeff'].some((mark) => decoded.includes(mark));
+  const plain = isDecorated ? decoded.replaceAll(decoration, '') : decoded;
   return plain.startsWith('{') ? plain.replaceAll(escapedBracket, (code) => JSON.parse(`"${code}"`)) : plain;
 }
 

@@ -1,4 +1,5 @@
 /** Reads the time of a log line. Each file has one format, which is chosen from a sample of its lines. */
+import { createMinuteReader } from './same-minute.ts';
 
 const months = 'JanFebMarAprMayJunJulAugSepOctNovDec';
 const monthName = `(?<month>${months.match(/.../g)!.join('|')})`;
@@ -50,9 +51,18 @@ export function chooseTimeFormat(sample: readonly string[], writtenAtMs: number)
   const { format, timed } = best!;
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
 
-  return {
+  let readSameMinute: TimeFormat['read'] | undefined;
+  function readWhole(line: string): number | undefined {
+    const match = format.exec(toHead(line));
+    const at = toMs(match?.groups, writtenAtMs);
     // Several programs may write to one file, and the ISO format is unmistakable.
-    read: (line) => readWith(format, toHead(line)) ?? readWith(formats[0]!, toHead(line).slice(0, 40)),
+    if (at === undefined) return readWith(formats[0]!, toHead(line).slice(0, 40));
+    readSameMinute = createMinuteReader(line, match!, at);
+    return at;
+  }
+
+  return {
+    read: (line) => readSameMinute?.(line) ?? readWhole(line),
     share: timed.length / heads.length,
     assumption: describeAssumption(format.exec(timed[0]!)!.groups!),
   };
