@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
-import { type Inclusion, inclusions } from '../apps/documents/records/inclusions.ts';
+import { type Inclusion, inclusions } from '../apps/sources/folder/inclusions.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { note } from './screen.ts';
 
@@ -20,6 +20,7 @@ export interface FolderFlags {
   readonly files?: boolean;
   readonly exclude?: readonly string[];
   readonly include?: string;
+  readonly unmask?: string;
   readonly keepLog?: string;
   readonly summary?: SummaryKind;
   readonly convert?: readonly string[];
@@ -65,7 +66,11 @@ export function addFolderFlags(command: Command): Command {
     )
     .option(
       '--include <kinds>',
-      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), or none. "ampmesh add" includes the first three if a new folder has them',
+      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), queries (SQL over a whole database, history or command), or none. A new share includes what it has, except deleted',
+    )
+    .option(
+      '--unmask <fields>',
+      'do not mask these fields, whose names only suggest credentials. Give names or table.column, separated by commas, or none',
     )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
@@ -101,10 +106,22 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
       flags.exclude &&
       (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
     include: flags.include === undefined ? undefined : readInclusions(flags.include),
+    unmask: readUnmasked(flags.unmask),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };
+}
+
+/** @throws AmpError AMP-1502 */
+function readUnmasked(given: string | undefined): string[] | undefined {
+  const fields = given === 'none' ? [] : given?.split(',').map((field) => field.trim());
+  if (fields?.some((field) => field === '' || field.includes('*')))
+    throw new AmpError(
+      'AMP-1502',
+      '--unmask takes names such as sync_token or orders.token, without wildcards.',
+    );
+  return fields;
 }
 
 function readInclusions(given: string): Inclusion[] {

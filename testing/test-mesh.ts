@@ -30,6 +30,8 @@ export interface TestMeshInit {
   readonly roundTripMs?: number;
   /** Answers `self.llm`. */
   readonly llm?: StartAgentsInit['llm'];
+  /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
+  readonly sources?: StartAgentsInit['sources'];
   /** The test fails if it takes more virtual time. @default 600,000 */
   readonly timeLimitMs?: number;
 }
@@ -64,6 +66,8 @@ export interface TestMesh {
   readonly logs: readonly string[];
   /** Every message and action so far, with its virtual time. */
   readonly timeline: readonly string[];
+  /** The key that owns the states of the agents, for `startAgents` and as the `owner` of their queues. */
+  stateKey(): Promise<AgentKey>;
   /** For `connectAgent`. */
   readonly addresses: readonly NodeAddress[];
 }
@@ -90,6 +94,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     nodes: count,
     seed: z.int().min(0).optional(),
     llm: aFunction.optional(),
+    sources: z.record(z.string(), aFunction).optional(),
     timeLimitMs: count,
     roundTripMs: count,
   });
@@ -105,7 +110,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
   return runVirtually({ nodes, seed, timeLimitMs, link }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
-    const value = await test(await openMesh(virtual, llm, running, calls));
+    const value = await test(await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls));
     await calls.finish();
     // The last claims and traces reach their handlers, which may fail.
     await sleep(settleMs);
@@ -117,7 +122,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 
 async function openMesh(
   { world, crash, abort }: VirtualWorld,
-  llm: TestMeshInit['llm'],
+  scripts: Pick<StartAgentsInit, 'llm' | 'sources'>,
   running: Map<string, RunningAgent>,
   { step, track, throwLostError }: CallTracker,
 ): Promise<TestMesh> {
@@ -152,7 +157,7 @@ async function openMesh(
     const started = await startAgents(agents, {
       ...asReplica,
       stateKey: await stateKey,
-      llm,
+      ...scripts,
       track,
       async connect(name) {
         const first = chooseNode();
@@ -256,6 +261,7 @@ async function openMesh(
         'startOn',
         start(agents, () => placeOf(node).index),
       ),
+    stateKey: () => (stateKey ??= createAgentKey()),
     deploy: (agent, init = {}) => step('deploy', deploy(agent, init)),
     kill: (node) => change('kill', () => kill(node)),
     restart: (node) =>

@@ -1,7 +1,8 @@
 /** Reads the history of a call with a key, as the entries and steps that a workflow run has. */
 
-import type { Agent, QueueInit } from '../../client/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { describeTaskState, QueueLink } from '../../client/internal.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
 import { readPastId, type StepNote } from '../../protocol/calls/index.ts';
 import { parseJsonObject } from '../../protocol/json.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';

@@ -198,9 +198,9 @@ async function showWhy(id: string | undefined, flags: WhyFlags): Promise<void> {
 /** A request to a mesh that has no keepers would make its nodes choose some. */
 async function hasKeepers(nodes: readonly NodeAccess[]): Promise<boolean> {
   const answers = await Promise.allSettled(
-    nodes.map((node) => readView<{ keepers?: unknown }>(node, '/status')),
+    nodes.map((node) => readView<{ hasQueues: boolean }>(node, '/access')),
   );
-  return answers.some((one) => one.status === 'rejected' || one.value.keepers !== undefined);
+  return answers.some((one) => one.status === 'rejected' || one.value.hasQueues);
 }
 
 /**

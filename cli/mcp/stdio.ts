@@ -11,6 +11,7 @@ import { findBaseCommit, readWorkerName } from '../../apps/build/git/index.ts';
 import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
 import { folderOfAgent, keepKey } from '../../apps/host/agent-home.ts';
 import { saveFile } from '../../apps/host/fetch-file.ts';
+import { releaseFiles } from '../../apps/host/release/release-files.ts';
 import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -77,7 +78,11 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
     },
     onProblem,
   };
-  const assistant = openAssistant(caller, { exchangeMax: consent.exchangeMax, isAnsweredByNotes });
+  const assistant = openAssistant(caller, {
+    exchangeMax: consent.exchangeMax,
+    hasShortList: flags.tools === 'few',
+    isAnsweredByNotes,
+  });
   const hasNotes = workerName === undefined && (flags.assistant ?? flags.share ?? flags.tools) !== undefined;
   const peer = hasNotes
     ? await openPeer({ assistant, consent, store, onProblem }, flags.files ?? '.', flags.assistant)
@@ -106,7 +111,6 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
       afterCall,
       openBoard: board?.open,
       noteTools: peer?.tools,
-      hasShortList: flags.tools === 'few',
       onCall(_id, meta) {
         if (typeof meta?.threadId === 'string') peer?.hooks?.noteCaller(meta.threadId);
       },
@@ -197,7 +201,9 @@ function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined):
     // A call that waits for the job shows it first.
     if (state !== 'running')
       setImmediate(
-        () => jobs.find(id).isShown || wake(`Job ${id} has ended; call job with this id.`, { job: id }),
+        () =>
+          jobs.find(id).isShown ||
+          wake(`Job ${id} has ended; call ${assistant.nameTool('job')} with this id.`, { job: id }),
       );
   });
   return () => {
@@ -223,6 +229,10 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
         throw new AmpError('AMP-1502', `${path} is a folder: attach its files.`);
       if (isOutside(stepsTo(file.path)))
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
+
+      // A model has named the file, so it gets no exemption as a file that the user typed does.
+      const [withheld] = (await releaseFiles([file.path], 'mesh', { root })).withheld;
+      if (withheld !== undefined) throw new AmpError('AMP-2204', `${path} ${withheld.reason}.`);
       return upload(agent, file);
     },
     async save(agent, { sha256, name }, from) {

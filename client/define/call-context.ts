@@ -1,7 +1,8 @@
 /** What a call passes on to the calls that its handler makes: the deadline, the cancellation and the OpenTelemetry trace. */
 
 import type { Place } from '../calls/index.ts';
-import type { Journal, Step } from './keyed/journal.ts';
+import type { Journal } from './journal/journal.ts';
+import type { Step } from './journal/journal-types.ts';
 
 export interface CallContext {
   readonly signal: AbortSignal;

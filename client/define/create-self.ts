@@ -11,8 +11,9 @@ import { callSkill, streamSkill } from './call-skills.ts';
 import { openDirectory } from './directory.ts';
 import { toFrameworkTool } from './framework-tool.ts';
 import { holdVote, printedForm } from './hold-vote.ts';
-import { fetchAsStep, requireJournal, runStep, streamStep } from './keyed/steps.ts';
-import { askAtNode, askDurably, sleepDurably } from './keyed/waits.ts';
+import { fetchAsStep, requireJournal, runStep, streamStep } from './journal/steps.ts';
+import { askAtNode, askDurably, sleepDurably } from './journal/waits.ts';
+import { openSources, type ScriptedSources } from './open-sources.ts';
 import { aFunction, checkOptions, fail, milliseconds } from './options.ts';
 import { repeatIfNodeLost, whenUp } from './reconnect.ts';
 import { recordedMethods, recordMethod, recordMethods } from './recorded-methods.ts';
@@ -35,6 +36,7 @@ export interface SelfInit {
   /** Gets advice about the setup of the mesh. */
   readonly hint: (line: string) => void;
   readonly llm?: ((request: LlmRequest) => string | Promise<string>) | undefined;
+  readonly sources?: ScriptedSources | undefined;
   readonly measure?: ((metric: string, value: number) => void) | undefined;
   /** Wraps the promise of `onStart` and of each method of `self`. `testMesh` finds lost errors with it. */
   readonly track?: (<Value>(call: Promise<Value>, self: Self) => Promise<Value>) | undefined;
@@ -106,6 +108,7 @@ export function createSelf(
     signal,
     graph: openGraph(agent, signal, note, hint),
     traces: openTraces(agent, signal, note, hint),
+    sources: openSources(agent, ownSignal, init.sources),
     async find(description, options = {}) {
       checkText('find', description);
       checkOptions('find', options, { count: z.int().positive().optional() });

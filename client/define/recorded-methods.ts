@@ -67,6 +67,9 @@ export const recordedMethods: Declarations<Self> = {
     restore: hideCertificate,
   },
   graph: { members: { claim: {}, attest: {}, retract: {}, erase: {}, query: {} } },
+  sources: {
+    members: { catalogue: {}, query: {}, grep: {}, follow: {}, open: {}, lookup: {}, match: {}, changes: {} },
+  },
   traces: { members: { deposit: {}, sense: {} } },
 };
 

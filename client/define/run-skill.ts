@@ -12,8 +12,8 @@ import type { Work } from '../work/index.ts';
 import { type CallContext, runInContext } from './call-context.ts';
 import { isIdempotent, llmRuleOf } from './define-skill.ts';
 import { showOutput } from './framework-tool.ts';
-import { type Journal, Suspension } from './keyed/journal.ts';
-import { askAtNode, askDurably, describeDenial, needsApproval } from './keyed/waits.ts';
+import { type Journal, Suspension } from './journal/journal.ts';
+import { askAtNode, askDurably, describeDenial, needsApproval } from './journal/waits.ts';
 import { adapt, parse, toJsonSchema } from './schema.ts';
 import type { Self, SkillHandler, SkillInit, SkillWork } from './types.ts';
 

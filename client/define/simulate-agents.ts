@@ -23,6 +23,7 @@ export async function simulateAgents(
       nodes,
       stateKey: stateKey && (await stateKey),
       measure,
+      sources: {},
       llm: async ({ model: name = 'default', ...request }) => (await model(name)(request)).text,
       beforeStart: () => new Promise((resolve) => setTimeout(resolve, warmUpMs)),
       onLog: () => undefined,

@@ -26,7 +26,7 @@ import { serveHandlers } from './serve-handlers.ts';
 import { listCapabilities } from './serve-skills.ts';
 import type { AgentDefinition, Self } from './types.ts';
 
-export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'track'> {
+export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'sources' | 'measure' | 'track'> {
   /** The agents fail over between them. @default as for `connectAgent` */
   readonly nodes?: readonly NodeAddress[] | undefined;
   /** Owns the states of the skills. All replicas need the same. @default `AMPMESH_STATE_KEY`, or a key of this machine */
@@ -91,6 +91,7 @@ export async function startAgents(
   checkOptions('startAgents', init, {
     nodes: z.array(z.unknown()).optional(),
     environment: z.string().optional(),
+    sources: z.record(z.string(), aFunction).optional(),
     version: z.string().max(64).optional(),
     stateKey: z.looseObject({ did: z.string(), sign: aFunction }).optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),

@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';
+import type { Sources } from '../../protocol/sources/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
 import type { ErasedClaim, Listed, SensedMark } from '../graph/index.ts';
@@ -409,6 +410,8 @@ export interface Self {
   publish<S>(topic: Topic<S>, message: NoInfer<Given<S>>): Promise<void>;
   readonly graph: Graph;
   readonly traces: Traces;
+  /** Queries, greps and follows the logs, databases and history of all machines. */
+  readonly sources: Sources;
   /** Calls an LLM that the mesh shares, and resolves with its text. */
   llm(prompt: string, init?: { readonly system?: string; readonly model?: string }): Promise<string>;
   /** Rejects when the agent stops, which ends a loop in `onStart`. In a call with a key, a long sleep holds no worker. */

@@ -104,6 +104,8 @@ export const evidenceSchema = z.object({
   version: line.optional(),
   /** For the result of a query: that query. */
   query: z.object({ sql: z.string(), sheet: z.string().optional() }).optional(),
+  /** For the result of a query over sources: its request as JSON, which `POST /sources/query` runs again. */
+  sourceQuery: z.string().optional(),
   /** Only a name in another passage led to it. It would mislead an LLM without tools, which therefore does not get it. */
   isAside: z.boolean().optional(),
   /** Log lines, rows or commits, which are no passage of a document. `at` is the time of the first, in Unix ms. */
@@ -118,6 +120,8 @@ export const evidenceSchema = z.object({
   isLikelyChange: z.boolean().optional(),
   /** It names that file only further down and without a number, as a handbook does. */
   isInPassing: z.boolean().optional(),
+  /** Other files that name this one's file. */
+  namedBy: z.array(z.object({ owner: line, file: z.string() })).optional(),
   /** What could not be read in the file. */
   notices: lines.optional(),
   /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */

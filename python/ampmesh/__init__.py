@@ -21,7 +21,7 @@ from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
-from .sources import Window
+from .sources import SourceTable, Window
 from .step_errors import StepError
 from .steps import Approval
 from .tasks import Caller, Task
@@ -59,6 +59,7 @@ __all__ = [
     "QueuedTask",
     "SearchResult",
     "Skill",
+    "SourceTable",
     "State",
     "StepError",
     "Task",

@@ -1,4 +1,4 @@
-"""Watches the running steps of an attempt. It is the counterpart of client/define/keyed/idle-watch.ts."""
+"""Watches the running steps of an attempt. It is the counterpart of client/define/journal/idle-watch.ts."""
 
 import asyncio
 import math

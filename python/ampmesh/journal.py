@@ -1,4 +1,4 @@
-"""The steps of one attempt at a call with a key. It is the counterpart of client/define/keyed/journal.ts."""
+"""The steps of one attempt at a call with a key. It is the counterpart of client/define/journal/journal.ts."""
 
 import asyncio
 import contextvars

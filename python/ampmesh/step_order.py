@@ -1,4 +1,4 @@
-"""Gives a handler the outcomes of its steps in their recorded order, like client/define/keyed/step-order.ts."""
+"""Gives a handler the outcomes of its steps in their recorded order, like client/define/journal/step-order.ts."""
 
 import asyncio
 import contextvars

@@ -1,4 +1,4 @@
-"""Reverses the steps of a call that has not succeeded. It is the counterpart of client/define/keyed/undo-steps.ts."""
+"""Reverses the steps of a call that has not succeeded. It is the counterpart of client/define/journal/undo-steps.ts."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""Sleeps and approvals that survive their worker. It is the counterpart of client/define/keyed/waits.ts."""
+"""Sleeps and approvals that survive their worker. It is the counterpart of client/define/journal/waits.ts."""
 
 import asyncio
 import math

@@ -35,15 +35,17 @@ export async function openShop(mesh: TestMesh, scene: Scene, replay?: 'strict' |
   const acts: string[] = [];
   const deployment = await mesh.deploy(defineShop(scene, acts, replay));
   const queue = user.agent.queue<string, string>(orders);
+  const asOwner = new QueueLink(user.agent, orders, { owner: await mesh.stateKey() });
 
   return {
     acts,
+    asOwner,
     deployment,
     queue,
     call: (init?: CallInit) => user.call(order, '', { key: 'ada', ...init }),
     submit: (init?: CallInit) => user.submit(order, '', { key: 'ada', ...init }),
     upgrade: (next: Scene) => deployment.upgrade(defineShop(next, acts, replay)),
-    readHistory: (id: string) => readCallHistory(new QueueLink(user.agent, orders), id),
+    readHistory: (id: string) => readCallHistory(asOwner, id),
     untilEnded: (id: string) => Promise.allSettled([queue.result(id)]),
   };
 }

@@ -1,7 +1,11 @@
 /** Undoing, retrying and keeping calls that have not succeeded. */
 import { beforeEach, expect, test, vi } from 'vitest';
+import { listRecentCalls, readCallHistory } from '../../apps/workflows/call-history.ts';
+import { defineAgent } from '../../client/index.ts';
 import { describeTaskState, QueueLink } from '../../client/queue/index.ts';
+import { operatorAccess } from '../../node/permissions/index.ts';
 import { testMesh } from '../../testing/index.ts';
+import { createQueueWorld } from '../work/queue-world.ts';
 import { openShop, order, orders, type Scene } from './shop.ts';
 
 const alone = { nodes: 1, timeLimitMs: 3_600_000 };
@@ -125,7 +129,7 @@ test('a retry repeats what was undone or ended the call, and nothing else', () =
     await expect(shop.queue.retry(id)).rejects.toMatchObject({ code: 'AMP-2004' });
   }));
 
-test('a failed call outlasts the others, until it is retried, erased or past the queue’s own retention', () =>
+test('a failed call outlasts the others, until it is retried or erased', () =>
   testMesh(alone, async (mesh) => {
     const shop = await openShop(mesh, async (_self, act, { key, fencing }) => {
       await act(key);
@@ -140,11 +144,42 @@ test('a failed call outlasts the others, until it is retried, erased or past the
 
     await shop.queue.retry(ids[1]!);
     await shop.untilEnded(ids[1]!);
-    await new QueueLink(mesh.user.agent, orders).call('erase', { key: 'erased' });
+    await shop.asOwner.call('erase', { key: 'erased' });
     expect(await listStates()).toEqual([undefined, 'done', undefined, 'failed: broken']);
     expect(shop.acts).toHaveLength(4);
+  }));
 
-    await shop.queue.configure({ keepMs: 60_000 });
-    await mesh.sleep(1_000);
-    expect(await listStates()).toEqual([undefined, 'done', undefined, undefined]);
+test('a queue’s own retention ends a history, and its steps leave the disk', () => {
+  const { world, join } = createQueueWorld({ nodeCount: 1 });
+  const worker = join(0, orders, operatorAccess);
+  const attempt = { id: 'a', fencing: 1 };
+  const hasStep = () =>
+    JSON.stringify(world.places[0]!.peer!.keeping.service.machine.disk.scanRows('', '', 100)).includes(
+      'RESULT',
+    );
+  worker.call('add', { tasks: [{ id: 'a', key: 'ada' }] });
+  worker.call('claim');
+  worker.call('record', { tasks: [{ ...attempt, step: 'one', value: 'RESULT' }] });
+  worker.call('finish', { tasks: [{ ...attempt, value: '{"error":{"message":"broken"}}' }] });
+  world.run(620_000);
+  expect(hasStep()).toBe(true);
+
+  worker.call('configure', { keepMs: 60_000 });
+  world.run(5_000);
+  expect(hasStep()).toBe(false);
+});
+
+test('the caller sees no names or results of steps, and another agent sees nothing', () =>
+  testMesh(alone, async (mesh) => {
+    const shop = await openShop(mesh, async (self) => void (await self.step('PRIVATE', () => 'PRIVATE')));
+    const id = await shop.submit();
+    const [other] = await mesh.start(defineAgent({ name: 'other' }));
+    const outline = await readCallHistory(new QueueLink(mesh.user.agent, orders), id);
+    expect(outline!.steps).toMatchObject([{ kind: 'step', state: 'done' }]);
+    expect(JSON.stringify(outline)).not.toContain('PRIVATE');
+
+    const link = new QueueLink(other.agent, orders);
+    expect([await readCallHistory(link, id), await listRecentCalls(link)]).toEqual([undefined, []]);
+    expect(await listRecentCalls(shop.asOwner)).toHaveLength(1);
+    await expect(link.call('retry', { id })).rejects.toMatchObject({ code: 'AMP-2002' });
   }));

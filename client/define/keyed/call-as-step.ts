@@ -2,10 +2,10 @@
 import { stepsFeature } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, failureOf } from '../../calls/index.ts';
+import type { Step } from '../journal/journal-types.ts';
+import { type KeyedContext, recordItems } from '../journal/steps.ts';
+import { askDurably, describeDenial, needsApproval } from '../journal/waits.ts';
 import type { CallOptions, CallOutput } from './call-by-key.ts';
-import type { Step } from './journal.ts';
-import { type KeyedContext, recordItems } from './steps.ts';
-import { askDurably, describeDenial, needsApproval } from './waits.ts';
 
 type Send = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
 

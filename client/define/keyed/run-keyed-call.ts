@@ -6,14 +6,15 @@ import { hasSteps } from '../../../protocol/queue/task-record.ts';
 import { CallRefusal, describeError, type Place, ReportedError } from '../../calls/index.ts';
 import type { Agent, AgentKey, TeamContent } from '../../connection/index.ts';
 import type { KeyedTask, QueueLink } from '../../queue/index.ts';
+import { Journal, Suspension } from '../journal/journal.ts';
+import type { JournalInit } from '../journal/journal-types.ts';
+import { RecordedSteps } from '../journal/recorded-steps.ts';
+import { undoSteps } from '../journal/undo-steps.ts';
 import { fail } from '../options.ts';
 import { isFailure, type SkillRunner, workDefaults } from '../run-skill.ts';
-import { Journal, type JournalInit, Suspension } from './journal.ts';
 import { LiveWriter } from './live-items.ts';
-import { RecordedSteps } from './recorded-steps.ts';
 import { NewerState, readState, writeState } from './stored-state.ts';
 import { fromText, isUnsupported, toText } from './texts.ts';
-import { undoSteps } from './undo-steps.ts';
 
 export interface KeyedRunnerInit {
   /** Required if a skill has state. */

@@ -5,10 +5,8 @@ import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from 
 import type { QueueWith, TaskPayload } from '../requests.ts';
 import { isStateOwner } from '../state-queues.ts';
 import type { CallShown, StepShown, TaskRecord } from '../task-record.ts';
-import type { KeyedQueue } from './keyed-queue.ts';
+import { type KeyedQueue, listedCallsMax } from './keyed-queue.ts';
 
-/** Of the calls that wait, and of those that have ended. */
-export const listedCallsMax = 50;
 const resultLengthMax = 4_000;
 
 export function showHistory(

@@ -10,7 +10,6 @@ import { type Claimer, type ClaimTerms, type Part, QueueStateMachine } from '../
 import { queueLimits } from '../requests.ts';
 import { indefiniteAt } from '../task-order.ts';
 import { hasSteps, type ReportAnswer, type TaskClaimed, type TaskRecord } from '../task-record.ts';
-import { listedCallsMax } from './history-requests.ts';
 import { prepareRetry } from './prepare-retry.ts';
 import { Quarantine } from './quarantine.ts';
 import { StepRows } from './step-rows.ts';
@@ -24,6 +23,9 @@ export interface KeyedQueueInit {
   /** Cancels a call that a handler of this queue has made. */
   cancelInner(call: { readonly queue: string; readonly id: string }, atMs: number): void;
 }
+
+/** `history` lists so many of the calls that wait, and of those that have ended. */
+export const listedCallsMax = 50;
 
 export class KeyedQueue extends QueueStateMachine {
   readonly steps: StepRows;

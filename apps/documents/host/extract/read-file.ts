@@ -8,6 +8,7 @@ import { checkName } from '../../../host/release/withheld.ts';
 import type { Excerpt, Extracted, UnreadFile } from '../../client/index.ts';
 import { sheetLibrary } from '../../files/spreadsheet.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
+import { describeMasked } from '../describe-masked.ts';
 import {
   type Content,
   type ExtractRequest,
@@ -20,6 +21,7 @@ import {
   Unreadable,
 } from './extracted.ts';
 import { linesOf } from './flow.ts';
+import { isMail } from './is-plain-text.ts';
 import { maskContent } from './mask-content.ts';
 import { Package } from './office/package.ts';
 import { readDoc } from './office/read-doc.ts';
@@ -38,7 +40,7 @@ import { describePassages } from './split-passages.ts';
 
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
 const unpackedTooLarge = `unpacks to more than the limit of ${showMebibytes(unpackedBytesMax)}`;
-const maskedReason = "has credentials, which are masked. --exclude '!PATH' shares them";
+const nameIt = "--exclude '!PATH' shares the file unmasked";
 const hiddenEntry = /(^|\/)(\.|__MACOSX)|\/$/;
 /** A forwarded mail in a mailbox in an archive, with its attachments. */
 const nestingMax = 6;
@@ -51,7 +53,7 @@ interface Budget {
 
 /** Never throws: what cannot be read is named in `unread`. Entries of an archive are called `archive.zip/entry`. */
 export async function readFile(request: ExtractRequest, runTool: RunTool): Promise<Extracted> {
-  const { name, bytes: content, skipsHidden, masksCredentials, converters = {} } = request;
+  const { name, bytes: content, skipsHidden, masksCredentials, unmask, converters = {} } = request;
   const excerpts: Excerpt[] = [];
   const unread: (UnreadFile | HiddenNotice)[] = [];
   const left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax };
@@ -84,9 +86,16 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
       }
 
       const original = await convertAndRead(file, open(), reading);
-      const found = masksCredentials ? await maskContent(original) : original;
+      const { content: found, fields } = masksCredentials
+        ? await maskContent(file, original, { unmask })
+        : { content: original, fields: [] };
       if (found !== original)
-        unread.push({ file, reason: maskedReason, isHidden: true, hasCredentials: true });
+        unread.push({
+          file,
+          reason: `${describeMasked(fields)}. ${nameIt}`,
+          isHidden: true,
+          hasCredentials: true,
+        });
 
       const isArchive = 'isArchive' in found;
       if (isArchive && archiveDepth >= archiveDepthMax)
@@ -177,12 +186,7 @@ export async function readContent(
     throw new Unreadable('is damaged: its content does not match its name');
   if (extension === 'mbox' || (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head)))
     return (await import('./read-mail.ts')).readMbox(bytes);
-  // Mail servers store messages without an extension, and Word saves web pages in the same format.
-  const isMail =
-    /^[\w-]+: /.test(head) &&
-    /^(MIME-Version|Received|Return-Path): /im.test(head) &&
-    !/^(md|ya?ml)$/.test(extension);
-  if (/^(eml|mht(ml)?)$/.test(extension) || isMail)
+  if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head))
     return (await import('./read-mail.ts')).readEml(bytes, reading);
   const text = decodeText(bytes)?.text;
   if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head)))
