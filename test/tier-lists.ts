@@ -108,6 +108,8 @@ export const slowFiles = [
   'test/sim-peers/network-cost.test.ts',
   'test/sim-peers/own-swarm.test.ts',
   'test/sim-peers/peer-log.test.ts',
+  'test/launch/ownership.test.ts',
+  'test/state/disturbed.test.ts',
   'test/state/kills.test.ts',
   'test/state/seeds.test.ts',
   'test/swarm/swarm.test.ts',

@@ -98,7 +98,7 @@ export function recordMethod<Given extends unknown[], Result>(
 ): (...given: Given) => Promise<Result> {
   return async (...given) => {
     const context = readContext(bound);
-    if (context?.journal === undefined) return method(...given);
+    if (context?.journal === undefined || context.journal.isCleaningUp) return method(...given);
 
     const label = name(...given);
     const { result, fields } = await context.journal.run<{ result: Result; fields: object | undefined }>(

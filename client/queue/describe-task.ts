@@ -8,9 +8,10 @@ export function showMoment(atMs: number): string {
 
 export function describeTaskState(task: TaskRecord): string {
   const { state, isDegraded, lease, dueAt, reason, blockedBy, question } = task;
-  const { failure, undoing, wait } = task;
+  const { failure, undoing } = task;
+  const wait = lease === undefined || task.wait?.heldBy === task.fencing ? task.wait : undefined;
   if (failure !== undefined) return `failed: ${failure}`;
-  if (wait?.problem !== undefined && lease === undefined) return `stopped: ${wait.problem}`;
+  if (wait?.problem !== undefined) return `stopped: ${wait.problem}`;
   if (wait?.approvals[0] !== undefined) return `waits for a person: ${wait.approvals[0].question}`;
   if (undoing !== undefined) return `${undoing === 'dead' ? 'failed' : undoing}, and its undo is running`;
   if (wait?.calls[0] !== undefined) return `waiting for the call ${wait.calls[0].id}`;

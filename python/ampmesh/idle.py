@@ -3,6 +3,7 @@
 import asyncio
 import math
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from .queues import WAIT_MS
@@ -29,6 +30,8 @@ class IdleWatch:
         self.expects_replay = False
         """The handler has used a durable feature."""
         self.has_held: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self.on_deadline: Callable[[int], object] = lambda _: None
+        """Gets the new deadline in Unix ms, when the handler continues after a wait on its worker."""
         self._journal = journal
         self._can_hold = True
         self._is_holding = False
@@ -44,6 +47,8 @@ class IdleWatch:
 
     def notice(self, is_wait: bool = False) -> None:
         """Call it when a step has begun or ended, or with `is_wait` when one has begun to wait."""
+        if self._is_holding and self.ends_at < math.inf:
+            self.on_deadline(now_ms() + round(1000 * (self.ends_at - time.monotonic())))
         if self._timer is not None:
             self._timer.cancel()
         if self._timer is not None or is_wait:

@@ -113,6 +113,11 @@ class Journal:
         """Whether the attempt has ended without ending the call, so that another will need the calls that it made."""
         return self.attempt.refused != "stopped" and (self.is_interrupted or self.attempt.refused is not None)
 
+    @property
+    def is_cleaning_up(self) -> bool:
+        """The handler was cancelled and has no `undo`. It may still publish or retract, without a record."""
+        return self.is_interrupted and not (self.init.is_strict or self.suspension.done() or self.undoables)
+
     def start(self, work: Awaitable[Any]) -> asyncio.Future[Any]:
         """Runs `work` as a task whose steps belong to this journal."""
         token = running_journal.set(self)

@@ -33,7 +33,7 @@ def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Met
 
         @functools.wraps(method)
         async def run(*given: Any, **named: Any) -> Any:
-            if (journal := read_journal()) is None:
+            if (journal := read_journal()) is None or journal.is_cleaning_up:
                 return await method(*given, **named)
             if (loop := journal.suspension.get_loop()) is not asyncio.get_running_loop():
                 # A regular handler runs in a thread.

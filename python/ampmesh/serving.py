@@ -131,6 +131,7 @@ class SkillHandler:
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
             if task.key is not None and (journal := read_journal()):
                 journal.began.set_result(None)
+                journal.idle.on_deadline = lambda at: setattr(task, "deadline_at", at)
             try:
                 return await self._produce(request, given)
             except Exception as error:

@@ -11,8 +11,8 @@ from .connection import Connection
 from .journal import Journal, Step, StepRequest, read_journal, running_step
 from .limiter import freeing_place
 from .running import call
-from .step_errors import Classes
-from .texts import to_text, without_none
+from .step_errors import Classes, rebuild_error
+from .texts import from_text, to_text, without_none
 from .typed import check_options, misuse
 from .waits import ask_at_node, ask_durably, sleep_durably
 
@@ -82,7 +82,10 @@ class Steps:
             try:
                 made = await call(_bind(function), step.id)
             except Exception as error:
-                await journal.read(journal.describe_failure(error, errors), errors)
+                if isinstance(error, AmpError):
+                    raise
+                record = await from_text(journal.connection, journal.describe_failure(error, errors))
+                raise rebuild_error(record["failure"], record["value"], [*errors, *journal.init.errors]) from error
 
             # The first attempt gets a copy too, so that all attempts take the same path.
             return await journal.read(to_text(f"The result of the step {name}", _dump(output, made)))

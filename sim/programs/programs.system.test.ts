@@ -126,3 +126,24 @@ test('a scenario that cannot run its program says so when it is opened', () => {
   expect(() => open({ behaviour: program })).toThrow(/under `program:`/);
   expect(() => open({ program: write('await 1;') })).toThrow(/export default async function main/);
 });
+
+test('defined agents on several nodes share a state, and their calls wait and undo', () => {
+  const program = write(`import { defineAgent, defineSkill } from 'ampmesh/client';
+    const heal = defineSkill({ name: 'heal', description: 'Heals', state: { name: 'incident', initial: { n: 0 } }, replay: 'strict' });
+    const counts = { drained: 0, undone: 0 };
+    const handler = heal.handle(async (text, self, { state }) => {
+      await self.step('drain', () => self.step('inner', () => counts.drained++), { undo: () => counts.undone++ });
+      await self.approval('Anybody?', { timeoutMs: 3000 });
+      if (text === 'fail') throw new Error('no remedy');
+      return String(++state.n);
+    });
+    export const healers = ['ada', 'bo'].map((name) => defineAgent({ name, skills: [handler] }));
+    export const caller = defineAgent({ name: 'caller', async onStart(self) {
+      await Promise.allSettled(['fine', 'fail'].map((text) => self.call(heal, text, { key: 'a' })));
+      self.measure('total', Number(await self.call(heal, 'fine', { key: 'a' })));
+      for (const [name, count] of Object.entries(counts)) self.measure(name, count);
+    } });`);
+  const [first, again] = [run({ program }), run({ program })];
+  expect(first.metrics).toMatchObject({ total: 2, drained: 3, undone: 1 });
+  expect(again).toEqual(first);
+});

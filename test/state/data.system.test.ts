@@ -15,6 +15,7 @@ import type { KeeperShown } from '../../protocol/queue/task-record.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, openStore, type TestStore, untilRedundant } from '../work/stores.ts';
+import { defineShop, order, orders } from './shop.ts';
 
 const state = { name: 'diary', initial: { text: '', id: 2n ** 60n } };
 const write = defineSkill({ name: 'write', description: 'Appends to a diary', state });
@@ -92,6 +93,49 @@ describe.each(await listStores())('in %s', (kind) => {
     const link = new QueueLink(agent.agent, '@state.diary');
     for (const verb of ['keys', 'erase'] as const)
       await expect(link.call(verb, { key: 'ada' })).rejects.toMatchObject({ code: 'AMP-1212' });
+  });
+
+  test('`why` on another node shows a failed call, and `queue retry` continues it', async () => {
+    const acts: string[] = [];
+    const definition = defineShop(async (self, act) => {
+      await self.approval('Restart?');
+      await act('drain', { undo: () => act('undrain') });
+      if (acts.length === 1) throw new Error('no remedy');
+    }, acts);
+    const { agentUrl: url, agentToken: token } = mesh.nodes[1]!;
+    const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
+    const [shop] = await startAgents([definition], {
+      connect,
+      stateKey: await createAgentKey(),
+      version: '4',
+    });
+
+    const once = { key: 'inc-1', idempotencyKey: 'inc-1' };
+    const id = await agent.submit(order, '', once);
+    const asked = Promise.withResolvers<string>();
+    const failed = agent
+      .call(order, '', { ...once, onWaiting: ({ approvals }) => asked.resolve(approvals[0]!.id) })
+      .catch(String);
+    const approval = await asked.promise;
+    expect((await run('queue', 'tasks', orders, '--operator')).text).toContain(
+      'waits for a person: Restart?',
+    );
+    await run('approvals', 'approve', approval);
+    await failed;
+
+    expect((await run('queue', 'tasks', orders, '--state', 'failed', '--operator')).text).toContain(
+      'failed: no remedy',
+    );
+    expect((await runCommand(mesh.nodes[2]!, 'why', id)).text).toMatch(
+      /Restart\?\W+done\W+shop v4\W+approved by operator\W+step\W+drain\W+undone/,
+    );
+    expect(await run('queue', 'retry', orders, id, '--operator')).toMatchObject({ code: 0 });
+    await agent.call(order, '', once);
+    expect(acts).toEqual(['drain', 'undrain', 'drain']);
+
+    await run('queue', 'erase', 'order', 'inc-1', '--operator');
+    expect((await run('why', id)).text).toContain('AMP-1403');
+    await shop!.stop();
   });
 
   test('an erased key leaves no text on any disk, also of a keeper that was offline', async () => {

@@ -106,7 +106,7 @@ test('the generator has every recorded method of `self`', () => {
   expect(Object.keys(actions)).toEqual(expect.arrayContaining(recorded));
 });
 
-const seeds = Array.from({ length: isLong ? 40 : 2 }, (_, at) => readFirstSeed() + at);
+const seeds = Array.from({ length: isLong ? 40 : 2 }, (_, at) => readFirstSeed(1) + at);
 
 test.each(seeds)('a disturbed run equals an undisturbed one (seed %i)', async (seed) => {
   vi.spyOn(console, 'warn').mockReturnValue();

@@ -183,3 +183,18 @@ test('the caller sees no names or results of steps, and another agent sees nothi
     expect(await listRecentCalls(shop.asOwner)).toHaveLength(1);
     await expect(link.call('retry', { id })).rejects.toMatchObject({ code: 'AMP-2002' });
   }));
+
+test('a cancelled handler without `undo` still cleans up, and learns why its step is refused', () =>
+  testMesh(alone, async (mesh) => {
+    const shop = await openShop(
+      mesh,
+      (self, act) => self.sleep(30_000).finally(() => self.traces.deposit('left').then(() => act('undrain'))),
+      'warn',
+    );
+    const id = await shop.submit();
+    await mesh.sleep(1_000);
+    await shop.queue.cancel(id);
+    await mesh.until(() => mesh.user.traces.sense('left'));
+    await mesh.until(() => mesh.timeline.some((line) => line.includes('give that one an `undo`')));
+    expect(shop.acts).toEqual([]);
+  }));

@@ -13,8 +13,10 @@ import {
   runExpert,
   type Space,
   serveWork,
+  startAgents,
 } from '../../client/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
+import { defineShop, order } from '../state/shop.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
 
@@ -150,6 +152,24 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await inspect('flow');
     await press('Approve');
     await page.getByText('complete', { exact: true }).waitFor();
+  });
+
+  test('reads the history of a failed call, and retries it', async () => {
+    const nodes = [{ url: scene.node.agentUrl, token: scene.node.agentToken }];
+    const definition = defineShop(async (self, _act, { fencing }) => {
+      await self.step('reserve', () => 'Seat 7', { undo: () => undefined });
+      if (fencing === 1) throw new Error('The card was declined');
+    }, []);
+    const [shop] = await startAgents([definition], { nodes, version: '4' });
+    onTestFinished(() => shop!.stop(0));
+    await expect(shop!.call(order, '', { key: 'kim' })).rejects.toThrow();
+
+    await go('Jobs');
+    await region('Recent durable calls').getByRole('link', { name: 'order for kim' }).click();
+    for (const text of ['Seat 7', 'undone', 'version 4']) await region('Steps').getByText(text).waitFor();
+    await inspect('call');
+    await press('Retry');
+    await region('Steps').getByText('done', { exact: true }).waitFor();
   });
 
   test('is told why no agent helps', async () => {

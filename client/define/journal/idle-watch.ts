@@ -26,6 +26,8 @@ export class IdleWatch {
   #deadlineAt: number;
   /** False once the handler has used a durable feature, and so expects to run again. */
   mayHold = true;
+  /** Their `deadlineAt` follows that of the call. */
+  followers: { deadlineAt: number }[] = [];
 
   constructor(journal: Watched) {
     this.#journal = journal;
@@ -40,6 +42,7 @@ export class IdleWatch {
   /** Call it when a step has begun or ended, or with `isWait` when one has begun to wait. */
   notice(isWait = false): void {
     if (this.#isClosed || (!isWait && this.#timer === undefined)) return;
+    for (const one of this.followers) one.deadlineAt = this.deadlineAt;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#check(), lingerMs);
   }

@@ -56,6 +56,13 @@ export class Journal {
     return this.#suspension !== undefined || (aborted && Object(reason).facts?.refused !== 'stopped');
   }
 
+  /** The handler was aborted and has no `undo`. Its `finally` blocks may still publish or retract, without a record. */
+  get isCleaningUp(): boolean {
+    return (
+      this.signal.aborted && !this.#isStrict && this.#suspension === undefined && this.undoables.size === 0
+    );
+  }
+
   /** Returns a function that removes the listener. */
   onSuspended(listener: (suspension: Suspension) => void): () => void {
     this.#onSuspended.add(listener);

@@ -162,6 +162,7 @@ export function createKeyedRunner(
       handOn: () => fail('A call with a key cannot be handed on.'),
     };
 
+    journal.idle.followers = [work];
     const output = await runner.run({
       ...shared,
       work,
