@@ -4,6 +4,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
+import type { WrittenEntity } from './graph-entity.ts';
 import {
   type ClaimConflict,
   type EntityNode,

@@ -15,6 +15,7 @@ from .step_errors import Classes, rebuild_error
 from .texts import from_text, to_text, without_none
 from .typed import check_options, misuse
 from .waits import ask_at_node, ask_durably, sleep_durably
+from .wire import AmpError
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -81,9 +82,9 @@ class Steps:
         async def act(step: Step) -> Any:
             try:
                 made = await call(_bind(function), step.id)
+            except AmpError:
+                raise
             except Exception as error:
-                if isinstance(error, AmpError):
-                    raise
                 record = await from_text(journal.connection, journal.describe_failure(error, errors))
                 raise rebuild_error(record["failure"], record["value"], [*errors, *journal.init.errors]) from error
 
