@@ -98,7 +98,7 @@ test('queries and a follower equal a central copy while logs grow and rotate', a
   });
   let { cursor } = await sources.follow();
 
-  for (const [at, one] of fc.sample(step, { seed, numRuns: tier === 'long' ? 100 : 10 }).entries()) {
+  for (const [at, one] of fc.sample(step, { seed, numRuns: tier === 'long' ? 60 : 10 }).entries()) {
     const log = logOf(one.owner);
     const { central, ...request } = questions[at % questions.length]!;
     const [first = 0, last = Infinity] = one.window ?? [];

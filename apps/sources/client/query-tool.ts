@@ -18,6 +18,7 @@ import { connectSources } from './operations.ts';
 /** Records need more tokens for each character than passages do. */
 const charsPerPassage = 700;
 const resultCharsMax = 16_000;
+const commandCharsMax = 760;
 const text = optional(z.string());
 
 export const readCharsMax = ({ passagesMax }: Pick<DocumentToolContext, 'passagesMax'>) =>
@@ -95,7 +96,7 @@ function citeResult({ columns, rows, query, coverage }: QueryResult, charsMax: n
   const end = isCut ? [cut] : rows.length === 0 && coverage.isComplete ? ['(no rows)'] : [];
   return {
     by: oneLine(describeSources(senders), 200) || 'the sources',
-    place: oneLine(toCommand(query), 1_000),
+    place: `${countOf(rows.length, 'row')}, query: ${describeQuery(query)}`,
     text: [toLine(columns.map(({ name }) => name)), ...lines, ...end, ...describeLack(coverage)].join('\n'),
     isRecord: true,
     sourceQuery: JSON.stringify(query),
@@ -107,6 +108,14 @@ function showValue(value: QueryValue): string {
   return typeof value === 'string' && /[\t\n]|^NULL$/.test(value)
     ? JSON.stringify(value)
     : String(value ?? 'NULL');
+}
+
+/** A citation is one line, and a shortened or rewrapped command could compute something else. */
+function describeQuery(query: SourceQuery): string {
+  const command = toCommand(query);
+  const line = command.replaceAll(/\n\s*/g, ' ');
+  const isIntact = oneLine(line, commandCharsMax) === line && !/-- .*\n/.test(command);
+  return isIntact ? line : 'see sourceQuery in the output of --json';
 }
 
 /** The command that runs the query again, quoted for a POSIX shell. */

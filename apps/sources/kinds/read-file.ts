@@ -22,7 +22,7 @@ export function readWhole(path: string, bytesMax: number): Buffer {
 }
 
 /** Changes whenever the file does. */
-export function readStamp(path: string): string {
+export function readStamp(path: string, time: 'ctimeMs' | 'mtimeMs' = 'ctimeMs'): string {
   const info = lstatSync(path, { throwIfNoEntry: false });
-  return `${info?.ino} ${info?.size} ${info?.ctimeMs}`;
+  return `${info?.ino} ${info?.size} ${info?.[time]}`;
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { readAccessLine } from '../kinds/log/access-line.ts';
+import { isAccessLine } from '../kinds/log/access-line.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
 import { withoutRotation } from './collectors/collect-changes.ts';
@@ -71,7 +71,7 @@ async function describeLog(name: string, files: readonly Input[], order: Describ
       if (log.sample !== '') return;
 
       const lines = sampleLines(await maskFile(input.file, text.head, order)).filter(Boolean);
-      const request = lines.find(readAccessLine);
+      const request = lines.find(isAccessLine);
       const sample = request ?? lines.find((line) => format?.read(line) !== undefined) ?? lines[0] ?? '';
       log.sample = sample.slice(0, sampleCharsMax).toWellFormed();
       log.isAccessLog = request !== undefined;

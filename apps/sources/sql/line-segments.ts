@@ -1,9 +1,10 @@
 /** Writes masked lines as a segment of the cache, with their times and the fields of access logs. */
+import { encodeLines, separator } from './encode-lines.ts';
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
-import { readAccessLine } from '../kinds/log/access-line.ts';
+import { isAccessLine } from '../kinds/log/access-line.ts';
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
 import type { SegmentCache } from './segment-cache.ts';
 
@@ -25,14 +26,6 @@ export interface TimedLines {
   readonly times: readonly (number | undefined)[];
   readonly facts: LineFacts;
 }
-
-const separator = '\x1f';
-/** A carriage return would end the row. These get their symbols from Unicode's Control Pictures. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is replaced
-const reserved = /[\0\r\x1f]/g;
-const noRequest = separator.repeat(6);
-/** Short strings die young, which is cheap. */
-const flushChars = 64 * 1024;
 
 export const lineColumns = {
   file: 'VARCHAR',
@@ -59,13 +52,14 @@ export function addTimes(
   let since = Infinity;
   let until = -Infinity;
   let untimedCount = 0;
-  const times = texts.map((text) => {
+  const times: (number | undefined)[] = [];
+  for (const text of texts) {
     lastAt = format?.read(text) ?? lastAt;
     if (lastAt === undefined) untimedCount += 1;
     since = Math.min(since, lastAt ?? Infinity);
     until = Math.max(until, lastAt ?? -Infinity);
-    return lastAt;
-  });
+    times.push(lastAt);
+  }
 
   const facts = {
     file,
@@ -75,7 +69,7 @@ export function addTimes(
     lineCount: texts.length,
     untimedCount,
     // Only writing counts them.
-    requestCount: Number(texts.some(readAccessLine)),
+    requestCount: Number(texts.some(isAccessLine)),
     maskedCount: 0,
     assumption: format?.assumption,
   };
@@ -106,33 +100,22 @@ export async function writeSegment(
   await cache.write(
     key,
     `SELECT * REPLACE (${file} AS file), ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
-      auto_detect = false, header = false, delim = '${separator}', quote = '', escape = '', new_line = '\\n',
+      auto_detect = false, header = false, delim = chr(${separator}), quote = '', escape = '', new_line = '\\n',
       max_line_size = 30000000, buffer_size = 32000000, force_not_null = ['text'], columns = {${types.join()}})`,
   );
   return facts;
 }
 
 function writeRows(fd: number, fileNumber: number, { texts, times, facts }: TimedLines): LineFacts {
-  let line = facts.lastLine - facts.lineCount;
-  let requestCount = 0;
-  let maskedCount = 0;
-  let rows = '';
-
-  for (let at = 0; at < texts.length; at += 1) {
-    const text = texts[at]!.replace(reserved, toSymbol);
-    const request = facts.requestCount > 0 ? readAccessLine(text) : undefined;
-    line += 1;
-    if (request !== undefined) requestCount += 1;
-    if (text.includes(credentialMask)) maskedCount += 1;
-
-    const fields = request?.join(separator) ?? noRequest;
-    rows += `${fileNumber}${separator}${line}${separator}${times[at] ?? ''}${separator}${text}${separator}${fields}\n`;
-    if (rows.length < flushChars) continue;
-    writeFileSync(fd, rows);
-    rows = '';
-  }
+  const { text, rows, requestCount } = encodeLines({
+    fileNumber,
+    firstLine: facts.lastLine - facts.lineCount + 1,
+    texts,
+    times,
+    mayHaveRequests: facts.requestCount > 0,
+  });
   writeFileSync(fd, rows);
-  return { ...facts, requestCount, maskedCount };
-}
 
-const toSymbol = (control: string) => String.fromCharCode(0x2400 + control.charCodeAt(0));
+  const masked = text.includes(credentialMask) ? texts.filter((one) => one.includes(credentialMask)) : [];
+  return { ...facts, requestCount, maskedCount: masked.length };
+}

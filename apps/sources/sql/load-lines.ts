@@ -3,7 +3,7 @@ import { countOf } from '../../../protocol/count-of.ts';
 import { hasBound, joinWindows, quoteText } from '../../../protocol/sources/index.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { readAccessLine } from '../kinds/log/access-line.ts';
+import { isAccessLine } from '../kinds/log/access-line.ts';
 import { sampleLines } from '../kinds/log/read-log.ts';
 import { withLines } from '../scan/open-lines.ts';
 import { lacksConsent, noConsent } from '../scan/order.ts';
@@ -45,7 +45,7 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
 async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input[]> {
   const wantsLines = names.tables.has('lines');
   const hasRequests = (input: Input) =>
-    withLines(input, order, async ({ text }) => sampleLines(text.head).some(readAccessLine));
+    withLines(input, order, async ({ text }) => sampleLines(text.head).some(isAccessLine));
   const chosen: Input[] = [];
 
   for (const input of order.inputs) {

@@ -9,7 +9,8 @@ type Database = FileInput<'database'>;
 
 const sampledRowsMax = 20;
 
-const readVersion = ({ path }: Database) => `${readStamp(path)} ${readStamp(`${path}-wal`)}`;
+/** As root, SQLite sets the owner of a write-ahead log at each read, which changes its `ctime`. */
+const readVersion = ({ path }: Database) => `${readStamp(path)} ${readStamp(`${path}-wal`, 'mtimeMs')}`;
 
 export const sqliteKind: SourceKind<Database> = {
   needsConsent: true,

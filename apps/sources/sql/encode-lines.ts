@@ -1,0 +1,82 @@
+/** Encodes lines as rows for DuckDB's CSV reader. It copies bytes, because a string for each row costs several times as much. */
+import { accessFieldCount, findAccessFields } from '../kinds/log/access-line.ts';
+
+/** ASCII's unit separator. No field is quoted. */
+export const separator = 0x1f;
+const newline = 0x0a;
+/** These would end a field or a row, so they become their symbols among Unicode's Control Pictures. */
+const reserved = ['\0', '\r', '\x1f'];
+/** Three numbers and the separators. */
+const overheadBytesMax = 64;
+
+export interface NumberedLines {
+  readonly fileNumber: number;
+  readonly firstLine: number;
+  readonly texts: readonly string[];
+  /** Unix ms. */
+  readonly times: readonly (number | undefined)[];
+  readonly mayHaveRequests: boolean;
+}
+
+/** The text and the rows share a buffer, so that `copyWithin` can copy a line. */
+let shared = Buffer.alloc(0);
+
+/** `rows` is valid until the next call. */
+export function encodeLines({ fileNumber, firstLine, texts, times, mayHaveRequests }: NumberedLines) {
+  let text = texts.join('\n');
+  for (const mark of reserved)
+    if (text.includes(mark)) text = text.replaceAll(mark, String.fromCharCode(0x2400 + mark.charCodeAt(0)));
+
+  const textBytes = Buffer.byteLength(text);
+  const neededBytes = 3 * (textBytes + 1) + overheadBytesMax * texts.length;
+  if (shared.length < neededBytes) shared = Buffer.allocUnsafe(Math.ceil(1.25 * neededBytes));
+  const bytes = shared;
+  bytes[bytes.write(text)] = newline;
+
+  const ranges = new Int32Array(2 * accessFieldCount);
+  const isAscii = textBytes === text.length;
+  let requestCount = 0;
+  let start = 0;
+  let to = textBytes + 1;
+
+  for (let at = 0; at < texts.length; at += 1) {
+    const end = isAscii ? start + texts[at]!.length : bytes.indexOf(newline, start);
+    to = writeNumber(bytes, to, fileNumber);
+    to = writeNumber(bytes, to, firstLine + at);
+    to = writeNumber(bytes, to, times[at]);
+    bytes.copyWithin(to, start, end);
+    to += end - start;
+
+    const isRequest = mayHaveRequests && findAccessFields(bytes, start, end, ranges);
+    for (let field = 0; field < ranges.length; field += 2) {
+      bytes[to++] = separator;
+      if (isRequest) for (let from = ranges[field]!; from < ranges[field + 1]!; from += 1) bytes[to++] = bytes[from]!;
+    }
+    bytes[to++] = newline;
+    if (isRequest) requestCount += 1;
+    start = end + 1;
+  }
+  return { text, requestCount, rows: bytes.subarray(textBytes + 1, to) };
+}
+
+/** Writes an integer and a separator, and returns the next position. */
+function writeNumber(bytes: Buffer, start: number, value: number | undefined): number {
+  let end = start;
+  if (value !== undefined && value < 0) end += bytes.write(String(Math.round(value)), start);
+  else if (value !== undefined) {
+    // Each half is a small integer, whose division is fast.
+    const high = Math.floor(value / 1e8);
+    if (high > 0) end = writeDigits(bytes, end, high, 1);
+    end = writeDigits(bytes, end, value - high * 1e8, high > 0 ? 8 : 1);
+  }
+  bytes[end] = separator;
+  return end + 1;
+}
+
+function writeDigits(bytes: Buffer, start: number, value: number, countMin: number): number {
+  let count = 1;
+  for (let limit = 10; limit <= value || count < countMin; limit *= 10) count += 1;
+  for (let at = start + count - 1, rest = value | 0; at >= start; at -= 1, rest = (rest / 10) | 0)
+    bytes[at] = 0x30 + (rest % 10);
+  return start + count;
+}
