@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { products } from '../../../test/assistants/real/products.ts';
 import { startSteppedModel } from '../../../test/assistants/real/stepped-model.ts';
 import { projectOf } from '../../../test/assistants/two-machines.ts';
@@ -70,12 +71,19 @@ async function follow(name: string, flags: readonly string[], wanted: readonly S
   const ended = Promise.all([text(child.stderr!), once(child, 'exit')]).then(([all]) => ({ all }));
   let request = await Promise.race([model.next(), ended]);
 
+  // On a busy machine, the first turn begins before the MCP server is ready, and no event shows when it is.
+  for (let tries = 0; !/\(did:key:|haven't granted it/.test(request.all); tries++) {
+    assert.ok(tries < 6, `${name} has no tools of the mesh: ${request.all.slice(-3_000)}`);
+    await sleep(tries * 2_000);
+    request = await Promise.race([model.call(product.mesh('find_agents', {})), ended]);
+  }
+
   for (const { tool, input, finds } of wanted) {
     const countBefore = request.all.split(finds).length;
     request = await Promise.race([model.call(product.mesh(tool, input)), ended]);
     assert.ok(
       request.all.split(finds).length > countBefore,
-      `${name} did not get "${finds}": ${request.all}`,
+      `${name} did not get "${finds}": ${request.all.slice(-3_000)}`,
     );
     process.stdout.write(`${name}: ${finds}\n`);
   }
