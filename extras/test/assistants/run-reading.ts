@@ -33,6 +33,7 @@ const steps: readonly Step[] = [
   },
   { tool: 'search_records', input: { identifiers: ['10.4.0.17'] }, finds: 'kestrel' },
   { tool: 'search_records', input: { identifiers: ['sw-7'] }, finds: 'from 9000 to 1400' },
+  { tool: 'query', input: { sql: 'SELECT upper(max(name)) AS last FROM hosts' }, finds: 'WREN' },
   { tool: 'read_document', input: { file: 'monday.md' }, finds: 'This is the end' },
   { tool: 'read_notes', input: { query: 'MTU' }, finds: 'No note matches' },
 ];
