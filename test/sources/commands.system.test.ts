@@ -51,3 +51,14 @@ test('a source in code with an audience gives no record to an open job, even of 
   expect(evidence).toContain('built into host-17');
   expect(evidence).not.toContain('cc-4410');
 }, 300_000);
+
+test('status names a masked file, and --unmask allows a field of a folder and of a command', async () => {
+  office.write('jobs/jobs.csv', 'job,sync_token,password\njob-70001,cursor-4471,tulip42\n');
+  await office.run('add', 'jobs');
+  await office.untilOutput(/credentials masked in jobs.csv/, 'status');
+
+  await office.run('add', 'jobs', '--unmask', 'sync_token');
+  await office.run('add', '--source', 'echo job-70001 run_token=run-4472', '--unmask', 'run_token');
+  const found = await office.untilOutput(/^(?=.*cursor-4471)(?=.*run-4472)/s, 'search', 'job-70001');
+  expect(found).not.toContain('tulip');
+}, 300_000);

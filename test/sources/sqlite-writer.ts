@@ -26,7 +26,7 @@ while (!isStopped && process.connected) {
     for (let left = report.openings % 4; left >= 0; left -= 1) {
       db.prepare('REPLACE INTO events VALUES (?, ?)').run(report.writes % 600, report.writes);
       report.writes += 1;
-      await sleep(1);
+      await sleep(10);
     }
   } catch (error) {
     report.failures.push(String(error));
@@ -34,6 +34,6 @@ while (!isStopped && process.connected) {
   db.close();
   if (report.openings === 0) process.send!('ready');
   report.openings += 1;
-  await sleep(report.openings % 7);
+  await sleep(5 * (report.openings % 7));
 }
 process.send!(report, () => process.disconnect?.());

@@ -53,10 +53,12 @@ test('no write fails during questions, in any journal mode, while the writer clo
   owner.send('drop privileges');
   await once(owner, 'message');
 
-  for (let count = 0; count < questionCount; count += 1)
+  for (let count = 0; count < questionCount; count += 1) {
+    if (isLong && count % 100 === 0) console.log(`${count} questions`);
     expect(await lookUp()).toMatchObject([
       { records: modes.map(() => ({ text: 'ref=ord-70001' })), notices: [] },
     ]);
+  }
 
   for (const [at, writer] of writers.entries()) {
     writer.send('stop');
