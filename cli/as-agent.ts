@@ -23,13 +23,14 @@ export async function asAgent<Result>(
   key: AgentKey | undefined,
   act: (agent: Agent) => Promise<Result>,
   speaker: Parameters<typeof findNodes>[1] = 'agent',
+  reconnectMs = 15_000,
 ): Promise<Result> {
   const nodes = findNodes(flags, speaker).map((node) => ({ url: node.agentUrl, token: node.token }));
   const agent = await connectAgent({
     nodes,
     name: 'person',
     key: key ?? (await createAgentKey()),
-    reconnectMs: 15_000,
+    reconnectMs,
   });
   return act(agent).finally(() => agent.close());
 }

@@ -1,4 +1,6 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
+import type { Agent } from '../client/connection/index.ts';
+import { repeatIfNodeLost } from '../client/define/index.ts';
 import { describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
 import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';
@@ -25,15 +27,17 @@ export interface LineFlags extends SourceFlags {
 }
 
 const waitMs = 2_000;
+/** Long enough for a restart of this machine's node. */
+const reconnectMs = 120_000;
 const otherSources =
   'Only logs, text files and commands were searched. "ampmesh query" reads tables and history, and a plain search other documents.';
 
 export function searchLines(text: string, flags: LineFlags): Promise<void> {
   const filter = { [flags.regex ? 'pattern' : 'text']: text || undefined, ignoreCase: flags.ignoreCase };
-  return withSources(flags, (sources) => {
-    if (flags.open !== undefined) return open(sources, text, flags.open, flags);
-    return flags.tail ? tail(sources, filter, flags) : grep(sources, filter, flags);
-  });
+  const { open: place } = flags;
+  if (place !== undefined) return withSources(flags, (sources) => open(sources, text, place, flags));
+  if (flags.tail !== true) return withSources(flags, (sources) => grep(sources, filter, flags));
+  return withSources(flags, (sources, agent) => tail(sources, agent, filter, flags), reconnectMs);
 }
 
 async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Promise<void> {
@@ -61,7 +65,7 @@ async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Pro
 }
 
 /** Runs until it is interrupted. A lasting gap is reported when it begins. */
-async function tail(sources: Sources, filter: LineFilter, flags: LineFlags): Promise<never> {
+async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: LineFlags): Promise<never> {
   const { since, until, ...scope } = readScope(flags);
   if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined)
     throw new AmpError(
@@ -69,10 +73,13 @@ async function tail(sources: Sources, filter: LineFilter, flags: LineFlags): Pro
       '--tail prints only new lines. Use --grep for --since, --until, --context or --limit.',
     );
 
+  const ended = new AbortController();
+  agent.on('lost', (error) => ended.abort(error));
+
   let cursor: string | undefined;
   let reported: readonly string[] = [];
   for (;;) {
-    const result = await sources.follow({ ...scope, ...filter, cursor, waitMs });
+    const result = await repeatIfNodeLost(agent, ended.signal, () => sources.follow({ ...scope, ...filter, cursor, waitMs }));
     const { true: lost = [], false: lasting = [] } = Object.groupBy(
       result.coverage.gaps,
       (gap) => `${gap.severity === 'cut'}`,

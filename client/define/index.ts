@@ -33,3 +33,4 @@ export type {
   Waiting,
 } from './types.ts';
 export { openUntypedCaller, type UntypedCaller } from './untyped-caller.ts';
+export { repeatIfNodeLost } from './reconnect.ts';
