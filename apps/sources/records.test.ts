@@ -235,7 +235,10 @@ test('history leaves out excluded files with their messages, and deleted files u
       wantsDeleted,
       onProblem: expect.unreachable,
     });
-    return JSON.stringify(await history(new Set(['nö tes.md'])));
+    const deadlineAtMs = Date.now() + 60_000;
+    const inputs = [await history(new Set(['nö tes.md']), { deadlineAtMs })];
+    const found = await scanInputs({ request: { kind: 'changes', since: 0 }, inputs, deadlineAtMs });
+    return JSON.stringify([inputs[0]!.commits, found]);
   };
   expect(await read(false)).toMatch(/Lower the MTU.*- first.*\+ second/);
   expect(await read(false)).not.toMatch(/ZQ|removed text/);

@@ -48,6 +48,10 @@ export interface Table {
   readonly version?: string | undefined;
   /** Every source of this kind has the table under this name, so it also gets the columns `machine` and `source`. */
   readonly isStandard?: boolean;
+  /** A standard table may come in parts, which are cached separately. Parts outside the window are not read. */
+  readonly part?: TimeWindow & { readonly position: number };
+  /** A table with a `version` is cached with and without this column, and `usesColumn` says which is wanted. */
+  readonly costlyColumn?: string;
   open(hints: TableHints): OpenTable | Promise<OpenTable>;
 }
 

@@ -1,7 +1,8 @@
 /** The logs, tables, databases and git history of one shared folder. */
+
 import { hash, randomBytes } from 'node:crypto';
-import { existsSync, lstatSync } from 'node:fs';
-import { basename, extname, join } from 'node:path';
+import { lstatSync } from 'node:fs';
+import { basename, extname } from 'node:path';
 import { countOf } from '../../../protocol/count-of.ts';
 import {
   isSourceRequest,
@@ -10,14 +11,20 @@ import {
   type SourceRequest,
   showTime,
 } from '../../../protocol/sources/index.ts';
-import type { ListedDocument, ReadRequest, RecordScope } from '../../documents/client/index.ts';
+import {
+  type ListedDocument,
+  matchesFilter,
+  type ReadRequest,
+  type RecordScope,
+} from '../../documents/client/index.ts';
 import { watchMasked } from '../../documents/host/describe-masked.ts';
 import type { ListedFile, Listing } from '../../documents/host/list-folder.ts';
 import { maskCredentials } from '../../host/release/credentials.ts';
-import { type FolderHistoryInit, openFolderHistory } from '../kinds/git/folder-history.ts';
+import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
-import { type ExitInit, openExit, scanMs } from '../serve/open-exit.ts';
+import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
 import { type ClassifiedFile, createClassifier, hasLogName } from './classify-file.ts';
+import { openFolderHistories } from './folder-histories.ts';
 import { type FolderInputsInit, findUnread, openFolderInputs, sidecar } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
 
@@ -40,15 +47,13 @@ export function openFolderRecords(
       unmask,
       allowsQueries: include.includes('queries'),
       listInputs: (request, scope) =>
-        isSourceRequest(request) ? listRecords(request, scope) : listAll(request),
+        isSourceRequest(request) ? listRecords(request, scope) : listAll(request, scope),
     },
     exitInit,
   );
-  const wantsDeleted = include.includes('deleted');
-  const readCommits = include.includes('history') ? openFolderHistory({ ...init, wantsDeleted }) : undefined;
+  const histories = openFolderHistories(init, include);
   const reported = new Set<Inclusion>();
   let files: readonly ClassifiedFile[] = [];
-  let listed: ReadonlySet<string> = new Set();
   let inPlace: ReadonlySet<string> = new Set();
   let listGaps: ReturnType<typeof findUnread> = () => [];
   let stamps = new Map<string, string>();
@@ -61,7 +66,9 @@ export function openFolderRecords(
     stamps = new Map(all.map(({ file, path, stamp }) => [file, isInPlace(path) ? '' : stamp]));
     const unchanged = [...before.keys()].filter((file) => stamps.get(file) === before.get(file));
     current.forget();
-    if (unchanged.length < before.size) exit.keepCached(unchanged);
+    const isAnyRemoved = [...before.keys()].some((file) => !stamps.has(file));
+    if (unchanged.length < before.size)
+      exit.keepCached(isAnyRemoved ? unchanged : [...unchanged, ...histories.listNames()]);
   }
 
   /** Takes the files that the share may serve, and returns those that the index should read. */
@@ -69,7 +76,7 @@ export function openFolderRecords(
     const all = listing.files;
     const found = classify(all);
     files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
-    listed = new Set(all.map(({ file }) => file));
+    histories.update(listing);
     // The index cannot read what lacks consent either, and would advise a converter.
     inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
     listGaps = findUnread(listing, found, include);
@@ -86,17 +93,22 @@ export function openFolderRecords(
   }
 
   /** The history is read only for an operation that may use it. */
-  async function listAll(request: OperationRequest) {
+  async function listAll(request: OperationRequest, { path, deadlineAtMs }: ShareScope) {
     const isForHistory =
-      request.kind === 'query' ? /commits|diffs/i.test(request.sql) : request.kind !== 'follow';
-    const history = isForHistory ? await readCommits?.(listed) : undefined;
+      request.kind === 'query' ? /commit|diffs/i.test(request.sql) : request.kind !== 'follow';
+    const history = await histories.read({ deadlineAtMs }, (file) =>
+      request.kind === 'open' ? file === request.file : isForHistory && matchesFilter({ file }, { path }),
+    );
     const listing = current.list(request.path);
     const inputs = listing.inputs.filter(({ kind }) => request.kind !== 'follow' || kind === 'log');
-    return { ...listing, inputs: history === undefined ? inputs : [history, ...inputs] };
+    return { ...listing, inputs: [...history, ...inputs] };
   }
 
-  async function listRecords(request: SourceRequest, { path, skipsIndexed }: RecordScope) {
-    const history = path === undefined ? await readCommits?.(listed) : undefined;
+  async function listRecords(request: SourceRequest, { path, skipsIndexed, deadlineAtMs }: ShareScope) {
+    const identifiers = request.kind === 'lookup' ? (request.identifiers ?? []) : undefined;
+    const history = await histories.read({ identifiers, deadlineAtMs }, (file) =>
+      matchesFilter({ file }, { path }),
+    );
     // Without a window, the index finds the words of a file that it has.
     const isByWords =
       request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
@@ -109,7 +121,7 @@ export function openFolderRecords(
       }))
       .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
 
-    const inputs = history === undefined ? chosen : [history, ...chosen];
+    const inputs = [...chosen, ...history];
     return { inputs: inputs as Input[], gaps: listGaps(path) };
   }
 
@@ -151,8 +163,11 @@ export function openFolderRecords(
     answer,
     forgetChanged,
     operate: exit.operate,
-    close: exit.close,
-    hasRecords: () => files.length > 0 || readCommits !== undefined,
+    close(): Promise<void> {
+      histories.close();
+      return exit.close();
+    },
+    hasRecords: () => files.length > 0 || histories.listNames().length > 0,
     listNames: () => files.map(({ file }) => file),
     listMasked: masked.listFiles,
     /** What a search hit says about a log, as it does about a document. */
@@ -185,8 +200,7 @@ export function openFolderRecords(
       const counts = [...Map.groupBy(files, ({ kind }) => kind)].map(([kind, own]) =>
         countOf(own.length, kind === 'table' ? 'timed table' : kind),
       );
-      if (readCommits !== undefined) return [...counts, inclusionWords.history];
-      return existsSync(join(init.folder, '.git')) ? [...counts, 'no git history (see --include)'] : counts;
+      return [...counts, ...histories.describe()];
     },
   };
 }

@@ -1,11 +1,12 @@
 /** What a folder shares only with its owner's consent. */
-export const inclusions = ['logs', 'databases', 'history', 'deleted', 'queries'] as const;
+export const inclusions = ['logs', 'databases', 'history', 'repositories', 'deleted', 'queries'] as const;
 export type Inclusion = (typeof inclusions)[number];
 
 export const inclusionWords: Readonly<Record<Inclusion, string>> = {
   logs: 'gzipped and large logs',
   databases: 'SQLite databases',
   history: 'git history',
+  repositories: 'the git history of repositories in its subfolders',
   deleted: 'deleted files in the git history',
   queries: 'SQL queries over all of their rows',
 };

@@ -12,7 +12,7 @@ export interface NamedTable {
 }
 
 export const lineTables: readonly string[] = ['lines', 'requests'];
-const standardNames = [...lineTables, 'commits', 'diffs'];
+const standardNames = [...lineTables, 'commits', 'commit_files', 'diffs'];
 
 /** Tables with the same name are not stacked, because one may be a backup. They get their file's name as a prefix. */
 export async function listTables(inputs: readonly Input[]): Promise<{ tables: NamedTable[]; gaps: Gap[] }> {

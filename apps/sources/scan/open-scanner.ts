@@ -28,7 +28,9 @@ export function openScanner() {
   async function scanOnThread<Reply>(order: Order<unknown>): Promise<Reply> {
     clearTimeout(idleTimer);
     const program = new URL(`./scan-worker${extname(import.meta.url)}`, import.meta.url);
-    worker ??= new Worker(program, { env: {}, execArgv: [], resourceLimits });
+    // It gets none of the service's secrets. Readers find programs such as git.
+    const { PATH = '', HOME = '' } = process.env;
+    worker ??= new Worker(program, { env: { PATH, HOME }, execArgv: [], resourceLimits });
     const signal = AbortSignal.timeout(Math.max(0, order.deadlineAtMs - Date.now()) + graceMs);
     try {
       worker.postMessage(order);

@@ -12,6 +12,8 @@ export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'a
   readonly values?: ReadonlyMap<string, number> | undefined;
   /** Its short text cells, which say what the numbers measure. */
   readonly labels?: string | undefined;
+  /** In a lookup, it is what this identifier names, and so ranks above the records that mention it. */
+  readonly defines?: string;
   /** It is a change in itself, as a commit is. */
   readonly isChange?: boolean | undefined;
 }

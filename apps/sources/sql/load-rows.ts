@@ -41,12 +41,16 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   const { order, names, gaps } = context;
   const { since, until } = order.request;
   const cache = table.version === undefined ? context.temporary : context.cache;
+  const skipped = names.usesColumn(table.costlyColumn ?? '') ? undefined : table.costlyColumn;
   // The key lacks the version, so that new rows replace the old ones.
-  const key = createKey(input.file, table.name);
+  const key = createKey(input.file, table.name, table.part?.position, skipped);
   let facts = cache.readFacts<TableFacts & { version?: string | undefined }>(key);
 
   if (facts === undefined || facts.version !== table.version || !cache.has(key)) {
-    const hints = table.version === undefined ? { since, until, usesColumn: names.usesColumn } : {};
+    const hints =
+      table.version === undefined
+        ? { since, until, usesColumn: names.usesColumn }
+        : { usesColumn: (column: string) => column !== skipped };
     const open = await table.open({ ...hints, unmask: order.unmask, deadlineAtMs: order.deadlineAtMs });
     const copy = join(order.scratch, 'rows');
     facts = { ...(await writeCopy(copy, table.name, open, context)), version: table.version };
@@ -68,7 +72,10 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       : 'does not apply, because it has no times';
     gaps.push({ severity: 'assumed', text: `${name}: the window ${effect}.` });
   }
-  context.read.push({ name: `${input.file}, table ${name}`, since: facts.since, until: facts.until });
+  const read = { name: `${input.file}, table ${name}`, since: facts.since, until: facts.until };
+  const earlier = context.read.find((one) => one.name === read.name);
+  if (earlier === undefined) context.read.push(read);
+  else Object.assign(earlier, joinWindows([earlier, read]));
   context.files.push(cache.pathOf(key));
 
   const columns = facts.columns.map((column, at) => `v${at} AS ${quoteName(column.name)}`);

@@ -40,7 +40,7 @@ async function loadAll(context: QueryContext) {
   const byName = Map.groupBy(listed.tables, ({ name }) => name.toLowerCase());
   const hasLines = order.inputs.some((input) => kindOf(input).lines !== undefined);
   const allowed = listed.tables.filter(({ input }) => !lacksConsent(input, order)).map(({ name }) => name);
-  const absent = { isLoaded: false, tables: [...(hasLines ? ['lines'] : []), ...allowed] };
+  const absent = { isLoaded: false, tables: [...(hasLines ? ['lines'] : []), ...new Set(allowed)] };
 
   const lacking = wanted.filter((name) => !byName.has(name));
   for (const name of lacking) refuseAmbiguous(name, listed.tables);
@@ -66,7 +66,12 @@ function refuseAmbiguous(name: string, tables: readonly NamedTable[]): void {
 
 async function loadView(parts: readonly NamedTable[], context: QueryContext): Promise<boolean> {
   const selects: string[] = [];
-  for (const part of parts)
+  const { since = -Infinity, until = Infinity } = context.order.request;
+  const inside = parts.filter(
+    ({ table: { part } }) => (part?.until ?? since) >= since && (part?.since ?? until) <= until,
+  );
+  // An empty result still needs the columns.
+  for (const part of inside.length > 0 ? inside : parts.slice(0, 1))
     try {
       if (lacksConsent(part.input, context.order)) context.gaps.push(noConsent(part.input));
       else selects.push(await loadRows(part, context));

@@ -1,66 +1,119 @@
-/** A shared folder's git history, under the folder's own rules. */
+/** The history of one repository in a shared folder, under the folder's own rules. */
 
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Gap } from '../../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
-import type { GitInput } from './index.ts';
-import {
-  type History,
-  historyName,
-  type JudgeFile,
-  readHead,
-  readHistory,
-  selectShared,
-} from './read-history.ts';
+import type { GitInput } from './git-input.ts';
+import { readArrivals } from './read-arrivals.ts';
+import { type Commit, commitsMax, type Head, readHead, readHistory } from './read-history.ts';
+import { judgePaths, listPaths, selectShared, type Verdict } from './select-shared.ts';
+import { createWordIndex } from './word-index.ts';
+
+export const historyName = 'git history';
 
 export interface FolderHistoryInit extends SendingShare, MaskInit {
   readonly folder: string;
   readonly wantsDeleted: boolean;
   readonly onProblem: (problem: string) => void;
+  readonly signal?: AbortSignal;
 }
 
-export function openFolderHistory(init: FolderHistoryInit) {
-  const { folder, wantsDeleted } = init;
-  let known: { readonly head: string; readonly history: Promise<History> } | undefined;
-  let latest: History | undefined;
+export interface HistoryRequest {
+  /** Those of a lookup. */
+  readonly identifiers?: readonly string[] | undefined;
+  readonly deadlineAtMs: number;
+}
 
-  function createJudge(listed: ReadonlySet<string>): JudgeFile {
-    const exit = openExit('mesh', { root: folder, share: init });
-    const verdicts = new Map<string, ReturnType<JudgeFile>>();
+/** `prefix` is empty, or the repository's path in the folder with a final `/`. */
+export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
+  const folder = join(init.folder, prefix);
+  const repository = { folder, ...(init.signal && { signal: init.signal }) };
+  const empty = {
+    kind: 'git',
+    file: prefix + historyName,
+    folder,
+    prefix,
+    head: '',
+    rules: '',
+    commits: [],
+    moves: [],
+    files: [],
+  } as const;
+  let known: { readonly key: string; readonly history: ReturnType<typeof load> } | undefined;
+  let index: { readonly key: string; readonly find: ReturnType<typeof createWordIndex> } | undefined;
+  let latest: readonly Commit[] = [];
 
-    function judge(file: string): ReturnType<JudgeFile> {
-      const rule = exit.checkRelativePath(file)?.rule;
-      if (rule !== undefined) return rule === 'hidden' ? 'omitted' : 'withheld';
-      // The file is there, and the share does not serve it.
-      if (existsSync(join(folder, file))) return 'withheld';
-      return wantsDeleted ? 'shared' : 'omitted';
-    }
-
-    return (file) => {
-      if (listed.has(file)) return 'shared';
-      if (!verdicts.has(file)) verdicts.set(file, judge(file));
-      return verdicts.get(file)!;
+  async function load(head: Head) {
+    const all = await readHistory(repository, head, latest);
+    latest = all;
+    const { commits, moves } = await readArrivals(repository, all);
+    return {
+      commits: commits.filter(({ changes }) => !head.isSubfolder || changes.length > 0),
+      moves,
+      paths: listPaths(all),
+      gaps: listGaps(all),
     };
   }
 
+  function createJudge(listed: ReadonlySet<string>): (file: string) => Verdict {
+    const exit = openExit('mesh', { root: init.folder, share: init });
+    return (file) => {
+      if (listed.has(prefix + file)) return 'shared';
+      const rule = exit.checkRelativePath(prefix + file)?.rule;
+      if (rule !== undefined) return rule === 'hidden' ? 'hidden' : 'withheld';
+      // A file that is there is one that the share does not serve.
+      return existsSync(join(folder, file)) ? 'withheld' : 'deleted';
+    };
+  }
+
+  async function read(
+    listed: ReadonlySet<string>,
+    { identifiers, deadlineAtMs }: HistoryRequest,
+  ): Promise<GitInput> {
+    const head = await readHead(repository);
+    const key = JSON.stringify(head);
+    if (known?.key !== key) known = { key, history: load(head) };
+    const history = await waitUntil(known.history, deadlineAtMs);
+    if (history === undefined)
+      return { ...empty, gaps: [], problem: 'its commits are still being listed. Ask again' };
+
+    const { paths, moves, gaps } = history;
+    const leftOut = judgePaths(paths, createJudge(listed), init.wantsDeleted);
+    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries]));
+    const shared = selectShared(history.commits, leftOut);
+    const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
+    if (identifiers === undefined) return input;
+
+    if (index?.key !== rules) index = { key: rules, find: createWordIndex() };
+    const candidates = await index.find({ ...repository, deadlineAtMs }, shared.commits, identifiers);
+    return { ...input, candidates, files: [...paths.keys()].filter((file) => listed.has(prefix + file)) };
+  }
+
   /** `listed` are the files that the share serves now. */
-  return async (listed: ReadonlySet<string>): Promise<GitInput> => {
-    const input = { kind: 'git', file: historyName } as const;
-    try {
-      const head = await readHead(folder);
-      if (known?.head !== head) known = { head, history: readHistory(folder, head, init, latest) };
-      latest = await known.history;
-      const { commits, isCut } = latest;
-      return {
-        ...input,
-        commits: selectShared(commits, createJudge(listed)),
-        ...(isCut && { notice: `Only the newest ${commits.length} commits were read.` }),
-      };
-    } catch (error) {
+  return (listed: ReadonlySet<string>, request: HistoryRequest): Promise<GitInput> =>
+    read(listed, request).catch((error: Error) => {
       known = undefined;
-      init.onProblem(`cannot read its git history: ${Object(error).stderr || Object(error).message}`);
-      return { ...input, commits: [], notice: 'The git history could not be read.' };
-    }
-  };
+      if (!init.signal?.aborted)
+        init.onProblem(`cannot read its ${empty.file}: ${error.cause || error.message}`);
+      return { ...empty, gaps: [], problem: 'git cannot read it' };
+    });
+}
+
+function listGaps(commits: readonly Commit[]): Gap[] {
+  if (commits.length >= commitsMax)
+    return [{ severity: 'cut', text: `only the newest ${commitsMax} commits are read.` }];
+  if (!commits.some(({ isBoundary }) => isBoundary)) return [];
+  const text =
+    'it is a shallow clone, so earlier commits and the changes of its oldest one are missing. Its owner can run git fetch --unshallow.';
+  return [{ severity: 'cut', text }];
+}
+
+/** The work goes on after the deadline, for the next request. */
+function waitUntil<Value>(work: Promise<Value>, deadlineAtMs: number): Promise<Value | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = setTimeout(late.resolve, Math.max(0, deadlineAtMs - Date.now()), undefined);
+  return Promise.race([work, late.promise]).finally(() => clearTimeout(timer));
 }

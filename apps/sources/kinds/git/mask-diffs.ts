@@ -2,87 +2,64 @@
 import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
 import { maskFile } from '../../../host/release/mask-file.ts';
 import { readBlobs } from './read-blobs.ts';
+import type { ChangedLine, Diff } from './read-diffs.ts';
+import type { Repository } from './run-git.ts';
 
-interface ChangedLine {
-  readonly sign: '-' | '+';
-  readonly blob: string;
-  readonly number: number;
-  /** Unset until its version has been masked. */
-  text?: string | undefined;
-}
+const batchMax = { lines: 50_000, chars: 8 * 2 ** 20 } as const;
+const cleanMax = 50_000;
+/** The versions in which this thread has found no credential. */
+const clean = new Set<string>();
 
-export interface Diff {
-  /** Relative to the folder. It is `undefined` if git had to escape the name. */
-  readonly file: string | undefined;
-  /** `undefined` if they are too long to show. */
-  readonly lines: readonly ChangedLine[] | undefined;
-}
-
-/** The changes of older versions are not shown. */
-const maskedCharsMax = 2 ** 30;
-
-/** Parses one file's part of `git log -U0 --full-index`. */
-export function parseDiff(diff: string, charsMax: number): Diff {
-  const [names = '', ...rest] = diff.split('\n');
-  const [, before = '', after = ''] = /\nindex (\w+)\.\.(\w+)/.exec(diff) ?? [];
-  const isSubmodule = /\n(?:index \S+|\w+ file mode) 160000\n/.test(diff);
-  const lines: ChangedLine[] = [];
-  let numbers: Record<ChangedLine['sign'], number> | undefined;
-  let chars = 0;
-
-  for (const line of rest) {
-    const hunk = /^@@ -(\d+)\S* \+(\d+)/.exec(line);
-    if (hunk !== null) numbers = { '-': Number(hunk[1]), '+': Number(hunk[2]) };
-    const sign = line[0];
-    if (numbers === undefined || (sign !== '-' && sign !== '+')) continue;
-    chars += line.length + 1;
-    if (chars > charsMax) break;
-    lines.push({
-      sign,
-      blob: sign === '-' ? before : after,
-      number: numbers[sign],
-      text: isSubmodule ? line.slice(1) : undefined,
-    });
-    numbers[sign] += 1;
+export async function* maskDiffs(
+  repository: Repository,
+  diffs: AsyncIterable<Diff>,
+  init: MaskInit,
+): AsyncGenerator<Diff> {
+  let batch = { diffs: [] as Diff[], lines: 0, chars: 0 };
+  for await (const diff of diffs) {
+    batch.diffs.push(diff);
+    batch.lines += diff.lines.length;
+    for (const { text } of diff.lines) batch.chars += text.length;
+    if (batch.lines < batchMax.lines && batch.chars < batchMax.chars) continue;
+    yield* await maskBatch(repository, batch.diffs, init);
+    batch = { diffs: [], lines: 0, chars: 0 };
   }
-  return {
-    file: names.startsWith('"') ? undefined : names.slice(0, names.length / 2),
-    lines: chars > charsMax ? undefined : lines,
-  };
+  yield* await maskBatch(repository, batch.diffs, init);
 }
 
-/** Fills in the text of the lines. Each version is read and masked once. */
-export async function maskDiffs(folder: string, diffs: readonly Diff[], init: MaskInit): Promise<void> {
-  const wanted = diffs.flatMap(({ file = '', lines = [] }) =>
-    lines.filter(({ text }) => text === undefined).map((line) => ({ file, line })),
-  );
-  const versions = [...Map.groupBy(wanted, ({ file, line }) => `${line.blob} ${file}`).values()];
-  const pending = versions.values();
-  let chars = 0;
-
-  for await (const text of readBlobs(
-    folder,
-    versions.map(([first]) => first!.line.blob),
-  )) {
-    const uses = pending.next().value!;
-    if (text === undefined) continue;
-    chars += text.length;
-    if (chars > maskedCharsMax) return;
-
-    const masked = await maskFile(uses[0]!.file, text, init);
-    const lines = masked.split('\n');
-    const originals = masked === text ? lines : text.split('\n');
-    for (const { line } of uses) {
-      const shown = lines[line.number - 1] || (originals[line.number - 1] ? credentialMask : '');
-      // A slice would keep the whole version in memory.
-      line.text = Buffer.from(shown).toString();
+/** Each version is read and masked once. */
+async function maskBatch(
+  repository: Repository,
+  diffs: readonly Diff[],
+  init: MaskInit,
+): Promise<readonly Diff[]> {
+  const wanted = new Map<string, { blob: string; file: string; uses: ChangedLine[][] }>();
+  for (const { versions, lines } of diffs)
+    for (const [sign, own] of versions ? Map.groupBy(lines, (line) => line.sign) : []) {
+      const key = JSON.stringify([versions![sign], init.unmask]);
+      if (clean.has(key)) continue;
+      if (!wanted.has(key)) wanted.set(key, { ...versions![sign], uses: [] });
+      wanted.get(key)!.uses.push(own);
     }
-  }
-}
 
-/** Returns `undefined` unless every line has been masked. */
-export function showDiff({ lines }: Diff): string | undefined {
-  if (lines?.some(({ text }) => text === undefined)) return undefined;
-  // A sign right before a word would join it to that word.
-  return lines?.map(({ sign, text }) => `${sign} ${text}`).join('\n');
+  const pending = wanted.entries();
+  for await (const text of readBlobs(
+    repository,
+    [...wanted.values()].map(({ blob }) => blob),
+  )) {
+    const [key, { file, uses }] = pending.next().value!;
+    // A version that cannot be read is masked as a whole.
+    const masked = text === undefined ? '' : await maskFile(file, text, init);
+    if (masked === text) {
+      if (clean.size >= cleanMax) clean.clear();
+      clean.add(key);
+      continue;
+    }
+
+    const lines = masked.split('\n');
+    // A slice would keep the whole version in memory.
+    for (const line of uses.flat())
+      if (line.text !== '') line.text = Buffer.from(lines[line.number - 1] || credentialMask).toString();
+  }
+  return diffs;
 }

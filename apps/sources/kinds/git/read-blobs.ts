@@ -1,21 +1,15 @@
 /** Reads versions of files from a git repository, through one process. */
-import { spawn } from 'node:child_process';
+import { type Repository, streamGit } from './run-git.ts';
 
 const blobBytesMax = 16 * 2 ** 20;
-const timeMsMax = 60_000;
 
 /** Yields one text for each id, or `undefined` if the blob is missing or too large. @throws Error if git ends early */
-export async function* readBlobs(folder: string, ids: readonly string[]): AsyncGenerator<string | undefined> {
+export async function* readBlobs(
+  repository: Repository,
+  ids: readonly string[],
+): AsyncGenerator<string | undefined> {
   if (ids.length === 0) return;
-  const git = spawn('git', ['-c', 'core.fsmonitor=false', 'cat-file', '--batch', '--buffer'], {
-    cwd: folder,
-    stdio: ['pipe', 'pipe', 'ignore'],
-    timeout: timeMsMax,
-  });
-  const fail = (error: Error) => git.stdout.destroy(error);
-  git.on('error', fail);
-  git.stdin.on('error', fail).end(`${ids.join('\n')}\n`);
-  const chunks: AsyncIterator<Buffer> = git.stdout[Symbol.asyncIterator]();
+  const chunks = streamGit(repository, ['cat-file', '--batch', '--buffer'], ids);
   let rest: Buffer = Buffer.alloc(0);
 
   async function readMore(): Promise<void> {
@@ -44,7 +38,6 @@ export async function* readBlobs(folder: string, ids: readonly string[]): AsyncG
       yield size === undefined ? undefined : await take(Number(size));
     }
   } finally {
-    git.stdout.destroy();
-    git.kill();
+    await chunks.return(undefined);
   }
 }

@@ -23,6 +23,8 @@ interface Hits extends Span {
   count: number;
 }
 
+const rankOf = ({ entries }: Hits) => (entries[0]!.defines === undefined ? 1 : 0);
+
 /** The window binds logs. A row or a commit outside it counts if its table has no hit inside, because causes come earlier. */
 export function collectLookup(identifiers: readonly string[], window: TimeWindow): Collector {
   const inside = new Map<string, Hits>();
@@ -75,12 +77,12 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
       const isInside = entry.at === undefined || isInWindow(entry.at, window);
       if (!isInside && entry.isLog) return;
       const lower = entry.text.toLowerCase();
-      for (const identifier of collector.needles!)
+      for (const identifier of entry.defines === undefined ? collector.needles! : [entry.defines])
         if (hasWhole(lower, identifier)) keep(isInside ? inside : outside, identifier, entry);
     },
     finish: () =>
       [...new Map([...outside, ...inside]).values()]
-        .sort((a, b) => a.count - b.count)
+        .sort((a, b) => rankOf(a) - rankOf(b) || a.count - b.count)
         .flatMap(({ identifier, entries, count, firstAt, lastAt }) =>
           entries.map((entry) => {
             const stop = count < countedMax ? [] : [`counting stopped at ${countedMax}`];

@@ -13,7 +13,7 @@ export interface Clue {
 
 /** A passage up to this length is about one thing. */
 export const noteCharsMax = 500;
-const cluesMax = { identifiers: 16, names: 6, addresses: 6, words: 8 } as const;
+const cluesMax = { identifiers: 16, names: 6, addresses: 6, words: 8, frames: 3 } as const;
 const nameCharsMax = 64;
 
 const capitalised =
@@ -27,6 +27,9 @@ const codeName = /(?<![\w.@-])[a-z][\w-]{1,62}(?:\.[a-z][\w-]{1,62}){1,8}(?![\w@
 const mixedCase = /(?<![\w.-])[A-Za-z]{0,30}(?:[a-z][A-Z]|[A-Za-z]_[A-Za-z])[A-Za-z_]{1,40}(?![\w=-]|":)/g;
 const absolutePath = /(?<![\w/:.])(?:\/[\w-]{1,40}(?:\.\w{1,12})?){2,8}/g;
 const plainWord = /(?<!\S)['"`“(]?(\p{Ll}{3,20})(?=['"`”)]?[.,;!?]?(?:\s|$))/gu;
+const frame =
+  /(?<![\w./\\@-])([\w./\\@-]{1,180}\.(?:[cm]?[jt]sx?|py|go|rs|rb|php|java|kt|scala|cs|c|cc|cpp|exs?))(?::|", line |:line | on line )(\d{1,6})\b/g;
+const libraryPath = /node_modules|(?:site|dist)-packages|\/lib\/python|\/(?:vendor|gems|pkg\/mod)\//;
 const itemsMin = 3;
 /** Every machine has these addresses. */
 const ownAddress = /^(?:127\.0\.0\.1|0\.0\.0\.0)$/;
@@ -43,12 +46,22 @@ export function listClues(text: string, kind: 'log' | 'row' | 'note' | 'prose'):
     .slice(0, cluesMax.names);
 
   return [
+    ...listFrames(text).map((one): Clue => ({ text: one, isName: false, form: 'address' })),
     // A bare number in a log may be a size or a time.
     ...identifiers.map((one) => ({ text: one, isName: kind === 'log' && /^\d{6,13}$/.test(one) })),
     ...names.map((one) => ({ text: one, isName: true })),
     // A log names its own classes and files in every line.
     ...listAddresses(text, kind).map((one): Clue => ({ text: one, isName: kind === 'log', form: 'address' })),
   ];
+}
+
+/** The innermost frames of a stack trace as `FILE:LINE`, which a repository answers with that line and its commit. */
+function listFrames(text: string): readonly string[] {
+  const frames = [...text.matchAll(frame)]
+    .map(([, path, line]) => `${path}:${line}`)
+    .filter((one) => !libraryPath.test(one));
+  // Python prints the innermost frame last.
+  return [...new Set(text.includes('", line ') ? frames.reverse() : frames)].slice(0, cluesMax.frames);
 }
 
 /** A path also stands for its first two folders. */

@@ -1,0 +1,82 @@
+/** Shows commits as records. */
+import { hasWhole, isInWindow, showTime } from '../../../../protocol/sources/index.ts';
+import type { Entry, Scan } from '../../scan/scan.ts';
+import type { GitInput } from './git-input.ts';
+import { maskDiffs } from './mask-diffs.ts';
+import { type Diff, readDiffs } from './read-diffs.ts';
+import type { Commit } from './read-history.ts';
+
+const commitCharsMax = 16_000;
+const hashCharsMin = 7;
+/** A later arrival is mentioned. */
+const delayMsMin = 60_000;
+
+export const placeOf = ({ hash, author }: Commit) => `commit ${hash.slice(0, 12)} by ${author.slice(0, 100)}`;
+
+/** Without `diffs`, it has only the message and the names of the files. */
+export function toEntry(
+  { file: name, prefix }: GitInput,
+  commit: Commit,
+  scan: Scan,
+  diffs?: ReadonlyMap<string, string>,
+): Entry {
+  const { hash, at, arrivedAt, message, changes } = commit;
+  const short = scan.collector.needles?.find(
+    (one) => one.length >= hashCharsMin && hash.startsWith(one.toLowerCase()),
+  );
+  const files = changes.map(({ status, file, oldFile }) => {
+    const rename = status === 'R' ? ` renamed${oldFile ? ` from ${prefix}${oldFile}` : ''}` : '';
+    return `${prefix}${file}:${rename}${diffs?.get(hash + file) ?? ''}`;
+  });
+
+  return {
+    text: [`commit ${short ?? hash.slice(0, hashCharsMin)}: ${message}`, ...files].join('\n'),
+    file: name,
+    place:
+      placeOf(commit) +
+      (arrivedAt > at + delayMsMin ? `, of ${showTime(at)}, arrived ${showTime(arrivedAt)}` : ''),
+    at: !isInWindow(at, scan.window) && isInWindow(arrivedAt, scan.window) ? arrivedAt : at,
+    isChange: true,
+  };
+}
+
+/** With the changed lines. Of a long commit, only the lines that have one of the `identifiers` are certain to be shown. */
+export async function readEntries(
+  input: GitInput,
+  commits: readonly Commit[],
+  scan: Scan,
+  identifiers: readonly string[] = [],
+): Promise<Entry[]> {
+  const repository = { folder: input.folder, deadlineAtMs: scan.deadlineAtMs };
+  const isWanted = ({ text }: { readonly text: string }) => identifiers.some((one) => hasWhole(text, one));
+  const shown = new Map<string, string>();
+  const tooLong = new Set<Diff>();
+
+  async function* selectDiffs(): AsyncGenerator<Diff> {
+    const usedChars = new Map<string, number>();
+    for await (const diff of readDiffs(repository, commits)) {
+      const chars = diff.lines.reduce(
+        (sum, { text }) => sum + text.length + 3,
+        usedChars.get(diff.hash) ?? 0,
+      );
+      if (chars <= commitCharsMax) {
+        usedChars.set(diff.hash, chars);
+        yield diff;
+        continue;
+      }
+      const part = { ...diff, lines: diff.lines.filter(isWanted) };
+      tooLong.add(part);
+      yield part;
+    }
+  }
+
+  for await (const diff of maskDiffs(repository, selectDiffs(), scan)) {
+    // A line that matched only before it was masked would confirm a guess.
+    const lines = tooLong.has(diff) ? diff.lines.filter(isWanted) : diff.lines;
+    // A sign right before a word would join it to that word.
+    const text = lines.map((line) => `\n${line.sign} ${line.text}`).join('');
+    const key = diff.hash + diff.file;
+    shown.set(key, `${shown.get(key) ?? ''}${tooLong.has(diff) ? ' (too long to show)' : ''}${text}`);
+  }
+  return commits.map((commit) => toEntry(input, commit, scan, shown));
+}

@@ -1,0 +1,120 @@
+/** The SQL tables of a repository: `commits`, `commit_files` and `diffs`. */
+import { hash as digest } from 'node:crypto';
+import { joinWindows } from '../../../../protocol/sources/index.ts';
+import type { Row, Table, TableHints } from '../../source.ts';
+import type { GitInput } from './git-input.ts';
+import { maskDiffs } from './mask-diffs.ts';
+import { readDiffs } from './read-diffs.ts';
+import type { Commit } from './read-history.ts';
+
+/** Parts of `diffs` are cached separately, so a new commit, a window or a second attempt reads only some of them. */
+const partCommits = 500;
+const batchRows = 5_000;
+const types: Readonly<Record<string, string>> = {
+  time: 'TIMESTAMP',
+  arrived: 'TIMESTAMP',
+  parents: 'BIGINT',
+  line: 'BIGINT',
+};
+
+const toIso = (ms: number) => new Date(ms).toJSON();
+const startRow = ({ hash, author, at }: Commit) => [hash, author, toIso(at)];
+
+export function listHistoryTables(input: GitInput): Table[] {
+  const { commits, prefix, commitsNotice, filesNotice } = input;
+
+  function toTable(
+    name: string,
+    columns: readonly string[],
+    notice: string | undefined,
+    read: (hints: TableHints) => Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>,
+  ): Table {
+    return {
+      name,
+      isStandard: true,
+      version: `${input.head} ${input.rules} ${commits[0]?.arrivedAt}`,
+      open: (hints) => ({
+        columns: ['hash', 'author', 'time', ...columns].map((one) => ({
+          name: one,
+          type: types[one] ?? 'VARCHAR',
+        })),
+        time: { position: 2, read: (cell) => (cell === '' ? undefined : Date.parse(cell)) },
+        read(report) {
+          const where = prefix && `in ${prefix}, `;
+          for (const gap of input.gaps) report({ ...gap, text: where + gap.text });
+          if (notice !== undefined) report({ severity: 'masked', text: where + notice });
+          return read(hints);
+        },
+      }),
+    };
+  }
+
+  function toCommitRow(commit: Commit): Row {
+    const [subject = '', ...body] = commit.message.split(/\r?\n\r?\n/);
+    const details = [String(commit.parents.length), toIso(commit.arrivedAt), prefix.slice(0, -1) || '.'];
+    return [...startRow(commit), subject.replaceAll(/\s*\n/g, ' '), body.join('\n\n'), ...details];
+  }
+
+  const toFileRows = (commit: Commit): Row[] =>
+    commit.changes.map(({ file, status, oldFile }) => [
+      ...startRow(commit),
+      prefix + file,
+      status,
+      oldFile ? prefix + oldFile : null,
+    ]);
+
+  const parts = commits.length === 0 ? [[]] : split(commits.toReversed(), partCommits);
+  const diffs = parts.map(
+    (own, position): Table => ({
+      ...toTable('diffs', ['file', 'sign', 'text', 'line'], filesNotice, (hints) =>
+        readDiffRows(input, own.toReversed(), hints),
+      ),
+      version: digest('sha256', [input.rules, ...own.map(({ hash }) => hash)].join()),
+      part: { position, ...joinWindows(own.map(({ at }) => ({ since: at, until: at }))) },
+      costlyColumn: 'text',
+    }),
+  );
+
+  return [
+    toTable('commits', ['subject', 'body', 'parents', 'arrived', 'repository'], commitsNotice, () =>
+      split(commits.map(toCommitRow), batchRows),
+    ),
+    toTable('commit_files', ['file', 'status', 'old_file'], filesNotice, () =>
+      split(commits.flatMap(toFileRows), batchRows),
+    ),
+    ...diffs.reverse(),
+  ];
+}
+
+/** A rename, and a change without lines, has a row whose sign is git's letter for it. */
+async function* readDiffRows({ folder, prefix }: GitInput, commits: readonly Commit[], hints: TableHints) {
+  const repository = { folder, deadlineAtMs: hints.deadlineAtMs };
+  const hasText = hints.usesColumn?.('text') ?? true;
+  const starts = new Map(commits.map((commit) => [commit.hash, startRow(commit)]));
+  const diffs = readDiffs(repository, commits);
+  const withLines = new Set<string>();
+  const rows: Row[] = [];
+
+  for await (const { hash, file, lines } of hasText ? maskDiffs(repository, diffs, hints) : diffs) {
+    const start = [...starts.get(hash)!, prefix + file];
+    withLines.add(hash + file);
+    for (const { sign, text, number } of lines) {
+      rows.push([...start, sign, hasText ? text.replace(/\r$/, '') : null, String(number)]);
+      if (rows.length >= batchRows) yield rows.splice(0);
+    }
+  }
+
+  for (const { hash, changes } of commits)
+    for (const { status, file, oldFile } of changes) {
+      if (status !== 'R' && withLines.has(hash + file)) continue;
+      const text = oldFile ? `renamed from ${prefix}${oldFile}` : null;
+      rows.push([...starts.get(hash)!, prefix + file, status, text, null]);
+    }
+  yield* split(rows, batchRows);
+}
+
+function split<Item>(items: readonly Item[], size: number): Item[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) =>
+    items.slice(at * size, (at + 1) * size),
+  );
+}
