@@ -194,8 +194,7 @@ export class Attempt<Value, State> {
     if (keyState !== undefined) {
       const halt = new AbortController();
       this.#halt = halt;
-      const own = {
-        ...task,
+      const own = Object.assign(task, {
         hasHistory: this.#claimed.hasHistory,
         isUndoing: this.#claimed.undoInput !== undefined,
         halted: halt.signal,
@@ -216,7 +215,7 @@ export class Attempt<Value, State> {
           const suspension = checkedPart('suspend', { ...this.#fenced, ...terms });
           throw Object.assign(new GivenBack('suspended'), { suspension });
         },
-      };
+      });
       const result = await work(own);
       if (own.state !== first) this.#nextState = await link.pack(own.state);
       return result;

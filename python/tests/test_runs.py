@@ -219,7 +219,7 @@ async def test_calls_undo_their_steps_and_stop_on_another_path(mesh: Mesh, caplo
 
     asked: list[Any] = []
     cancelled = [shop.call(patch, "suspended", on_waiting=asked.extend), shop.call(patch, "running")]
-    failing = [shop.call(patch, "failed"), shop.call(patch, "late", timeout=5)]
+    failing = [shop.call(patch, "failed"), shop.call(patch, "late", timeout=10)]
     await mesh.until(lambda: asked and "waits" in shop.acts["running"])
     for one in cancelled:
         one.cancel()

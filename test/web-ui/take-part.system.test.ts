@@ -16,6 +16,7 @@ import {
   startAgents,
 } from '../../client/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
+import { runCommand } from '../permissions/scene.ts';
 import { defineShop, order } from '../state/shop.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
@@ -144,7 +145,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
       book: { ask: 'Book the invoices' },
       close: { person: 'Close the month?', after: 'book' },
     };
-    await openFlows(asker).start({ name: 'Month end', steps });
+    const id = await openFlows(asker).start({ name: 'Month end', steps });
     await go('Jobs');
     await region('Workflow runs').getByText('waits for a person').waitFor();
     await page.getByRole('link', { name: 'Month end' }).click();
@@ -152,6 +153,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await inspect('flow');
     await press('Approve');
     await page.getByText('complete', { exact: true }).waitFor();
+    expect((await runCommand(scene.node, 'why', id)).text).toMatch(/close +approved by/);
   });
 
   test('reads the history of a failed call, and retries it', async () => {

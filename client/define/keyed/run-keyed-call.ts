@@ -149,10 +149,14 @@ export function createKeyedRunner(
 
     const state = await readState(agent, declared, task.state).catch(countFailure);
     const before = await writeState(declared, state).catch(countFailure);
-    const shared = { from: task.owner as Did, signal, deadlineAt: Date.now() + leftMs };
+    const from = task.owner as Did;
+    const deadlineAt = Date.now() + leftMs;
+    // V8 is slow to add fields to an object that begins with a spread.
     const work = {
+      from,
+      signal,
+      deadlineAt,
       ...workDefaults,
-      ...shared,
       id: task.id as MessageId,
       fencing,
       key,
@@ -164,7 +168,9 @@ export function createKeyedRunner(
 
     journal.idle.followers = [work];
     const output = await runner.run({
-      ...shared,
+      from,
+      signal,
+      deadlineAt,
       work,
       name: String(call.name),
       value: call.value,
