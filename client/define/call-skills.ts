@@ -10,9 +10,9 @@ import { callByMail } from './call-by-mail.ts';
 import { type CallContext, readContext } from './call-context.ts';
 import { isIdempotent, tagOf } from './define-skill.ts';
 import type { Directory, SkillReplica } from './directory.ts';
+import type { KeyedContext } from './journal/steps.ts';
 import { callAsStep } from './keyed/call-as-step.ts';
 import { type CallOptions, type CallOutput, callByKey, checkKey } from './keyed/call-by-key.ts';
-import type { KeyedContext } from './keyed/steps.ts';
 import { aFunction, checkOptions, fail, milliseconds } from './options.ts';
 import { pullItems } from './pull-items.ts';
 import { adapt, findMismatch, parse, toJsonSchema } from './schema.ts';
@@ -108,7 +108,7 @@ export async function callSkill(
     typeof skill === 'string' || isUntyped
       ? (await send(request)).value
       : callTyped(skill, request, options, send);
-  return context === undefined ? call() : context.place.freeDuring(call);
+  return context === undefined || context.journal ? call() : context.place.freeDuring(call);
 }
 
 function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras: Extras): void {

@@ -3,6 +3,7 @@
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';
+import type { Sources } from '../../protocol/sources/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
 import type { ErasedClaim, Listed, SensedMark } from '../graph/index.ts';
@@ -31,6 +32,11 @@ export interface HandlerInit {
    * @default `allow` for a read-only skill, else `approve`
    */
   readonly llm?: 'approve' | 'allow' | 'hide' | 'named';
+  /**
+   * With `state`: what happens if a handler that runs again does not take its recorded steps. A `strict` call stops
+   * before it acts, and continues after a rollback. @default 'warn'
+   */
+  readonly replay?: 'strict' | 'warn';
 }
 
 /** The durable state of each key. Skills with the same `name` share it, also across languages. */
@@ -260,9 +266,16 @@ export interface Traces {
   sense(prefix: string): Promise<readonly SensedMark[]>;
 }
 
-export interface StepInit {
-  /** Identifies the step together with its name, so that it runs again if its input has changed. */
+export interface StepInit<Value = unknown> {
+  /** Identifies the step together with its name. The order of an object's keys makes no difference. */
   readonly input?: unknown;
+  /** The classes that its errors keep, beside the built-in ones and the skill's `errors`. */
+  readonly errors?: readonly ErrorClass[] | undefined;
+  /**
+   * Reverses the step if the call fails, is cancelled or misses its deadline. It is tried up to three times.
+   * `result` is `undefined` if the step was interrupted, and so may not have taken effect.
+   */
+  undo?(result: Value | undefined, work: StepWork & { readonly stepId: string }): unknown;
 }
 
 export interface StepWork {
@@ -279,6 +292,8 @@ export interface ApprovalResult {
 
 /** Why a call is suspended. Without approvals, it sleeps or waits for another call. */
 export interface Waiting {
+  /** Set if a strict call has stopped. It names the step that differs. */
+  readonly problem?: string;
   readonly approvals: readonly {
     readonly id: string;
     readonly question: string;
@@ -365,12 +380,12 @@ export interface Self {
     init: CallInit,
   ): Promise<string>;
   /** In a call with a key: runs a function and records its result or error, which later attempts get instead. */
-  step<Value>(name: string, act: (step: StepWork) => Maybe<Value>, init?: StepInit): Promise<Value>;
+  step<Value>(name: string, act: (step: StepWork) => Maybe<Value>, init?: StepInit<Value>): Promise<Value>;
   /** Like `step`, for a stream. It passes the items on at once, and records them at the end. */
   streamStep<Item>(
     name: string,
     act: (step: StepWork) => Maybe<AsyncIterable<Item>>,
-    init?: StepInit,
+    init?: Omit<StepInit, 'undo'>,
   ): AsyncGenerator<Item, void>;
   /** `fetch` as a step. Give it to an LLM client to record its requests. */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
@@ -395,6 +410,8 @@ export interface Self {
   publish<S>(topic: Topic<S>, message: NoInfer<Given<S>>): Promise<void>;
   readonly graph: Graph;
   readonly traces: Traces;
+  /** Queries, greps and follows the logs, databases and history of all machines. */
+  readonly sources: Sources;
   /** Calls an LLM that the mesh shares, and resolves with its text. */
   llm(prompt: string, init?: { readonly system?: string; readonly model?: string }): Promise<string>;
   /** Rejects when the agent stops, which ends a loop in `onStart`. In a call with a key, a long sleep holds no worker. */

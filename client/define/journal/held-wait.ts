@@ -1,7 +1,7 @@
 /** A wait during which the handler keeps running. The keepers store it like a suspension, so it survives the worker. */
 import { queueLimits, type TaskPayload } from '../../../protocol/queue/requests.ts';
 import type { KeyedTask, QueueLink, SuspendTerms } from '../../queue/index.ts';
-import { isUnsupported } from './texts.ts';
+import { isUnsupported } from '../keyed/texts.ts';
 
 const untilAnswered = { timeoutMs: Infinity };
 

@@ -1,15 +1,14 @@
 /** Watches the running steps of an attempt. Once they all wait, it suspends the call or lets it wait on its worker. */
-import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
+import { queueLimits } from '../../../protocol/queue/requests.ts';
 import type { SuspendTerms } from '../../queue/index.ts';
 import { HeldWait } from './held-wait.ts';
-import type { Journal, Step } from './journal.ts';
+import type { JournalInit, Step, Wait } from './journal-types.ts';
+import type { RecordWriter } from './record-writer.ts';
 
-export interface Wait {
-  readonly untilAt?: number | undefined;
-  readonly approval?: AskedApproval;
-  readonly call?: { readonly queue: string; readonly id: string };
-  /** It waits for the approval of a tool, which a handler may do without knowing of durable execution. */
-  readonly isForTool?: boolean | undefined;
+interface Watched {
+  readonly init: JournalInit;
+  readonly writer: RecordWriter;
+  suspend(terms: SuspendTerms): void;
 }
 
 /** Time for a handler to begin its next step, before it counts as waiting. */
@@ -19,7 +18,7 @@ const approvalsLengthMax = 48 * 1024;
 
 export class IdleWatch {
   readonly running = new Set<Step>();
-  readonly #journal: Journal;
+  readonly #journal: Watched;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #held: HeldWait | undefined;
   #isHolding = false;
@@ -27,8 +26,10 @@ export class IdleWatch {
   #deadlineAt: number;
   /** False once the handler has used a durable feature, and so expects to run again. */
   mayHold = true;
+  /** Their `deadlineAt` follows that of the call. */
+  followers: { deadlineAt: number }[] = [];
 
-  constructor(journal: Journal) {
+  constructor(journal: Watched) {
     this.#journal = journal;
     this.#deadlineAt = this.#restartDeadline();
   }
@@ -41,6 +42,7 @@ export class IdleWatch {
   /** Call it when a step has begun or ended, or with `isWait` when one has begun to wait. */
   notice(isWait = false): void {
     if (this.#isClosed || (!isWait && this.#timer === undefined)) return;
+    for (const one of this.followers) one.deadlineAt = this.deadlineAt;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#check(), lingerMs);
   }
@@ -65,10 +67,10 @@ export class IdleWatch {
   }
 
   #check(): void {
-    const { isDurable, init } = this.#journal;
+    const { writer, init } = this.#journal;
     const leaves = this.#listLeaves();
     const waits = leaves.flatMap(({ wait }) => wait ?? []);
-    const isIdle = isDurable && waits.length > 0 && waits.length === leaves.length;
+    const isIdle = writer.isDurable && waits.length > 0 && waits.length === leaves.length;
     const terms = { ...joinWaits(waits), pausesDeadline: isIdle && init.mayWait };
     const holds = this.mayHold && !init.isDraining() && waits.some(({ isForTool }) => isForTool);
 
@@ -83,7 +85,7 @@ export class IdleWatch {
     holders.add(this);
     if (mayWait) task.dropTimeout();
 
-    Promise.all([this.#journal.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
+    Promise.all([this.#journal.writer.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
       if (this.#isClosed || task.signal.aborted) return;
       hint(
         `A handler starts again after a tool’s approval, unless its node and the keepers run release 0.8.0: ${error}`,
@@ -107,7 +109,8 @@ export class IdleWatch {
   }
 
   #restartDeadline(): number {
-    return Date.now() + (this.#journal.init.task.leftMs ?? Infinity);
+    const { task, root } = this.#journal.init;
+    return Date.now() + (root === undefined ? (task.leftMs ?? Infinity) : queueLimits.undoMs);
   }
 }
 

@@ -1,0 +1,225 @@
+/** The steps that an author wraps: a function, a stream, or the HTTP request of an LLM client. */
+
+import { countOf } from '../../../protocol/count-of.ts';
+import { parseFrame } from '../../calls/index.ts';
+import { type CallContext, hasAmbientContext, runInContext } from '../call-context.ts';
+import { toText } from '../keyed/texts.ts';
+import { fail } from '../options.ts';
+import { pullItems, StreamLeft } from '../pull-items.ts';
+import type { StepInit, StepWork } from '../types.ts';
+import type { Journal } from './journal.ts';
+import type { Step, StepRequest } from './journal-types.ts';
+import { messageOf } from './step-errors.ts';
+
+export type KeyedContext = CallContext & { readonly journal: Journal };
+
+interface RecordedItems {
+  readonly texts: readonly string[];
+  /** By the index of an item: the `order` of another step's outcome that came just before it. */
+  readonly after?: Readonly<Record<number, number>>;
+  readonly failure?: string;
+}
+
+/** For a stream that may never end. */
+const recordedItemsMax = 100_000;
+
+/** For a method with which a handler opts into durable execution. @throws AmpError AMP-1502 outside a call with a key */
+export function requireJournal(method: string, context: CallContext | undefined): KeyedContext {
+  context?.journal?.idle.release();
+  if (context?.journal !== undefined) return context as KeyedContext;
+  return fail(
+    `\`${method}\` records a step of a call with a key, so it works only in the handler of a skill with \`state\`.`,
+  );
+}
+
+/** The first attempt gets a copy of the result or the error too, so that all attempts take the same path. */
+export function runStep(
+  context: KeyedContext,
+  name: string,
+  act: (step: StepWork) => unknown,
+  init: StepInit,
+) {
+  const { journal, signal, step: parent } = context;
+  if (init.undo !== undefined && parent !== undefined)
+    fail(
+      'A step inside another step takes no `undo`, because later attempts skip it. Give it to the outer step.',
+    );
+  if (init.undo !== undefined && !hasAmbientContext) fail('`undo` does not work in a browser.');
+
+  return journal.run(
+    { ...init, parent, name: `the step ${name}`, note: { kind: 'step', name } },
+    async (step) => {
+      const describe = async () =>
+        toText(`The result of the step ${name}`, await act({ id: step.id, signal }));
+      const text = await inStep(context, step, describe).catch((error) =>
+        journal.describeFailure(error, init.errors),
+      );
+      return journal.read(text, init.errors);
+    },
+  );
+}
+
+export function streamStep<Item>(
+  context: KeyedContext,
+  name: string,
+  act: (step: StepWork) => AsyncIterable<Item> | Promise<AsyncIterable<Item>>,
+  { input, errors }: StepInit,
+): AsyncGenerator<Item, void> {
+  return pullItems<Item>((onItem, left) =>
+    recordItems(
+      context,
+      { name: `the stream ${name}`, input, errors, note: { kind: 'step', name } },
+      onItem,
+      (step, { add }) =>
+        inStep(context, step, async () => {
+          const signal = AbortSignal.any([context.signal, left]);
+          for await (const item of await act({ id: step.id, signal })) await add(item);
+        }),
+    ),
+  );
+}
+
+/**
+ * Passes the items on as they are made, and records them when the stream ends, fails or is left. A later attempt gets
+ * the same items, and then the same end.
+ */
+export async function recordItems<Item>(
+  { journal, step: parent }: KeyedContext,
+  request: Pick<StepRequest<never>, 'name' | 'input' | 'note' | 'errors'>,
+  onItem: (item: Item) => unknown,
+  produce: (step: Step, items: { add(item: Item): Promise<void>; clear(): void }) => Promise<unknown>,
+): Promise<void> {
+  const order = journal.orderIn(parent);
+
+  async function onReplay({ texts, after = {} }: RecordedItems): Promise<void> {
+    for (const [index, text] of texts.entries()) {
+      await order.awaitDelivery(after[index] ?? 0);
+      await onItem(await journal.read<Item>(text));
+    }
+  }
+
+  const summarize = ({ texts }: RecordedItems) => countOf(texts.length, 'item');
+  const { failure } = await journal.run<RecordedItems>(
+    { ...request, parent, onReplay, summarize },
+    async (step) => {
+      const texts: string[] = [];
+      const after: Record<number, number> = {};
+      let { delivered } = order;
+      // The steps that its reader takes depend on it.
+      journal.addStart(step);
+
+      async function add(item: Item): Promise<void> {
+        if (order.delivered !== delivered) after[texts.length] = order.delivered;
+        delivered = order.delivered;
+
+        if (texts.length >= recordedItemsMax)
+          journal.writer.stop(`a stream has more than ${recordedItemsMax} items`);
+        else texts.push(await toText(`An item of ${request.name}`, item));
+        await onItem(item);
+      }
+
+      try {
+        await produce(step, { add, clear: () => void texts.splice(0) });
+        return { texts, after };
+      } catch (error) {
+        step.isDeferred = journal.init.isOnTrial;
+        if (!isLeft(error)) step.note.error = messageOf(error);
+        return { texts, after, failure: await journal.describeFailure(error, request.errors) };
+      }
+    },
+  );
+
+  if (failure !== undefined) await journal.read(failure, request.errors);
+}
+
+/** Whether the reader has ended the stream. */
+const isLeft = (error: unknown) => error instanceof StreamLeft || Object(error).name === 'AbortError';
+
+/** A form's parts stand for its body, because their boundary is random. JSON stands for itself in any order of keys. */
+async function describeRequest(
+  request: Request,
+): Promise<Pick<StepRequest<never>, 'input' | 'canonicalInput'>> {
+  const { method, url, headers } = request;
+  const type = headers.get('content-type') ?? '';
+  if (type.startsWith('multipart/form-data')) {
+    const [form] = await Promise.allSettled([request.clone().formData()]);
+    if (form.status === 'fulfilled') return { input: [method, url, [...form.value]] };
+  }
+
+  const bytes = new Uint8Array(await request.clone().arrayBuffer());
+  const [json] = type.includes('json')
+    ? await Promise.allSettled([request.clone().text().then(parseFrame)])
+    : [];
+  return {
+    input: [method, url, bytes],
+    canonicalInput: json?.status === 'fulfilled' ? [method, url, json.value] : undefined,
+  };
+}
+
+/** The method, the URL and the body identify the step. The request's headers hold secrets, and are not recorded. */
+export async function fetchAsStep(
+  context: KeyedContext,
+  ...given: Parameters<typeof fetch>
+): Promise<Response> {
+  const request = new Request(...given);
+  // A path or a query may hold a token.
+  const note = { kind: 'fetch', name: `${request.method} ${new URL(request.url).origin}` };
+  const described = { name: 'fetch', note, ...(await describeRequest(request)) };
+  const head = Promise.withResolvers<ResponseInit>();
+  const left = new AbortController();
+  let sink!: ReadableStreamDefaultController<Uint8Array>;
+  let failure: { readonly error: unknown } | undefined;
+  const body = new ReadableStream<Uint8Array>(
+    {
+      start(controller) {
+        sink = controller;
+      },
+      pull: failIfDrained,
+      async cancel(reason) {
+        left.abort(reason);
+        await Promise.allSettled([recorded]);
+      },
+    },
+    { highWaterMark: 0 },
+  );
+
+  /** An error discards queued chunks. LLM clients abort a stream after its last event, so a record often ends with one. */
+  function failIfDrained(): void {
+    if (failure !== undefined && sink.desiredSize === 0) sink.error(failure.error);
+  }
+
+  function onPart(part: ResponseInit | Uint8Array): void {
+    if (!ArrayBuffer.isView(part)) head.resolve(part);
+    else if (!left.signal.aborted) sink.enqueue(part);
+  }
+
+  // The body is read even if the handler ignores it, because only a whole response is recorded.
+  const recorded = recordItems(context, described, onPart, async (step, { add }) => {
+    if (!request.headers.has('idempotency-key')) request.headers.set('idempotency-key', step.id);
+    const response = await fetch(request, {
+      signal: AbortSignal.any([request.signal, context.signal, left.signal]),
+    });
+    const headers = [...response.headers].filter(([name]) => name !== 'set-cookie');
+
+    await add({ status: response.status, statusText: response.statusText, headers });
+    for await (const chunk of response.body ?? []) await add(chunk);
+  });
+  recorded.then(
+    () => left.signal.aborted || sink.close(),
+    (error: unknown) => {
+      head.reject(error);
+      failure = { error };
+      failIfDrained();
+    },
+  );
+
+  const init = await head.promise;
+  const isStream = /event-stream|ndjson/.test(new Headers(init.headers).get('content-type') ?? '');
+  if (!isStream) await recorded;
+  return new Response([204, 205, 304].includes(init.status!) ? null : body, init);
+}
+
+/** Steps inside a step get ids of their own, since they do not run again once the outer one is recorded. */
+export function inStep<Value>(context: CallContext, step: Step, act: () => Value): Value {
+  return runInContext(Object.create(context, { step: { value: step } }), act);
+}
