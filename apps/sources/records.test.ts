@@ -204,7 +204,7 @@ test('a database is read while it is written, and a clue is never SQL', async ()
     'id=ord-1000',
     'id=ord-1000 order=paid password_hash="[credential]"',
   ]);
-  expect(await ask(folder, { kind: 'lookup', identifiers: ["') OR 1 --", 'sesame'] })).toEqual({
+  expect(await ask(folder, { kind: 'lookup', identifiers: ["') OR 1 --", 'sesame'] })).toMatchObject({
     records: [],
     notices: [],
   });

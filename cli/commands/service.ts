@@ -97,6 +97,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml --with legal --daily 50
   ampmesh add /var/log/nginx
+  ampmesh add app.log                     one log with its rotations, or any other file
   ampmesh add --source "kubectl get pods -o wide"
   ampmesh add agents.ts
   ampmesh add ollama

@@ -65,23 +65,19 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (target === undefined)
     throw new AmpError(
       'AMP-1502',
-      'Name a folder, an agent file or a model server, or give --mcp or --source.',
+      'Name a folder, a file, a database or a model server, or give --mcp or --source.',
     );
   refuseServerFlags(flags);
   await saveVariables(flags.env);
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
-  if (isFile)
-    throw new AmpError(
-      'AMP-1502',
-      `${target} is neither a folder nor an agent file (.yaml, .ts or .py). To share a log or a database, add its folder.`,
-    );
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const daily = readDailyFlag(flags.daily);
   await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
   const added = await addFolder(target, {
+    ...(isFile && { isFile }),
     daily,
     secrets: flags.env,
     name: flags.name,

@@ -124,7 +124,7 @@ function keepSettings({ env: earlierEnv, ...earlier }: PartEntry, given: PartEnt
 /**
  * Shares a folder as `OWNER/NAME`. Adding it again changes the given options, and keeps the others. A folder that has moved
  * stays the same part, with its key, audience and corrections.
- * @throws AmpError AMP-1502 unless `path` is a folder, and without `force` if it may be a private one that would become open
+ * @throws AmpError AMP-1502 unless `path` is a folder or, with `isFile`, a file, and without `force` if it may be a private one that would become open
  */
 export async function addFolder(
   path: string,
@@ -142,10 +142,7 @@ export async function addFolder(
   } = {},
 ): Promise<PartStatus & { readonly movedFrom?: string; readonly unmatchedExclusions?: readonly string[] }> {
   requireService();
-  const folder = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
-  const info = statSync(folder, { throwIfNoEntry: false });
-  if (info?.isDirectory() !== true)
-    throw new AmpError('AMP-1502', `${folder} ${info === undefined ? 'does not exist' : 'is not a folder'}.`);
+  const { folder, isFile } = readTarget(path, options);
   const { parts, owner = defaultOwner() } = readServiceState();
   const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
   const usual = [
@@ -175,6 +172,7 @@ export async function addFolder(
     ...parts[chosen],
     ...(exclude.length > 0 && { exclude }),
     folder,
+    isFile: isFile || undefined,
     ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };
@@ -198,6 +196,22 @@ export async function addFolder(
     movedFrom: String(parts[moved]!.folder),
     ...(unmatched.length > 0 && { unmatchedExclusions: unmatched }),
   };
+}
+
+function readTarget(path: string, { isFile = false, include = [] }: Omit<FolderSettings, 'folder'>) {
+  const given = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
+  const info = statSync(given, { throwIfNoEntry: false });
+  if (info === undefined) throw new AmpError('AMP-1502', `${given} does not exist.`);
+  if (!(isFile ? info.isFile() : info.isDirectory()))
+    throw new AmpError('AMP-1502', `${given} is not a ${isFile ? 'file' : 'folder'}.`);
+  if (!isFile) return { folder: given, isFile };
+
+  // The share never follows a link, which another user could replace.
+  const file = realpathSync(given);
+  if (basename(file).startsWith('.'))
+    throw new AmpError('AMP-1502', `${file} is hidden, and hidden files are not shared.`);
+  if (include.includes('history')) throw new AmpError('AMP-1502', 'To share git history, add the folder.');
+  return { folder: file, isFile };
 }
 
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */

@@ -17,6 +17,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { releaseAttachments } from '../../apps/documents/files/attachments.ts';
 import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { openExit } from '../../apps/host/release/exit.ts';
 import { markFileOf, saveSample } from '../../apps/host/release/file-sample.ts';
@@ -140,4 +141,41 @@ test('a path that no longer exists is judged by its name and its folders', () =>
   const paths = ['old/a.md', 'canteen.md/a/b.md', 'hr/old.md', 'pay/old.md', 'old/id_rsa', '../a.md'];
   const rules = paths.map((path) => exit.checkRelativePath(path)?.rule);
   expect(rules).toEqual([undefined, undefined, 'excluded', 'private-folder', 'secret-name', 'hidden']);
+});
+
+test('a file is shared alone, and a log with its rotations', () => {
+  for (const name of [
+    'app.log',
+    'app.log.2.gz',
+    'app-2026-03-09.log',
+    'other.log',
+    'sub/app.log',
+    'plan.md',
+    'plan-2026-03-09.md',
+  ])
+    write(`var/${name}`);
+  write('var/.gitignore', '*.log');
+  expect(share('var/app.log')).toEqual(['app-2026-03-09.log', 'app.log', 'app.log.2.gz']);
+  expect(share('var/plan.md')).toEqual(['plan.md']);
+
+  rmSync(at('var/plan.md'));
+  symlinkSync(at('var/sub'), at('var/plan.md'));
+  expect(listFolder(at('var/plan.md'), undefined, { isFile: true }).files).toEqual([]);
+});
+
+test('a private file stays out of its open folder, with its rotations and journals, and after a rename', async () => {
+  for (const name of ['pay.log', 'pay.db', 'pay.db-wal', 'menu.md']) write(`var/${name}`);
+  const rule = { audience: ['hr'] };
+  expect(share('var/pay.log', [], rule)).toEqual(['pay.log']);
+  expect(share('var/pay.db', [], rule)).toEqual(['pay.db']);
+  write('var/pay.log.1.gz');
+  renameSync(at('var/pay.db'), at('var/renamed.db'));
+
+  expect(share('var')).toEqual(['menu.md']);
+  expect(await attach('var')).toMatchObject({ 'var/pay.log': 'private-folder', 'var/menu.md': 'sent' });
+  expect(findEnclosingRule(at('var'))).toBeUndefined();
+
+  write('hr/one.md');
+  share('hr', [], rule);
+  expect(findEnclosingRule(at('hr/one.md'))).toEqual(rule);
 });

@@ -43,6 +43,7 @@ export interface InPlaceFiles {
 
 export interface FolderIndexInit {
   readonly folder: string;
+  readonly isFile?: boolean | undefined;
   readonly index: PassageIndex;
   /** Where release 0.3.0 kept the index. If that file exists, it is imported and deleted. */
   readonly earlierIndex?: string;
@@ -264,8 +265,8 @@ export class FolderIndex {
 
   /** Lists what the share may serve, and reports the rest. */
   #list(): Listing {
-    const { folder, exclude, agentFolder } = this.#init;
-    const listing = listFolder(folder, undefined, { exclude, agentFolder });
+    const { folder, exclude, agentFolder, isFile } = this.#init;
+    const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile });
     for (const line of describeWithheld(listing.withheld)) this.#report(line);
     return listing;
   }

@@ -15,7 +15,7 @@ export function findAbsence(folder: string, listing: Listing, markFile: string):
     return existsSync(folder)
       ? `${folder} cannot be read.`
       : `${folder} is missing. Is its drive mounted? If you moved it, run: ampmesh add NEW_PATH --name "${basename(dirname(markFile)).replace(/-\d+$/, '')}"`;
-  const { dev, ino } = statSync(folder, { bigint: true });
+  const { dev, ino } = statSync(listing.folders[0]!, { bigint: true });
   const mark = `${dev} ${ino} ${folder}`;
   const before = existsSync(markFile) ? readFileSync(markFile, 'utf8') : '';
   if (listing.files.length > 0) saveSample(listing, markFile);

@@ -1,11 +1,12 @@
 /** Lists the files of a folder that may be shared: not hidden, not ignored by git, and not behind a link. */
 
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { dirname, isAbsolute, join, relative, sep } from 'node:path';
+import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
-import { openExit, type SendingShare } from '../../host/release/exit.ts';
+import { openExit, type SendingShare, toRealPath } from '../../host/release/exit.ts';
 import { isNodeFolder } from '../../host/release/own-files.ts';
+import { toCurrentLog } from '../../host/release/rotations.ts';
 import type { Withheld } from '../../host/release/withheld.ts';
 import type { UnreadFile } from '../client/index.ts';
 
@@ -31,6 +32,8 @@ export interface Listing {
 }
 
 export interface ShareRules extends SendingShare {
+  /** The share is one file, even while that is missing or has been replaced by a folder or a link. */
+  readonly isFile?: boolean | undefined;
   /** Gets the real path of each subfolder. */
   readonly isSkipped?: (path: string) => boolean;
   /** Patterns as in `.gitignore`. They win over the defaults, so `!node_modules` shares that folder. */
@@ -79,12 +82,15 @@ export interface IgnoreFile {
 
 /**
  * A folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
+ * Given a file, it lists only that file, and a log's rotations.
  * With the `rules` of a share, it lists only what the exit releases, and no recycle bins and the like.
  * @throws Error if the share's record of its exclusions cannot be read or written
  */
 export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, rules?: ShareRules): Listing {
   const { isSkipped, exclude = [] } = rules ?? {};
-  const root = existsSync(given) ? realpathSync(given) : given;
+  const isFile = rules?.isFile ?? (existsSync(given) && lstatSync(given).isFile());
+  const root = toRealPath(isFile ? dirname(given) : given);
+  const only = isFile ? join(root, basename(given)) : undefined;
   const listing = {
     files: [] as ListedFile[],
     folders: [] as string[],
@@ -92,7 +98,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     withheld: [] as Withheld[],
     excluded: [] as string[],
   };
-  const exit = rules && openExit('mesh', { root, share: rules });
+  const exit = rules && openExit('mesh', { root, file: only, share: rules });
   const [defaults, own] = [rules ? excludedByDefault : [], exclude].map((patterns) => ({
     folder: root,
     rules: ignore({ allowRelativePaths: true }).add(patterns),
@@ -117,6 +123,16 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         listing.excluded.push(relativeName(root, path));
       else attempt(path, () => add(path, ignores));
     }
+  }
+
+  /** Its owner has named the file, so no `.gitignore` applies. */
+  function visitFile(): void {
+    const paths = readdirSync(root, { withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ name }) => join(root, name))
+      .filter((path) => path === only || toCurrentLog(path) === only);
+    if (paths.length > 0) listing.folders.push(root);
+    if (!isNodeFolder(root)) for (const path of paths) attempt(path, () => add(path, []));
   }
 
   function add(path: string, ignores: readonly IgnoreFile[]): void {
@@ -156,7 +172,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     }
   }
 
-  attempt(root, () => visit(root, readOuterIgnores(root)));
+  attempt(root, () => (isFile ? visitFile() : visit(root, readOuterIgnores(root))));
   if (exit === undefined || rules?.agentFolder === undefined) return listing;
 
   exit.save();

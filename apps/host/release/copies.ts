@@ -1,5 +1,5 @@
 /** Recognises a private folder by its files, after it was copied or moved to another drive. */
-import { closeSync, globSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, existsSync, globSync, openSync, readSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { nameInside } from './exclusions.ts';
 import { findHolders, hasSameFiles, markFileOf } from './file-sample.ts';
@@ -50,10 +50,12 @@ function hasMostFiles({ agentFolder }: RegisteredShare, files: readonly SizedFil
 }
 
 function listOriginals(share: RegisteredShare): readonly string[] {
-  return listPaths(share)
-    .flatMap((cwd) => globSync('**/*', { cwd, withFileTypes: true }))
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name));
+  return listPaths(share).flatMap((path) => {
+    if (existsSync(path) && statSync(path).isFile()) return path;
+    return globSync('**/*', { cwd: path, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
+  });
 }
 
 export function isSameFile(original: string, { path, bytes }: SizedFile): boolean {

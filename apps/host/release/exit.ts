@@ -1,4 +1,5 @@
 /** Applies the machine's registry to paths. It does not scan contents, so it is fast enough for every listing of a share. */
+
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type AudienceRule, decide, type Identity } from '../../../protocol/privacy/index.ts';
@@ -13,6 +14,7 @@ import {
   readRegistry,
   writeExclusions,
 } from './registry.ts';
+import { toCurrentLog } from './rotations.ts';
 import { checkName, readNamedPaths, savedAnswer, type Withholding } from './withheld.ts';
 
 /** Who can get the files. `mesh` is every member, with any model. */
@@ -28,6 +30,8 @@ export interface SendingShare {
 export interface ExitInit {
   /** The folder that the user named. An exclusion of it, or of a folder around it, does not apply. A private folder's rule does. */
   readonly root?: string | undefined;
+  /** The real path of the only file in `root` that the share serves. The share has got its audience when it was added. */
+  readonly file?: string | undefined;
   /** For a program: only credentials of known formats count, and not the patterns of a share around `root`. */
   readonly isCode?: boolean | undefined;
   /** Shares that need not have run on this machine, such as the `knowledge` of a project's agent files. */
@@ -56,6 +60,16 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
   const closedAt = new Map(closed.flatMap((share) => share.places.map((place) => [place, share] as const)));
   const findClosed = (path: string) =>
     closedAt.size === 0 ? undefined : (closedAt.get(path) ?? closedAt.get(identifyPlace(path) ?? ''));
+
+  /** A private file also protects its rotations, and a database its journals. */
+  function findClosedFile(path: string): RegisteredShare | undefined {
+    if (closedAt.size === 0) return undefined;
+    const share =
+      findClosed(path) ??
+      closedAt.get(toCurrentLog(path)) ??
+      closedAt.get(path.replace(/-(?:wal|shm|journal)$/, ''));
+    return init.file !== undefined && share?.places.includes(init.file) ? undefined : share;
+  }
 
   const isNamed = readNamedPaths(exclude);
   const matched = agentFolder === undefined ? undefined : readExclusions(agentFolder)?.matched;
@@ -87,7 +101,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
 
   /** Judges one real path, but not the folders around it. */
   function check(path: string, isFolder: boolean): Withholding | undefined {
-    const share = isFolder ? findClosed(path) : undefined;
+    const share = isFolder ? findClosed(path) : findClosedFile(path);
     if (share !== undefined) return { rule: 'private-folder', reason: `is private as ${share.name}` };
     if (isFolder && isNodeFolder(path)) return { rule: 'node-data', reason: "holds a node's keys and data" };
     if (isFolder && nameInside(path, root) !== undefined) return undefined;
@@ -123,7 +137,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
     }
 
     // Inside a private folder, a share has the originals, which their owner has opened.
-    const mayHaveCopies = isSenderPrivate || listEnclosing(root).some(findClosed);
+    const mayHaveCopies = isSenderPrivate || listEnclosing(init.file ?? root).some(findClosed);
     for (const share of closed.filter((one) => one !== sender)) {
       const moved = `seems to belong to the missing private folder ${share.name}. If that folder has moved there, run \`ampmesh add\` with its new path`;
       withhold(findMovedFiles(share, root, files), { rule: 'private-copy', reason: moved });

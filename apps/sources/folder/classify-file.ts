@@ -3,11 +3,11 @@
 import { basename } from 'node:path';
 import { fileBytesMax } from '../../documents/client/attachment-reader.ts';
 import { isTranscript } from '../../documents/host/extract/read-transcript.ts';
+import { hasLogName, withoutRotation } from '../../host/release/rotations.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import { sampleLines } from '../kinds/log/read-log.ts';
 import { chooseTimeFormat } from '../kinds/log/timestamps.ts';
 import { readTableLayout } from '../kinds/table/read-table.ts';
-import { withoutRotation } from '../scan/collectors/collect-changes.ts';
 import type { RecordFile } from '../scan/scan.ts';
 import type { Inclusion } from './inclusions.ts';
 
@@ -33,8 +33,6 @@ const timedShareMin = 0.5;
 const indexedBytesMax = { text: 4 * 2 ** 20, other: 256 * 1024 } as const;
 /** The kind of a larger file does not change while it grows. */
 const settledBytes = 32 * 1024;
-
-export const hasLogName = (file: string) => logName.test(withoutRotation(basename(file)));
 
 /** The returned function remembers each file's kind until the next listing. */
 export function createClassifier(): (files: readonly Listed[]) => ClassifiedFile[] {

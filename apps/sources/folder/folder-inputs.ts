@@ -1,4 +1,5 @@
 /** A folder's files as they are at this moment. The index lists them a little later, which would miss a rotation. */
+
 import { accessSync, constants, lstatSync } from 'node:fs';
 import { extname } from 'node:path';
 import { countOf } from '../../../protocol/count-of.ts';
@@ -12,10 +13,11 @@ import {
   listFolder,
   type ShareRules,
 } from '../../documents/host/list-folder.ts';
+import { hasLogName } from '../../host/release/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import type { Listing } from '../serve/open-exit.ts';
-import { type ClassifiedFile, hasLogName } from './classify-file.ts';
+import type { ClassifiedFile } from './classify-file.ts';
 import type { Inclusion } from './inclusions.ts';
 
 export interface FolderInputsInit extends ShareRules {
@@ -68,9 +70,9 @@ export function openFolderInputs(init: FolderInputsInit) {
 const isLog = (input: Input) => input.kind === 'log';
 
 function takeSnapshot(init: FolderInputsInit) {
-  const { folder, exclude, agentFolder, include, converters = {} } = init;
+  const { folder, exclude, agentFolder, isFile, include, converters = {} } = init;
   const startMs = Date.now();
-  const listing = listFolder(folder, undefined, { exclude, agentFolder });
+  const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile });
   const readTimes = () => listing.folders.map((path) => stat(path)?.mtimeMs ?? 0);
   const times = readTimes();
   const isSettled = times.every((ms) => ms < startMs - clockStepMs);

@@ -20,10 +20,11 @@ import {
 import { watchMasked } from '../../documents/host/describe-masked.ts';
 import type { ListedFile, Listing } from '../../documents/host/list-folder.ts';
 import { maskCredentials } from '../../host/release/credentials.ts';
+import { hasLogName } from '../../host/release/rotations.ts';
 import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
-import { type ClassifiedFile, createClassifier, hasLogName } from './classify-file.ts';
+import { type ClassifiedFile, createClassifier } from './classify-file.ts';
 import { openFolderHistories } from './folder-histories.ts';
 import { type FolderInputsInit, findUnread, openFolderInputs, sidecar } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
@@ -34,7 +35,7 @@ export type FolderRecords = ReturnType<typeof openFolderRecords>;
 
 export function openFolderRecords(
   init: Omit<FolderHistoryInit, 'wantsDeleted'> &
-    Pick<FolderInputsInit, 'converters'> & { readonly onMasked?: () => void },
+    Pick<FolderInputsInit, 'converters' | 'isFile'> & { readonly onMasked?: () => void },
   include: readonly Inclusion[],
   exitInit: ExitInit = { cursorKey: randomBytes(32) },
 ) {
@@ -51,7 +52,7 @@ export function openFolderRecords(
     },
     exitInit,
   );
-  const histories = openFolderHistories(init, include);
+  const histories = openFolderHistories(init, init.isFile ? [] : include);
   const reported = new Set<Inclusion>();
   let files: readonly ClassifiedFile[] = [];
   let inPlace: ReadonlySet<string> = new Set();

@@ -1,7 +1,7 @@
 /** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
 
 import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -38,6 +38,8 @@ import { shareFiles } from './share-files.ts';
 
 export interface Knowledge {
   readonly folder: string;
+  /** `folder` is the path of one file. A log includes its rotations. */
+  readonly isFile?: boolean | undefined;
   /** `files` is `passages`, and also lets readers open the original files. */
   readonly share: DocumentSource['share'] | 'files';
   /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
@@ -186,6 +188,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const early = setTimeout(() => folderIndex.hasRead || onChange(), earlyAnnouncementMs);
   const folderIndex = new FolderIndex({
     folder: knowledge.folder,
+    isFile: knowledge.isFile,
     converters: knowledge.converters,
     exclude: knowledge.exclude,
     unmask: knowledge.unmask,
@@ -218,7 +221,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     },
   });
   const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
-  const files = shareFiles(knowledge, folderIndex, () => version, records);
+  const root = knowledge.isFile ? dirname(knowledge.folder) : knowledge.folder;
+  const files = shareFiles({ ...knowledge, folder: root }, folderIndex, () => version, records);
   const notes = keepNotes({ owner: agent.did, store, files, onNote: note, onWarning: warn });
   const source: DocumentSource = {
     share: share === 'files' ? 'passages' : share,

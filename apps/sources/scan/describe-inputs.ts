@@ -1,4 +1,5 @@
 /** The operation `describe`: a share's logs and tables. It reads only the start and the end of each. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import {
   type Gap,
@@ -10,11 +11,11 @@ import {
   toCoverage,
 } from '../../../protocol/sources/index.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
+import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { readAccessLine } from '../kinds/log/access-line.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
-import { withoutRotation } from './collectors/collect-changes.ts';
 import { listTables, type NamedTable } from './list-tables.ts';
 import { readBefore, withLines } from './open-lines.ts';
 import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from './order.ts';

@@ -1,4 +1,5 @@
 /** The operation `follow`: the masked lines that a share's logs have got since a cursor. */
+
 import {
   followedRecordsMax,
   type Gap,
@@ -8,9 +9,9 @@ import {
   type SourceRecord,
   toCoverage,
 } from '../../../protocol/sources/index.ts';
+import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { clip } from './clip.ts';
-import { withoutRotation } from './collectors/collect-changes.ts';
 import { openCursor, type Position, sealCursor } from './follow-cursor.ts';
 import { type Batch, followLog } from './follow-log.ts';
 import { type OpenLines, withLines } from './open-lines.ts';

@@ -1,4 +1,5 @@
 /** Answers a lookup, a match or a comparison from inputs of any kind. The records of logs are not masked yet. */
+
 import {
   type Gap,
   joinWindows,
@@ -9,10 +10,11 @@ import {
   type TimeWindow,
 } from '../../../protocol/sources/index.ts';
 import { maskRows } from '../../host/release/mask-rows.ts';
+import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { readLog } from '../kinds/log/read-log.ts';
 import type { Table } from '../source.ts';
-import { collectChanges, withoutRotation } from './collectors/collect-changes.ts';
+import { collectChanges } from './collectors/collect-changes.ts';
 import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { collectLookup } from './collectors/collect-lookup.ts';
 import { collectMatch } from './collectors/collect-match.ts';

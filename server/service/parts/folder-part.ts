@@ -15,6 +15,8 @@ import { resolveStatePath } from '../service-file.ts';
 const schema = z
   .strictObject({
     folder: z.string().min(1),
+    /** `folder` is the path of one file. */
+    isFile: z.boolean().optional(),
     /** Replaces the state file's `owner` in this folder's name. */
     owner: z
       .string()

@@ -10,6 +10,9 @@ const commitCharsMax = 16_000;
 const hashCharsMin = 7;
 /** A later arrival is mentioned. */
 const delayMsMin = 60_000;
+const recentMax = 1_000;
+/** The masked diffs of short commits, by file. The steps of one question read the same commits. */
+const recent = new Map<string, Map<string, string>>();
 
 export const placeOf = ({ hash, author }: Commit) => `commit ${hash.slice(0, 12)} by ${author.slice(0, 100)}`;
 
@@ -26,7 +29,7 @@ export function toEntry(
   );
   const files = changes.map(({ status, file, oldFile }) => {
     const rename = status === 'R' ? ` renamed${oldFile ? ` from ${prefix}${oldFile}` : ''}` : '';
-    return `${prefix}${file}:${rename}${diffs?.get(hash + file) ?? ''}`;
+    return `${prefix}${file}:${rename}${diffs?.get(file) ?? ''}`;
   });
 
   return {
@@ -49,12 +52,16 @@ export async function readEntries(
 ): Promise<Entry[]> {
   const repository = { folder: input.folder, deadlineAtMs: scan.deadlineAtMs };
   const isWanted = ({ text }: { readonly text: string }) => identifiers.some((one) => hasWhole(text, one));
-  const shown = new Map<string, string>();
+  const keyOf = (hash: string) => JSON.stringify([hash, input.folder, input.rules, scan.unmask]);
+  const shown = new Map(
+    commits.map(({ hash }) => [hash, recent.get(keyOf(hash)) ?? new Map<string, string>()]),
+  );
+  const missing = commits.filter(({ hash }) => !recent.has(keyOf(hash)));
   const tooLong = new Set<Diff>();
 
   async function* selectDiffs(): AsyncGenerator<Diff> {
     const usedChars = new Map<string, number>();
-    for await (const diff of readDiffs(repository, commits)) {
+    for await (const diff of readDiffs(repository, missing)) {
       const chars = diff.lines.reduce(
         (sum, { text }) => sum + text.length + 3,
         usedChars.get(diff.hash) ?? 0,
@@ -75,8 +82,12 @@ export async function readEntries(
     const lines = tooLong.has(diff) ? diff.lines.filter(isWanted) : diff.lines;
     // A sign right before a word would join it to that word.
     const text = lines.map((line) => `\n${line.sign} ${line.text}`).join('');
-    const key = diff.hash + diff.file;
-    shown.set(key, `${shown.get(key) ?? ''}${tooLong.has(diff) ? ' (too long to show)' : ''}${text}`);
+    const own = shown.get(diff.hash)!;
+    own.set(diff.file, `${own.get(diff.file) ?? ''}${tooLong.has(diff) ? ' (too long to show)' : ''}${text}`);
   }
-  return commits.map((commit) => toEntry(input, commit, scan, shown));
+
+  if (recent.size > recentMax) recent.clear();
+  for (const { hash } of missing) recent.set(keyOf(hash), shown.get(hash)!);
+  for (const { hash } of tooLong) recent.delete(keyOf(hash));
+  return commits.map((commit) => toEntry(input, commit, scan, shown.get(commit.hash)));
 }

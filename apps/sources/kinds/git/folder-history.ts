@@ -44,6 +44,7 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
   } as const;
   let known: { readonly key: string; readonly history: ReturnType<typeof load> } | undefined;
   let index: { readonly key: string; readonly find: ReturnType<typeof createWordIndex> } | undefined;
+  let nextHead: Promise<Head> | undefined;
   let latest: readonly Commit[] = [];
 
   async function load(head: Head) {
@@ -73,7 +74,11 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     listed: ReadonlySet<string>,
     { identifiers, deadlineAtMs }: HistoryRequest,
   ): Promise<GitInput> {
-    const head = await readHead(repository);
+    // Requests that arrive together share one process.
+    nextHead ??= readHead(repository).finally(() => {
+      nextHead = undefined;
+    });
+    const head = await nextHead;
     const key = JSON.stringify(head);
     if (known?.key !== key) known = { key, history: load(head) };
     const history = await waitUntil(known.history, deadlineAtMs);

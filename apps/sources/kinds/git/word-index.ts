@@ -23,12 +23,13 @@ export interface Candidates {
 export function createWordIndex() {
   const known = new Map<string, string>();
   let chars = 0;
+  let queue: Promise<unknown> = Promise.resolve();
 
-  return async (
+  async function find(
     repository: Repository,
     commits: readonly Commit[],
     identifiers: readonly string[],
-  ): Promise<Candidates> => {
+  ): Promise<Candidates> {
     const wanted = identifiers.map((identifier) => ({ identifier, parts: listWords(identifier) }));
     const byHash = new Map<string, string[]>();
     let unreadCount = commits.length;
@@ -58,6 +59,13 @@ export function createWordIndex() {
       if (!(error instanceof GitTimeout)) throw error;
     }
     return { byHash, unreadCount };
+  }
+
+  // Lookups take turns, so that the second finds what the first has read.
+  return (...given: Parameters<typeof find>) => {
+    const found = queue.then(() => find(...given));
+    queue = Promise.allSettled([found]);
+    return found;
   };
 }
 

@@ -1,5 +1,7 @@
 /** Collects what is different in a window from the time before it. */
+
 import type { SourceRecord, TimeWindow } from '../../../../protocol/sources/index.ts';
+import { withoutRotation } from '../../../host/release/rotations.ts';
 import { type Collector, toRecord } from '../scan.ts';
 import { TemplateComparison } from './compare-templates.ts';
 import { ValueComparison } from './compare-values.ts';
@@ -11,10 +13,6 @@ const pastBytes = 8 * 2 ** 20;
 const pastRecords = { enough: 5_000, short: 20 } as const;
 /** A commit ranks below a new error, and above most changes of frequency. */
 const commitScore = 6;
-
-/** The name of a log without the number, date and `.gz` that rotation adds. */
-export const withoutRotation = (file: string) =>
-  file.replace(/\.gz$/i, '').replace(/(?:[-_.]\d{4}-?\d\d-?\d\d[-_.\dT]*?|\.\d+)(?=(?:\.[a-z]+)?$)/i, '');
 
 export function collectChanges({ since = -Infinity, until = Infinity }: TimeWindow): Collector {
   const comparisons = new Map<string, { templates: TemplateComparison; values: ValueComparison }>();
