@@ -1,7 +1,8 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
+
+import { describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
 import type { Agent } from '../client/connection/index.ts';
 import { repeatIfNodeLost } from '../client/define/index.ts';
-import { describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
 import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';
 import {
@@ -79,7 +80,9 @@ async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: L
   let cursor: string | undefined;
   let reported: readonly string[] = [];
   for (;;) {
-    const result = await repeatIfNodeLost(agent, ended.signal, () => sources.follow({ ...scope, ...filter, cursor, waitMs }));
+    const result = await repeatIfNodeLost(agent, ended.signal, () =>
+      sources.follow({ ...scope, ...filter, cursor, waitMs }),
+    );
     const { true: lost = [], false: lasting = [] } = Object.groupBy(
       result.coverage.gaps,
       (gap) => `${gap.severity === 'cut'}`,

@@ -10,6 +10,7 @@ export { defineSkill, defineTopic } from './define-skill.ts';
 export { defineSource, type SourceInit } from './define-source.ts';
 export { parseState } from './keyed/stored-state.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
+export { repeatIfNodeLost } from './reconnect.ts';
 export type { SkillContract } from './skill-contracts.ts';
 export type { SourceTable } from './source-data.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
@@ -33,4 +34,3 @@ export type {
   Waiting,
 } from './types.ts';
 export { openUntypedCaller, type UntypedCaller } from './untyped-caller.ts';
-export { repeatIfNodeLost } from './reconnect.ts';

@@ -110,7 +110,13 @@ export const operationSchemas = {
   describe: operation(
     'describe',
     {},
-    { logs: z.array(logSchema), textFileCount: count, tables: z.array(tableSchema) },
+    {
+      logs: z.array(logSchema),
+      textFileCount: count,
+      /** Their names, if they are few. */
+      textFiles: z.array(name),
+      tables: z.array(tableSchema),
+    },
   ),
   query: operation(
     'query',

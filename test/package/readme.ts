@@ -65,7 +65,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(other, take('ampmesh add'), /Documents/);
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
-  await type(first, take('ampmesh query'), /lines of 1 text file/);
+  await type(first, take('ampmesh query'), /lines of pump/);
   await type(first, take('ampmesh query'), /pump\.md +1/);
 
   await type(first, `echo y | ${take('ampmesh mcp install')}`, /Claude Code/);

@@ -235,7 +235,7 @@ test('a command gets a clue as a value, and one that hangs is named and holds up
     { agent: asker, passagesMax: 8 },
   );
   expect(sources).toMatchObject([{ by: 'orders', text: 'state=stuck order=ord-77' }]);
-  expect(limits).toEqual([expect.stringContaining('hanging was not searched')]);
+  expect(limits).toEqual([expect.stringMatching(/^hanging .*took too long/)]);
 });
 
 test('a user’s name, a host, a path and a bare number lead on, but other words and items do not', async () => {

@@ -1,5 +1,13 @@
 /** The commands and programs of `docs/query.md`, on a service that release 0.7.0 has set up. All data is invented. */
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -46,7 +54,10 @@ test('a service of 0.7.0 keeps its audiences, and its database answers SQL only 
   await old.run('add', 'shop');
   await old.run('access', 'set', 'pay', '--with', 'ida');
   await old.untilPart('shop', ({ summary }) => summary);
-  expect(await office.try('query', 'FROM customers')).toMatchObject({ code: 1, said: expect.stringContaining('0.8.0') });
+  expect(await office.try('query', 'FROM customers')).toMatchObject({
+    code: 1,
+    said: expect.stringContaining('0.8.0'),
+  });
 
   await old.run('down');
   await office.run('up');
@@ -58,13 +69,27 @@ test('a service of 0.7.0 keeps its audiences, and its database answers SQL only 
   const refused = await office.try('query', 'FROM customers');
   expect(refused).toMatchObject({ code: 1, out: '', said: expect.stringContaining('--include queries') });
   await office.run('add', 'shop', '--include', 'queries');
-  await office.untilOutput(/^machine,source,login,country\noffice,\S+,ann,Ghana$/m, 'query', 'FROM customers', '--csv');
+  await office.untilOutput(
+    /^machine,source,login,country\noffice,\S+,ann,Ghana$/m,
+    'query',
+    'FROM customers',
+    '--csv',
+  );
 });
 
 test('each command of the guide works, and --tail continues through a restart and a rotation', async () => {
   await office.run('add', 'web');
   await office.untilPart('web', ({ summary }) => summary);
-  const expected = [/customers\(login, country\)/, /web +1\b/, /192.0.2.7 +2/, /items\/N +1.7/, /Ghana +1/, /-1- .*:2: /s, /rt=1.7/, /:2: .*pool/];
+  const expected = [
+    /customers\(login, country\)/,
+    /web +1\b/,
+    /192.0.2.7 +2/,
+    /items\/N +1.7/,
+    /Ghana +1/,
+    /-1- .*:2: /s,
+    /rt=1.7/,
+    /:2: .*pool/,
+  ];
   expect(commands).toHaveLength(expected.length + 1);
   for (const [at, pattern] of expected.entries()) expect(await office.run(...commands[at]!)).toMatch(pattern);
 
@@ -83,7 +108,9 @@ test('each command of the guide works, and --tail continues through a restart an
   renameSync(log, `${log}.1`);
   appendFileSync(log, '2026-03-09T08:00:03Z INFO quiet\n2026-03-09T08:00:04Z FATAL after\n');
   await office.run('up');
-  await expect.poll(() => output.match(/(?:INFO|ERROR|FATAL) \w+/g) ?? output).toEqual(['ERROR before', 'FATAL after']);
+  await expect
+    .poll(() => output.match(/(?:INFO|ERROR|FATAL) \w+/g) ?? output)
+    .toEqual(['ERROR before', 'FATAL after']);
 });
 
 test('Python joins the tables of the guide’s two sources in code', async () => {

@@ -6,7 +6,13 @@ import { expect, test } from 'vitest';
 import { type DocumentTool, describeToolResult } from '../../apps/documents/client/index.ts';
 import { searchSources, sourceTools } from '../../apps/sources/client/index.ts';
 import { postToSources } from '../../client/connection/index.ts';
-import { connectSources, defineAgent, defineSource, type QueryResult, serveDocuments } from '../../client/index.ts';
+import {
+  connectSources,
+  defineAgent,
+  defineSource,
+  type QueryResult,
+  serveDocuments,
+} from '../../client/index.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { until } from '../harness/nodes.ts';
 import { type SourceMesh, startSourceMesh, time } from './source-mesh.ts';
@@ -15,7 +21,10 @@ const secret = 'MadeUp7Value';
 const tables = ['invoices', 'carriers', 'coupons', 'regions', 'shelves', 'stores'];
 const appLog = [
   `${time(0)} INFO using password=${secret}`,
-  ...Array.from({ length: 60 }, (_, at) => `${time(at + 1)} ERROR pool exhausted rt=1.${at % 10}s user="Ann Lee"`),
+  ...Array.from(
+    { length: 60 },
+    (_, at) => `${time(at + 1)} ERROR pool exhausted rt=1.${at % 10}s user="Ann Lee"`,
+  ),
   `${time(70)} FATAL worker crashed`,
   '    at main.js:7',
   `${time(71)} {"level":"info","error":null,"http":{"status":500}}`,
@@ -31,21 +40,36 @@ function writeShop({ folderOf }: SourceMesh, name: string): void {
   db.close();
 }
 
-async function callTool({ asker }: SourceMesh, name: keyof typeof sourceTools, input: Record<string, unknown>) {
-  return describeToolResult(await (sourceTools[name] as DocumentTool).run(input, { agent: asker, passagesMax: 30 }));
+async function callTool(
+  { asker }: SourceMesh,
+  name: keyof typeof sourceTools,
+  input: Record<string, unknown>,
+) {
+  return describeToolResult(
+    await (sourceTools[name] as DocumentTool).run(input, { agent: asker, passagesMax: 30 }),
+  );
 }
 
 test('values, fields and samples are exact, and every citation can be opened', async () => {
   const world = await startSourceMesh();
   const sources = connectSources(world.asker);
   writeShop(world, 'shop');
-  await Promise.all([world.share('shop', {}), ...['web1', 'web2'].map((name) => world.share(name, { 'app.log': appLog }))]);
+  await Promise.all([
+    world.share('shop', {}),
+    ...['web1', 'web2'].map((name) => world.share(name, { 'app.log': appLog })),
+  ]);
 
   const { entries } = await sources.catalogue();
-  expect(entries.map((entry) => entry.sources.map(({ source }) => source))).toEqual([['shop'], ['web1', 'web2']]);
+  expect(entries.map((entry) => entry.sources.map(({ source }) => source))).toEqual([
+    ['shop'],
+    ['web1', 'web2'],
+  ]);
   expect(entries[0]!.tables.map(({ name }) => name).sort()).toEqual(tables.toSorted());
 
-  const invoices = await sources.query({ sql: 'FROM invoices', merge: 'SELECT id, cents, paid, note FROM parts' });
+  const invoices = await sources.query({
+    sql: 'FROM invoices',
+    merge: 'SELECT id, cents, paid, note FROM parts',
+  });
   expect(invoices.rows).toEqual([
     ['9007199254740993', 100, '2026-03-09T08:00:00Z', ''],
     [2, 0.5, null, 'a "b",\nc'],
@@ -58,26 +82,49 @@ test('values, fields and samples are exact, and every citation can be opened', a
   expect(fields.rows[0]!.slice(2)).toEqual([24, 'Ann Lee', 0, 500, '2026-03-09T08:01:10Z']);
 
   expect((await sources.match({ text: 'invoices' })).records).toHaveLength(2);
-  expect((await sources.lookup({ identifiers: ['customer_id=7'] })).records).toMatchObject([{ place: 'table invoices, row 1' }]);
-  expect((await sources.match({ text: '', owner: 'shop' })).coverage.gaps).toMatchObject([{ severity: 'cut' }]);
+  expect((await sources.lookup({ identifiers: ['customer_id=7'] })).records).toMatchObject([
+    { place: 'table invoices, row 1' },
+  ]);
+  expect((await sources.match({ text: '', owner: 'shop' })).coverage.gaps).toMatchObject([
+    { severity: 'cut' },
+  ]);
   const sample = await sources.match({ text: 'pool exhausted', owner: 'web1' });
-  expect(sample.records[0]).toMatchObject({ count: 60, firstAt: Date.parse(time(1)), lastAt: Date.parse(time(60)) });
-  expect(sample.coverage.sources[0]!.read).toEqual([{ name: 'app.log', since: Date.parse(time(0)), until: Date.parse(time(71)) }]);
-  expect(await callTool(world, 'search_records', { words: 'pool exhausted' })).toMatch(/08:00:01Z.*query compares/s);
-  expect(await callTool(world, 'search_records', { identifiers: ['rt=1\\.[5-9]'] })).toContain('regexp_matches');
+  expect(sample.records[0]).toMatchObject({
+    count: 60,
+    firstAt: Date.parse(time(1)),
+    lastAt: Date.parse(time(60)),
+  });
+  expect(sample.coverage.sources[0]!.read).toEqual([
+    { name: 'app.log', since: Date.parse(time(0)), until: Date.parse(time(71)) },
+  ]);
+  expect(await callTool(world, 'search_records', { words: 'pool exhausted' })).toMatch(
+    /08:00:01Z.*query compares/s,
+  );
+  expect(await callTool(world, 'search_records', { identifiers: ['rt=1\\.[5-9]'] })).toContain(
+    'regexp_matches',
+  );
 
   expect(await sources.grep({ pattern: 'RT=1\\.[5-9]', ignoreCase: true, limit: 2 })).toMatchObject({
     total: 60,
     firstAt: Date.parse(time(6)),
-    records: [{ source: 'web1', line: 61 }, { source: 'web2', line: 61 }],
+    records: [
+      { source: 'web1', line: 61 },
+      { source: 'web2', line: 61 },
+    ],
   });
   const around = await sources.grep({ text: 'crashed', context: 1, owner: 'web2' });
-  expect(around.records.map(({ line, isContext }) => [line, isContext])).toEqual([[61, true], [62, undefined], [63, true]]);
+  expect(around.records.map(({ line, isContext }) => [line, isContext])).toEqual([
+    [61, true],
+    [62, undefined],
+    [63, true],
+  ]);
   expect((await sources.grep({ text: "rt=1..' OR true --" })).total).toBe(0);
   await expect(sources.grep({ pattern: '(' })).rejects.toMatchObject({ code: 'AMP-1502' });
 
   const place = `byte ${appLog.indexOf('FATAL')}`;
-  expect(await callTool(world, 'read_document', { file: 'app.log', owner: 'web1', place })).toMatch(/62: \S+ FATAL/);
+  expect(await callTool(world, 'read_document', { file: 'app.log', owner: 'web1', place })).toMatch(
+    /62: \S+ FATAL/,
+  );
   const timed = await searchSources(world.asker, 'pool exhausted', { since: time(60), owners: ['web1'] });
   expect(timed.passages).toMatchObject([{ line: 61 }]);
 });
@@ -111,10 +158,18 @@ test('SQL reaches no credential, file or setting, and a runaway query leaves the
     await expect(query(sql), sql).rejects.toMatchObject({ code: 'AMP-1502' });
     await expect(query('SELECT 1', { merge: sql }), sql).rejects.toMatchObject({ code: 'AMP-1502' });
   }
-  await expect(query('SELECT name FROM accounts')).rejects.toThrow('accounts(login VARCHAR, password VARCHAR)');
+  await expect(query('SELECT name FROM accounts')).rejects.toThrow(
+    'accounts(login VARCHAR, password VARCHAR)',
+  );
 
-  for (const sql of ['SELECT sum(hash(range)) FROM range(1e14::BIGINT)', 'SELECT list(range) FROM range(1e10::BIGINT)'])
-    expect(await query(sql, { timeoutMs: 1_000 })).toMatchObject({ rows: [], coverage: { isComplete: false } });
+  for (const sql of [
+    'SELECT sum(hash(range)) FROM range(1e14::BIGINT)',
+    'SELECT list(range) FROM range(1e10::BIGINT)',
+  ])
+    expect(await query(sql, { timeoutMs: 1_000 })).toMatchObject({
+      rows: [],
+      coverage: { isComplete: false },
+    });
   expect((await query('SELECT login FROM accounts')).rows[0]).toContain('ann');
 
   const listCached = () => globSync(join(mesh.folder, 'web-home/query-cache/*'));
@@ -136,7 +191,10 @@ test('audiences, budgets, consent and the access log apply, and an older source 
   expect(JSON.stringify(await sources.query({ sql }))).not.toContain('private');
   const admitted = await connectSources(member).query({ sql });
   expect(admitted).toMatchObject({ rows: { length: 2 }, coverage: { label: [{ agent: owner.did }] } });
-  expect(await connectSources(member).query({ sql })).toMatchObject({ rows: { length: 1 }, coverage: { isComplete: false } });
+  expect(await connectSources(member).query({ sql })).toMatchObject({
+    rows: { length: 1 },
+    coverage: { isComplete: false },
+  });
   const [log] = globSync(join(mesh.folder, 'private-home/access-*.jsonl'));
   expect(readFileSync(log!, 'utf8')).toMatch(/"action":"query".*"file":"app.log"/);
 
@@ -144,23 +202,32 @@ test('audiences, budgets, consent and the access log apply, and an older source 
   await share('shop', {}, { include: ['databases'] });
   const refused = await sources.query({ sql: 'FROM invoices' });
   expect(refused.rows).toEqual([]);
-  expect(refused.coverage.gaps).toContainEqual(expect.objectContaining({ source: 'shop', severity: 'unread' }));
+  expect(refused.coverage.gaps).toContainEqual(
+    expect.objectContaining({ source: 'shop', severity: 'unread' }),
+  );
 
   const lookup = () => [`acct-5521 has password=${secret}`];
   await run(defineAgent({ name: 'code', skills: [defineSource({ name: 'code', lookup, mask: true })] }));
   asker.directory.clear();
-  expect((await sources.lookup({ identifiers: ['acct-5521'] })).records[0]!.text).toBe('acct-5521 has password=[credential]');
+  expect((await sources.lookup({ identifiers: ['acct-5521'] })).records[0]!.text).toBe(
+    'acct-5521 has password=[credential]',
+  );
   expect((await sources.query({ sql })).coverage.isComplete).toBe(true);
 
   const older = await mesh.attach(0, 'older', [documentsCapability]);
   serveDocuments(older, { share: 'passages', version: () => '1', search: expect.unreachable });
-  expect(await callTool(world, 'query', { sql, merge: 'SELECT sum(#3) FROM parts' })).toMatch(/\n64\nINCOMPLETE.*older/);
+  expect(await callTool(world, 'query', { sql, merge: 'SELECT sum(#3) FROM parts' })).toMatch(
+    /\n64\nINCOMPLETE.*older/,
+  );
 });
 
 test('a lead has the catalogue in its first prompt, and its citation can be run again', async () => {
   const { share, ask, asker, startLlm, prompts } = await startSourceMesh();
   await share('web', { 'app.log': appLog });
-  const request = { sql: "SELECT count(*) n FROM lines WHERE text LIKE '%pool%'", merge: 'SELECT sum(n) FROM parts' };
+  const request = {
+    sql: "SELECT count(*) n FROM lines WHERE text LIKE '%pool%'",
+    merge: 'SELECT sum(n) FROM parts',
+  };
   await startLlm('clerk', { can: 'answers questions' }, (results) =>
     results.length === 0 ? ['query', request] : `It happened 60 times ${/\[\d+\]/.exec(results[0]!)![0]}.`,
   );

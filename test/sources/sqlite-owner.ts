@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { chownSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { serveFolder } from '../../apps/documents/host/serve-folder.ts';
+import { serveFolder } from '../../apps/sources/folder/serve-folder.ts';
 import { connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
 
 const [folder = '', home = '', url = '', token = ''] = process.argv.slice(2);

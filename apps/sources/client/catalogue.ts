@@ -12,7 +12,7 @@ import {
   type TableDescription,
 } from '../../../protocol/sources/index.ts';
 import { type AskAccess, askSources, sumCoverage } from './ask-sources.ts';
-import { describeSources } from './describe-coverage.ts';
+import { describeSources, listNames } from './describe-coverage.ts';
 import { selectSources } from './select-sources.ts';
 
 type Entry = Catalogue['entries'][number];
@@ -36,18 +36,18 @@ export async function readCatalogue(
   const outcomes = await askSources(agent, selection, () => ({ kind: 'describe', path, timeoutMs }), access);
 
   const all = outcomes.flatMap(({ from: { machine, source }, reply }) => {
-    const { logs = [], tables = [], textFileCount = 0 } = reply ?? {};
+    const { logs = [], tables = [], textFiles = [], textFileCount = 0 } = reply ?? {};
     const isEmpty = logs.length + tables.length + textFileCount === 0;
-    return isEmpty ? [] : { sources: [{ machine, source }], logs, tables, textFileCount };
+    return isEmpty ? [] : { sources: [{ machine, source }], logs, tables, textFiles, textFileCount };
   });
-  const alike = Map.groupBy(all, ({ logs, tables }) =>
-    JSON.stringify([logs.map(({ name, isAccessLog }) => [name, isAccessLog]), tables]),
+  const alike = Map.groupBy(all, ({ logs, tables, textFiles }) =>
+    JSON.stringify([logs.map(({ name, isAccessLog }) => [name, isAccessLog]), tables, textFiles]),
   );
   return { entries: [...alike.values()].map(mergeEntries), coverage: sumCoverage(selection, outcomes) };
 }
 
 function mergeEntries(entries: readonly Entry[]): Entry {
-  const { logs, tables } = entries[0]!;
+  const { logs, tables, textFiles } = entries[0]!;
   return {
     sources: entries.flatMap(({ sources }) => sources),
     logs: logs.map((log, at) => {
@@ -55,6 +55,7 @@ function mergeEntries(entries: readonly Entry[]): Entry {
       return { ...log, ...joinWindows(copies), fileCount: Math.max(...copies.map((one) => one.fileCount)) };
     }),
     tables,
+    textFiles,
     textFileCount: entries.reduce((sum, { textFileCount }) => sum + textFileCount, 0),
   };
 }
@@ -85,8 +86,9 @@ export function describeCatalogue({ entries }: Catalogue, charsMax = Infinity): 
   return `${shown}\nThis list is shortened. Give an owner or a path for more, or run DESCRIBE and a table's name.`;
 }
 
-function describeEntry({ sources, logs, tables, textFileCount }: Entry): string[] {
-  const texts = textFileCount === 0 ? [] : [`lines of ${countOf(textFileCount, 'text file')}`];
+function describeEntry({ sources, logs, tables, textFiles, textFileCount }: Entry): string[] {
+  const texts =
+    textFileCount === 0 ? [] : [`lines of ${listNames(textFiles) || countOf(textFileCount, 'text file')}`];
   const items = [...logs.map(describeLog), ...tables.map(describeTable), ...texts];
   return [`${describeSources(sources)}:`, ...items.map((item) => `  ${item}`)];
 }

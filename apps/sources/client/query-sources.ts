@@ -131,7 +131,7 @@ function checkTables(selection: Selection, parts: readonly Part[]): void {
     ([names, own]) => `${describeSources(own.map(({ from }) => from))} has ${names}`,
   );
   throw invalid(
-    `No source has all tables of this query. ${lines.slice(0, 16).join('. ')}. To join the tables of different sources, give each a named query, and join those in the merge.`,
+    `A table of this query does not exist, or its tables are in different sources. ${lines.slice(0, 16).join('. ')}. To join the tables of different sources, give each a named query, and join those in the merge.`,
   );
 }
 

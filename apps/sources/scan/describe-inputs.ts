@@ -23,6 +23,7 @@ import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from '
 type DescribeOrder = Order<OperationRequest<'describe'>>;
 
 const listedMax = 1_000;
+const textsNamedMax = 8;
 const sampleCharsMax = 300;
 /** After this time, further tables are listed without their columns. */
 const columnsMs = 3_000;
@@ -56,7 +57,14 @@ export async function describeInputs(order: DescribeOrder): Promise<OperationRep
   const restCount = families.length + distinct.length - logs.length - tables.length;
   if (restCount > 0)
     gaps.push({ severity: 'cut', text: `The list lacks ${countOf(restCount, 'name')}. Give a path.` });
-  return { logs, tables, textFileCount: text.length, coverage: toCoverage([], [...gaps, ...listed.gaps]) };
+  const textFiles = text.length > textsNamedMax ? [] : text.map(({ file }) => file);
+  return {
+    logs,
+    tables,
+    textFiles,
+    textFileCount: text.length,
+    coverage: toCoverage([], [...gaps, ...listed.gaps]),
+  };
 }
 
 async function describeLog(name: string, files: readonly Input[], order: DescribeOrder, gaps: Gap[]) {

@@ -1,5 +1,14 @@
 /** A follower gets each line once, or is told of the gap. Only the cursor and the key pass from one read to the next. */
-import { appendFileSync, copyFileSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -17,14 +26,26 @@ function openFollower(filter: LineFilter = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-follow-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const listFiles = () =>
-    readdirSync(folder).map((file): Input => ({ kind: 'log', file, path: join(folder, file), modifiedAtMs: Date.now() }));
+    readdirSync(folder).map(
+      (file): Input => ({ kind: 'log', file, path: join(folder, file), modifiedAtMs: Date.now() }),
+    );
   let cursor: string | undefined;
 
   async function read(inputs = listFiles(), cursorKey = new Uint8Array(32)) {
     const request = { kind: 'follow', cursor, ...filter } as const;
-    const reply = await followInputs({ request, inputs, cursorKey, allowsQueries: true, deadlineAtMs: Infinity });
+    const reply = await followInputs({
+      request,
+      inputs,
+      cursorKey,
+      allowsQueries: true,
+      deadlineAtMs: Infinity,
+    });
     cursor = reply.cursor;
-    return { texts: reply.records.map(({ text }) => text), gapCount: reply.coverage.gaps.length, hasMore: reply.hasMore };
+    return {
+      texts: reply.records.map(({ text }) => text),
+      gapCount: reply.coverage.gaps.length,
+      hasMore: reply.hasMore,
+    };
   }
   return { log: join(folder, 'app.log'), read, listFiles };
 }
@@ -84,7 +105,8 @@ test('a command that prints only its last lines is followed by time', async () =
 test('a comparison that ends before its window does not call the log silent', async () => {
   const { log, listFiles } = openFollower();
   const since = Date.parse(lineOf(500).split(' ')[0]!);
-  const compare = () => scanInputs({ request: { kind: 'changes', since }, inputs: listFiles(), deadlineAtMs: Infinity });
+  const compare = () =>
+    scanInputs({ request: { kind: 'changes', since }, inputs: listFiles(), deadlineAtMs: Infinity });
   writeFileSync(`${log}.2`, textOf(0, 400));
   expect((await compare()).records).toMatchObject([{ count: 0 }]);
 

@@ -50,7 +50,8 @@ export function encodeLines({ fileNumber, firstLine, texts, times, mayHaveReques
     const isRequest = mayHaveRequests && findAccessFields(bytes, start, end, ranges);
     for (let field = 0; field < ranges.length; field += 2) {
       bytes[to++] = separator;
-      if (isRequest) for (let from = ranges[field]!; from < ranges[field + 1]!; from += 1) bytes[to++] = bytes[from]!;
+      if (isRequest)
+        for (let from = ranges[field]!; from < ranges[field + 1]!; from += 1) bytes[to++] = bytes[from]!;
     }
     bytes[to++] = newline;
     if (isRequest) requestCount += 1;

@@ -1,11 +1,12 @@
 /** Writes masked lines as a segment of the cache, with their times and the fields of access logs. */
-import { encodeLines, separator } from './encode-lines.ts';
+
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
 import { isAccessLine } from '../kinds/log/access-line.ts';
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
+import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
 
 /** What is known about consecutive lines of one file. */

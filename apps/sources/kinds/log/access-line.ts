@@ -32,7 +32,8 @@ export function findAccessFields(bytes: Uint8Array, start: number, end: number, 
 
   const requestStart = at + 3;
   let requestEnd = requestStart;
-  while (requestEnd < end && bytes[requestEnd] !== quote) requestEnd += bytes[requestEnd] === backslash ? 2 : 1;
+  while (requestEnd < end && bytes[requestEnd] !== quote)
+    requestEnd += bytes[requestEnd] === backslash ? 2 : 1;
   const statusEnd = skipRange(bytes, requestEnd + 2, end, 0x30, 0x39);
   if (timeStart < 0 || statusEnd !== requestEnd + 5 || bytes[statusEnd] !== space) return false;
 

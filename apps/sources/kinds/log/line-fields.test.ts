@@ -21,12 +21,24 @@ test.each(writers)('a line has the same time after other lines as alone (%#)', (
 });
 
 test.each([
-  ['::1 - ann [09/Mar/2026:08:00:00 +0000] "GET /ü?a=\\"1 HTTP/2.0" 200 12 "-"', '::1|ann|GET|/ü|a=\\"1|200|12'],
-  ['nginx[7]: shop:443 192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "HEAD / HTTP/1.1" 304 -', '192.0.2.1||HEAD|/||304|'],
+  [
+    '::1 - ann [09/Mar/2026:08:00:00 +0000] "GET /ü?a=\\"1 HTTP/2.0" 200 12 "-"',
+    '::1|ann|GET|/ü|a=\\"1|200|12',
+  ],
+  [
+    'nginx[7]: shop:443 192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "HEAD / HTTP/1.1" 304 -',
+    '192.0.2.1||HEAD|/||304|',
+  ],
   ['192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "\\x16\\x03" 400 0', '192.0.2.1|||||400|0'],
   ['[09/Mar/2026 08:00:00] "POST /login HTTP/1.1" 302 0', '||POST|/login||302|0'],
   ['[main] "ready" in 200 ms', '||||||'],
 ])('the fields of %s', (line, fields) => {
-  const { rows } = encodeLines({ fileNumber: 1, firstLine: 10, texts: [line], times: [1_700_000_000_007], mayHaveRequests: true });
+  const { rows } = encodeLines({
+    fileNumber: 1,
+    firstLine: 10,
+    texts: [line],
+    times: [1_700_000_000_007],
+    mayHaveRequests: true,
+  });
   expect(rows.toString().replaceAll('\x1f', '|')).toBe(`1|10|1700000000007|${line}|${fields}\n`);
 });
