@@ -1,4 +1,5 @@
 /** The operation `describe`: a share's logs and tables. It reads only the start and the end of each. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import {
   type Gap,
@@ -10,11 +11,11 @@ import {
   toCoverage,
 } from '../../../protocol/sources/index.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
+import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { isAccessLine } from '../kinds/log/access-line.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
-import { withoutRotation } from './collectors/collect-changes.ts';
 import { listTables, type NamedTable } from './list-tables.ts';
 import { readBefore, withLines } from './open-lines.ts';
 import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from './order.ts';
@@ -22,6 +23,7 @@ import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from '
 type DescribeOrder = Order<OperationRequest<'describe'>>;
 
 const listedMax = 1_000;
+const textsNamedMax = 8;
 const sampleCharsMax = 300;
 /** After this time, further tables are listed without their columns. */
 const columnsMs = 3_000;
@@ -55,7 +57,14 @@ export async function describeInputs(order: DescribeOrder): Promise<OperationRep
   const restCount = families.length + distinct.length - logs.length - tables.length;
   if (restCount > 0)
     gaps.push({ severity: 'cut', text: `The list lacks ${countOf(restCount, 'name')}. Give a path.` });
-  return { logs, tables, textFileCount: text.length, coverage: toCoverage([], [...gaps, ...listed.gaps]) };
+  const textFiles = text.length > textsNamedMax ? [] : text.map(({ file }) => file);
+  return {
+    logs,
+    tables,
+    textFiles,
+    textFileCount: text.length,
+    coverage: toCoverage([], [...gaps, ...listed.gaps]),
+  };
 }
 
 async function describeLog(name: string, files: readonly Input[], order: DescribeOrder, gaps: Gap[]) {
