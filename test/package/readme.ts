@@ -66,7 +66,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
   await type(first, take('ampmesh query'), /lines of pump/);
-  await type(first, take('ampmesh query'), /pump\.md +1/);
+  await type(first, take('ampmesh query'), /pump\.md\W+1/);
 
   await type(first, `echo y | ${take('ampmesh mcp install')}`, /Claude Code/);
 

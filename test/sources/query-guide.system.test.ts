@@ -82,10 +82,10 @@ test('each command of the guide works, and --tail continues through a restart an
   await office.untilPart('web', ({ summary }) => summary);
   const expected = [
     /customers\(login, country\)/,
-    /web +1\b/,
-    /192.0.2.7 +2/,
-    /items\/N +1.7/,
-    /Ghana +1/,
+    /web\W+1\b/,
+    /192.0.2.7\W+2/,
+    /items\/N\W+1.7/,
+    /Ghana\W+1/,
     /-1- .*:2: /s,
     /rt=1.7/,
     /:2: .*pool/,

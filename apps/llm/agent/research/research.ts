@@ -126,7 +126,7 @@ async function readFreeTokens(member: Member): Promise<number> {
 }
 
 const recordRule =
-  'Some sources have logs, rows and commits. The numbered records are samples: count, rank and compare only with query. Follow identifiers with search_records, and give it the times that the request names. For an incident, call list_changes. Something always changes, so name a cause only if the records connect it with the symptom.';
+  'Some sources have logs, rows and commits. The numbered records are samples. To count, rank or compare those, use query, and not ask_each or query_table. Follow identifiers with search_records, and give it the times that the request names. For an incident, call list_changes. Something always changes, so name a cause only if the records connect it with the symptom.';
 const largeWindowTokens = 100_000;
 /** For capable LLMs. With these, the tools and rules also reach the 1,024 tokens from which providers cache a prefix. */
 const furtherRules = [
