@@ -21,6 +21,8 @@ export interface FolderFlags {
   readonly exclude?: readonly string[];
   readonly include?: string;
   readonly unmask?: string;
+  readonly zone?: string;
+  readonly timeFormat?: readonly string[];
   readonly keepLog?: string;
   readonly summary?: SummaryKind;
   readonly convert?: readonly string[];
@@ -66,11 +68,20 @@ export function addFolderFlags(command: Command): Command {
     )
     .option(
       '--include <kinds>',
-      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), queries (SQL over a whole database, history or command), or none. A new share includes what it has, except deleted',
+      'also share these, separated by commas: logs (compressed and large ones), journal (systemd), links (to logs elsewhere), databases (SQLite), history (git), repositories (the history of subfolders), deleted (files in that history), queries (SQL over a whole database, history or command), or none. A new share includes what it has, except links and deleted',
     )
     .option(
       '--unmask <fields>',
       'do not mask these fields, whose names only suggest credentials. Give names or table.column, separated by commas, or none',
+    )
+    .option(
+      '--zone <name>',
+      "the time zone of logs that name none, such as UTC or Europe/Berlin (default: this machine's)",
+    )
+    .option(
+      '--time-format <format>',
+      'a further format of times in logs, such as "%d.%m.%y %Hh%M". Repeat the flag for more',
+      (value: string, before: readonly string[] = []) => [...before, value],
     )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
@@ -107,6 +118,7 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
       (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
     include: flags.include === undefined ? undefined : readInclusions(flags.include),
     unmask: readUnmasked(flags.unmask),
+    ...(await readTimeFlags(flags)),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
@@ -124,12 +136,22 @@ function readUnmasked(given: string | undefined): string[] | undefined {
   return fields;
 }
 
+async function readTimeFlags({ zone, timeFormat }: FolderFlags) {
+  const { compileTimeFormat, timeFormatAdvice } = await import('../apps/sources/kinds/log/time-formats.ts');
+  const { isTimeZone } = await import('../apps/sources/kinds/log/time-zones.ts');
+  if (zone !== undefined && !isTimeZone(zone))
+    throw new AmpError('AMP-1502', `--zone takes a name such as UTC or Europe/Berlin, not "${zone}".`);
+  if (timeFormat?.every(compileTimeFormat) === false) throw new AmpError('AMP-1502', `${timeFormatAdvice}.`);
+  return { zone, timeFormats: timeFormat && [...timeFormat] };
+}
+
 function readInclusions(given: string): Inclusion[] {
   const names = given === 'none' ? [] : given.split(',').map((name) => name.trim());
   const unknown = names.find((name) => !inclusions.includes(name as Inclusion));
   if (unknown !== undefined)
     throw new AmpError('AMP-1502', `--include takes ${inclusions.join(', ')} or none, not "${unknown}".`);
-  return inclusions.filter((one) => names.includes(one) || (one === 'history' && names.includes('deleted')));
+  const needsHistory = names.includes('deleted') && !names.includes('repositories');
+  return inclusions.filter((one) => names.includes(one) || (one === 'history' && needsHistory));
 }
 
 /** Warns of each pattern that matches nothing, because a typo would leave its files shared. */

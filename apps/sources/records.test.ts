@@ -81,6 +81,11 @@ test.each([
   '10.0.0.1 - - [09/Mar/2026:03:00:05 -0500] "GET / HTTP/1.1" 200',
   `{"due":"2020-01-01T00:00:00Z","time":${at(5)}}`,
   'Mar  9 08:00:05 UTC host sshd[1]: ready',
+  '2026-03-09 04:00:05 EDT [311] ERROR',
+  '2026-03-09 16:00:05 GMT+08:00 ready',
+  '09/03/26 08:00:05Z ready',
+  'Start-Date: 2026-03-09  08:00:05Z',
+  'Mar 09, 2026 8:00:05 AM UTC shop.Main run',
   '3/9/2026 8:00:05 AM +00:00 ready',
 ])('the time of %s is read', (line) => {
   expect(chooseTimeFormat([line], at(9))?.read(line)).toBe(at(5));
@@ -182,13 +187,36 @@ describe('changes', () => {
     ]);
   });
 
-  test('of a state are its edited lines, and not its ages', () => {
-    const snapshots = [
-      { at: at(0), text: 'cart-7d9f Running 4m12s\nPort: 8080' },
-      { at: at(9), text: 'cart-11ab Running 9m\nPort: 8081' },
+  const compare = (...texts: string[]) =>
+    compareSnapshots(
+      'kubectl',
+      texts.map((text, second) => ({ at: at(second), text })),
+      { since: at(texts.length - 1) },
+    ).records;
+
+  test('of a state are its edited lines, and its ages are only drift', () => {
+    const past = ['7d9f Running 4m12s', '7d9f Running 6m', '7d9f Running 8m'].map(
+      (pod) => `cart-${pod}\nPort: 8080`,
+    );
+    expect(compare(...past, 'cart-7d9f Running 9m\nPort: 8081')).toMatchObject([
+      { text: 'Port: 8081\nwas: Port: 8080' },
+      { change: expect.stringMatching(/^Drift/) },
+    ]);
+  });
+
+  test('of a state include any changed value, also in a line with an age', () => {
+    const pairs = [
+      ['Image: shop:1.4.2', 'Image: shop:1.5.0'],
+      ['Database: 10.2.0.11', 'Database: 10.2.0.99'],
+      ['cpu: 500m', 'cpu: 50m'],
+      ['Timeout: 30s', 'Timeout: 1s'],
     ];
-    expect(compareSnapshots('kubectl', snapshots, { since: at(5) }).records.map(({ text }) => text)).toEqual([
-      'Port: 8081\nwas: Port: 8080',
+    const states = [0, 1].map((side) => pairs.map((pair) => pair[side]).join('\n'));
+    expect(compare(...states).map(({ text }) => text)).toEqual(
+      pairs.map(([old, now]) => `${now}\nwas: ${old}`),
+    );
+    expect(compare('web v1.4 1m', 'web v1.4 6m', 'web v1.4 11m', 'web v1.5 16m')).toMatchObject([
+      { change: 'Changed line', score: 10 },
     ]);
   });
 });

@@ -6,6 +6,7 @@
 import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
 import type { MaskInit } from '../host/release/credentials.ts';
 import type { OpenText } from './kinds/log/open-text.ts';
+import type { TimeSettings } from './kinds/log/timestamps.ts';
 import type { Scan } from './scan/scan.ts';
 
 /** One thing to read, such as a file. It is plain data, because it is sent to the thread or process that reads it. */
@@ -16,6 +17,8 @@ export interface SourceInput {
   /** Set for a file. Its lines are then cached, and followed by their position. */
   readonly path?: string;
   readonly modifiedAtMs?: number;
+  /** What its owner has stated about its times. */
+  readonly times?: TimeSettings | undefined;
 }
 
 export interface FileInput<Kind extends string = string> extends SourceInput {

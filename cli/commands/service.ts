@@ -98,6 +98,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add legal.yaml --with legal --daily 50
   ampmesh add /var/log/nginx
   ampmesh add app.log                     one log with its rotations, or any other file
+  ampmesh add postgres://reader@db/shop --tables orders
   ampmesh add --source "kubectl get pods -o wide"
   ampmesh add agents.ts
   ampmesh add ollama
@@ -118,6 +119,10 @@ export function addServiceCommands(program: Command): void {
   addPart.option(
     '--daily <count>',
     'how many requests each person may make to the part in a UTC day (see docs/access.md)',
+  );
+  addPart.option(
+    '--tables <names>',
+    'the tables and views of a PostgreSQL database to share, separated by commas, or all',
   );
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
   addPart.option(

@@ -14,6 +14,7 @@ import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
+import type { FolderSettings } from '../../server/service/parts/folder-part.ts';
 import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
 import { type PartEntry, readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { planFolder } from '../access/planned-changes.ts';
@@ -35,6 +36,7 @@ export interface AddFlags extends FolderFlags {
   readonly daily?: string;
   readonly mcp?: string;
   readonly source?: string;
+  readonly tables?: string;
   readonly force?: boolean;
   readonly json?: boolean;
 }
@@ -47,6 +49,11 @@ const announcedMs = 2_000;
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
+  if (target !== undefined && /^postgres(?:ql)?:\/\//.test(target)) {
+    const { addPostgres } = await import('./add-postgres.ts');
+    return report(await addPostgres(target, flags), flags);
+  }
+  if (flags.tables !== undefined) throw new AmpError('AMP-1502', '--tables is for a PostgreSQL database.');
   if (flags.source !== undefined) {
     if (target !== undefined)
       throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
@@ -96,7 +103,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (added.unmatchedExclusions !== undefined)
     note(`Warning: these exclusions match no file in the new place: ${added.unmatchedExclusions.join(', ')}`);
   const patterns = exclusionsOf(parts[added.name]);
-  if (added.state === 'running') noteWithheld(added.name, String(parts[added.name]!.folder), patterns);
+  if (added.state === 'running') await noteLeftOut(added.name, parts[added.name] as FolderSettings);
   if (flags.json === true) return;
   if (patterns.length > 0)
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
@@ -108,9 +115,17 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
 
 const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);
 
-function noteWithheld(name: string, folder: string, exclude: readonly string[]): void {
-  const { withheld } = listFolder(folder, undefined, { exclude, agentFolder: folderOfAgent(`${name}-0`) });
-  for (const line of describeWithheld(withheld)) note(`${name} ${line}`);
+async function noteLeftOut(name: string, settings: FolderSettings): Promise<void> {
+  const listing = listFolder(settings.folder, undefined, {
+    ...settings,
+    agentFolder: folderOfAgent(`${name}-0`),
+  });
+  for (const line of describeWithheld(listing.withheld)) note(`${name} ${line}`);
+
+  const { createClassifier } = await import('../../apps/sources/folder/classify-file.ts');
+  const { findUnread } = await import('../../apps/sources/folder/folder-inputs.ts');
+  const listGaps = findUnread(listing, createClassifier(settings)(listing.files), settings.include ?? []);
+  for (const { text } of listGaps(undefined)) note(`Not read: ${text}`);
 }
 
 /** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */

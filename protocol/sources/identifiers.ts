@@ -47,8 +47,9 @@ export function indexOfWhole(text: string, wanted: string): number {
 
     const before = lower.slice(Math.max(0, at - 3), at);
     const after = lower.slice(at + needle.length, at + needle.length + 3);
-    // In a line of JSON, an escape such as `\n` may stand right before the token. People omit a long number's prefix.
-    const isStart = /\\[nrt]$/.test(before) || (/^\d{6,}$/.test(needle) && /\p{L}[-_]+$/u.test(before));
+    // In a line of JSON or a URL, an escape may stand right before the token. People omit a long number's prefix.
+    const isStart =
+      /\\[nrt]$|%[0-7][\da-f]$/.test(before) || (/^\d{6,}$/.test(needle) && /\p{L}[-_]+$/u.test(before));
     const isJoined = (joinedBefore.test(before) && !isStart) || joinedAfter.test(after);
     const isInsidePath = (/\d\/$/.test(before) || /^\/\d/.test(after)) && /^[\d/]+$/.test(needle);
     if (!(isJoined || (isInsidePath && needle.length < 6)) || wholeUuid.test(needle)) return at;
@@ -57,3 +58,20 @@ export function indexOfWhole(text: string, wanted: string): number {
 }
 
 export const hasWhole = (text: string, wanted: string) => indexOfWhole(text, wanted) >= 0;
+
+/** Databases often store a UUID without its hyphens. */
+export const listSpellings = (identifier: string) =>
+  wholeUuid.test(identifier) ? [identifier, identifier.replaceAll('-', '')] : [identifier];
+
+/**
+ * Whether a text has a distinctive identifier in another spelling, or as a part of a longer name, as `invoice_ord-70008.pdf`
+ * has `ord-70008`. Such a record ranks below one with the whole token.
+ */
+export function hasPart(text: string, identifier: string): boolean {
+  if (!/^[\w-]{7,}$/.test(identifier) || identifier.replaceAll(/\D/g, '').length < 5) return false;
+  const lower = text.toLowerCase();
+  return listSpellings(identifier.toLowerCase()).some(
+    (one) =>
+      lower.includes(one) && new RegExp(String.raw`(?<![a-z\d]|\d\.)${one}(?![a-z\d]|\.\d)`).test(lower),
+  );
+}

@@ -28,7 +28,14 @@ export {
   type Severity,
   toCoverage,
 } from './coverage.ts';
-export { findIdentifiers, hasWhole, indexOfWhole, isIdentifier } from './identifiers.ts';
+export {
+  findIdentifiers,
+  hasPart,
+  hasWhole,
+  indexOfWhole,
+  isIdentifier,
+  listSpellings,
+} from './identifiers.ts';
 export {
   type Column,
   codeColumnTypes,

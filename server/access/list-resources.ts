@@ -24,7 +24,10 @@ export interface ListedResource extends RunningPart {
 export function isRemovedShare(agentFolder: string): boolean {
   // A source has no index.
   const part = hasService() ? readServiceState().parts[basename(agentFolder).replace(/-0$/, '')] : undefined;
-  return part?.source === undefined && globSync('documents-*.db', { cwd: agentFolder }).length === 0;
+  return (
+    (part?.source ?? part?.postgres) === undefined &&
+    globSync('documents-*.db', { cwd: agentFolder }).length === 0
+  );
 }
 
 export function readQueues(agent: Agent): Promise<QueueStats[]> {

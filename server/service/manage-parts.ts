@@ -182,13 +182,17 @@ export async function addFolder(
       ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
       ...alsoExclude,
     ];
-  // Alone, this consent extends what the folder shares.
-  const addsQueries = options.include?.join() === 'queries';
-  if (addsQueries) entry.include = [...new Set([parts[chosen]?.include ?? [], 'queries'].flat())];
-  if ((known ?? moved) === undefined && (entry.include === undefined || addsQueries)) {
+  // Alone, these consents extend what the folder shares.
+  const further = options.include?.every((one) =>
+    ['queries', 'links', 'journal', 'repositories'].includes(one),
+  )
+    ? options.include
+    : [];
+  if (further.length > 0) entry.include = [...new Set([parts[chosen]?.include ?? [], further].flat())];
+  if ((known ?? moved) === undefined && (entry.include === undefined || further.length > 0)) {
     const { findInclusions } = await import('../../apps/sources/folder/find-inclusions.ts');
     const found = findInclusions(folder, entry.exclude);
-    if (found.length > 0) entry.include = found;
+    if (found.length > 0) entry.include = [...new Set([...found, ...further])];
   }
   if (moved === undefined) return addPart(chosen, entry);
   return {

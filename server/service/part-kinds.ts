@@ -10,6 +10,7 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   models: async () => (await import('./parts/models-part.ts')).modelsPart,
   mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
   source: async () => (await import('./parts/source-part.ts')).sourcePart,
+  postgres: async () => (await import('./parts/postgres-part.ts')).postgresPart,
   deployer: async () => (await import('./parts/deployer-part.ts')).deployerPart,
 };
 

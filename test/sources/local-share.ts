@@ -29,7 +29,7 @@ export function openLocalShare(
   include: readonly Inclusion[],
   more: Partial<Parameters<typeof openFolderRecords>[0]> = {},
 ) {
-  const init = { folder, onProblem: () => undefined, ...more };
+  const init = { folder, include, onProblem: () => undefined, ...more };
   const records = openFolderRecords(init, [...include, 'queries'], {
     cursorKey: Buffer.alloc(32),
     cacheFolder: join(makeFolder(), 'cache'),

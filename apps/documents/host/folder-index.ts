@@ -43,6 +43,7 @@ export interface InPlaceFiles {
 
 export interface FolderIndexInit {
   readonly folder: string;
+  readonly include?: readonly string[] | undefined;
   readonly isFile?: boolean | undefined;
   readonly index: PassageIndex;
   /** Where release 0.3.0 kept the index. If that file exists, it is imported and deleted. */
@@ -265,8 +266,8 @@ export class FolderIndex {
 
   /** Lists what the share may serve, and reports the rest. */
   #list(): Listing {
-    const { folder, exclude, agentFolder, isFile } = this.#init;
-    const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile });
+    const { folder, exclude, agentFolder, isFile, include } = this.#init;
+    const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile, include });
     for (const line of describeWithheld(listing.withheld)) this.#report(line);
     return listing;
   }

@@ -4,9 +4,9 @@ import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from '
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
-import { openExit, type SendingShare, toRealPath } from '../../host/release/exit.ts';
+import { listEnclosing, openExit, type SendingShare, toRealPath } from '../../host/release/exit.ts';
 import { isNodeFolder } from '../../host/release/own-files.ts';
-import { toCurrentLog } from '../../host/release/rotations.ts';
+import { hasLogName, toCurrentLog } from '../../host/release/rotations.ts';
 import type { Withheld } from '../../host/release/withheld.ts';
 import type { UnreadFile } from '../client/index.ts';
 
@@ -34,6 +34,8 @@ export interface Listing {
 export interface ShareRules extends SendingShare {
   /** The share is one file, even while that is missing or has been replaced by a folder or a link. */
   readonly isFile?: boolean | undefined;
+  /** With `logs`, `app.log.old` is listed. With `links`, so is a log that a link out of the folder leads to. */
+  readonly include?: readonly string[] | undefined;
   /** Gets the real path of each subfolder. */
   readonly isSkipped?: (path: string) => boolean;
   /** Patterns as in `.gitignore`. They win over the defaults, so `!node_modules` shares that folder. */
@@ -87,7 +89,7 @@ export interface IgnoreFile {
  * @throws Error if the share's record of its exclusions cannot be read or written
  */
 export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, rules?: ShareRules): Listing {
-  const { isSkipped, exclude = [] } = rules ?? {};
+  const { isSkipped, exclude = [], include = [] } = rules ?? {};
   const isFile = rules?.isFile ?? (existsSync(given) && lstatSync(given).isFile());
   const root = toRealPath(isFile ? dirname(given) : given);
   const only = isFile ? join(root, basename(given)) : undefined;
@@ -104,6 +106,8 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     rules: ignore({ allowRelativePaths: true }).add(patterns),
   }));
 
+  const isOldLog = (name: string) => include.includes('logs') && hasLogName(name);
+
   function visit(folder: string, inherited: readonly IgnoreFile[]): void {
     const entries = readdirSync(folder, { withFileTypes: true });
     const names = new Set(entries.map(({ name }) => name));
@@ -115,7 +119,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
       if (
         exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
-        (!entry.isDirectory() && isEditorFile(entry.name, names)) ||
+        (!entry.isDirectory() && isEditorFile(entry.name, names) && !isOldLog(entry.name)) ||
         isIgnored(path, entry.isDirectory(), [...ignores, own!])
       )
         continue;
@@ -135,9 +139,8 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     if (!isNodeFolder(root)) for (const path of paths) attempt(path, () => add(path, []));
   }
 
-  function add(path: string, ignores: readonly IgnoreFile[]): void {
+  function add(path: string, ignores: readonly IgnoreFile[], file = relativeName(root, path)): void {
     const info = lstatSync(path);
-    const file = relativeName(root, path);
     if (info.isDirectory() && isSkipped?.(path)) return;
 
     const verdict = exit?.check(path, info.isDirectory());
@@ -152,12 +155,20 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         stamp: `${info.size} ${info.ctimeMs}`,
       });
     else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is not a regular file' });
-    else {
-      // The target of a link inside the folder is listed under its own name.
-      const target = relative(root, realpathSync(path));
-      if (target.split(sep)[0] === '..' || isAbsolute(target))
-        listing.unread.push({ file, reason: 'is a link that leads out of the folder' });
-    }
+    else addLink(file, realpathSync(path));
+  }
+
+  function addLink(file: string, target: string): void {
+    // The target of a link inside the folder is listed under its own name.
+    const steps = relative(root, target);
+    if (steps.split(sep)[0] !== '..' && !isAbsolute(steps)) return;
+
+    // Whoever can write to the folder can make links, so they lead only to logs.
+    const isLog =
+      include.includes('links') && hasLogName(file) && hasLogName(target) && lstatSync(target).isFile();
+    if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true)))
+      add(target, [], file);
+    else listing.unread.push({ file, reason: 'is a link that leads out of the folder' });
   }
 
   function attempt(path: string, list: () => void): void {

@@ -9,6 +9,7 @@ const systemLogName = /\.(?:out|err|info|warn)$|^log\.[a-z]+d$|^(?:messages|secu
 export const withoutRotation = (file: string) =>
   file
     .replace(packedName, '')
+    .replace(/@[\da-f-]+(?=\.journal$)/, '')
     .replace(/(?<=[._-]log)\.old$/i, '')
     .replace(/(?:[-_.]\d{4}-?\d\d-?\d\d[-_.\dT]*?|\.\d+)(?=(?:\.[a-z]+)?$)/i, '');
 

@@ -1,12 +1,13 @@
 /** Decides which files of a folder are read in place, and which of them need their owner's consent. */
 
-import { basename } from 'node:path';
+import { basename, extname } from 'node:path';
 import { fileBytesMax } from '../../documents/client/attachment-reader.ts';
+import { isPlainText } from '../../documents/host/extract/is-plain-text.ts';
 import { isTranscript } from '../../documents/host/extract/read-transcript.ts';
-import { hasLogName, withoutRotation } from '../../host/release/rotations.ts';
-import { openText } from '../kinds/log/open-text.ts';
-import { sampleLines } from '../kinds/log/read-log.ts';
-import { chooseTimeFormat } from '../kinds/log/timestamps.ts';
+import { hasLogName, packedName, withoutRotation } from '../../host/release/rotations.ts';
+import { type OpenText, openText } from '../kinds/log/open-text.ts';
+import { chooseLogFormat, timedShareMin } from '../kinds/log/read-log.ts';
+import type { TimeSettings } from '../kinds/log/timestamps.ts';
 import { readTableLayout } from '../kinds/table/read-table.ts';
 import type { RecordFile } from '../scan/scan.ts';
 import type { Inclusion } from './inclusions.ts';
@@ -19,34 +20,53 @@ export interface ClassifiedFile extends RecordFile {
   readonly needs: Inclusion | undefined;
 }
 
-type Listed = Pick<ClassifiedFile, 'file' | 'path' | 'bytes' | 'modifiedAtMs'>;
+type Listed = Pick<ClassifiedFile, 'file' | 'path' | 'bytes' | 'modifiedAtMs' | 'times'>;
+
+export interface ClassifierInit {
+  readonly converters?: object | undefined;
+  readonly zone?: string | undefined;
+  readonly timeFormats?: TimeSettings['formats'];
+}
 
 /** `untimed` has the name of a log and no times, so it may be prose. */
 type Kind = RecordFile['kind'] | 'untimed';
 
-const logName = /[._-]log$|^syslog$/i;
-/** Such a file is a log if its lines have times. */
+/** Slurm and PBS name a job's output after its number. */
+const jobName = /\d{5}(?:_\d+)?\.(?:out|err)$|\.[oe]\d{5,}$/;
+/** Prose, code, settings and media are not opened. */
+const otherName =
+  /\.(?:mdx?|markdown|rst|org|adoc|tex|rtf|ipynb|[cm]?[jt]sx?|map|s?css|pyc?|go|rs|rb|php|java|class|kt|cs|[cho]|[ch]pp|sh|sql|ya?ml|toml|xml|svg|webp|heic|tiff?|mp[34]|mov|tar|tgz|msg)$/i;
+/** PostgreSQL's csvlog has no header. */
+const csvLogStart = /^\d{4}-\d\d-\d\d [\d:.]{12} [\w+-]+,/;
+/** Other names need several lines with times. */
 const possibleLogName = /^[^.]*$|\.(out|err|jsonl|ndjson|txt)$/i;
+export const sidecar = /-(wal|shm|journal)$/;
 const databaseName = /^[^.]*$|\.(db3?|sqlite3?|s3db)$/i;
-const timedShareMin = 0.5;
 /** A chat or an export of this size is cheap to index again at each change. */
 const indexedBytesMax = { text: 4 * 2 ** 20, other: 256 * 1024 } as const;
 /** The kind of a larger file does not change while it grows. */
 const settledBytes = 32 * 1024;
 
 /** The returned function remembers each file's kind until the next listing. */
-export function createClassifier(): (files: readonly Listed[]) => ClassifiedFile[] {
+export function createClassifier({
+  converters = {},
+  zone,
+  timeFormats: formats,
+}: ClassifierInit = {}): (files: readonly Listed[]) => ClassifiedFile[] {
+  const times = { ...(zone && { zone }), ...(formats && { formats }) };
   let known = new Map<string, Kind | undefined>();
 
   return (files) => {
     const earlier = known;
     known = new Map();
     return files.flatMap(({ file, path, bytes, modifiedAtMs }) => {
-      const listed = { file, path, bytes, modifiedAtMs };
+      const listed = { file, path, bytes, modifiedAtMs, times };
       const isGrowing = bytes >= settledBytes && !/\.[ct]sv$/i.test(file);
       const key = `${isGrowing ? '' : `${bytes} ${modifiedAtMs}`} ${path}`;
       // Opening a database again would drop the lock of a scan that is reading it.
-      const kind = earlier.get(path) ?? (earlier.has(key) ? earlier.get(key) : readKind(listed));
+      const kind = earlier.get(path) ?? (earlier.has(key) ? earlier.get(key) : readKind(listed, converters));
+      // A change of permissions may make it readable.
+      if (kind === 'unreadable') return [];
       known.set(kind === 'database' ? path : key, kind);
       if (kind === undefined) return [];
       return { ...listed, kind: kind === 'untimed' ? 'log' : kind, ...judge(listed, kind) };
@@ -54,34 +74,50 @@ export function createClassifier(): (files: readonly Listed[]) => ClassifiedFile
   };
 }
 
-function readKind({ file, path, modifiedAtMs }: Listed): Kind | undefined {
-  const name = withoutRotation(basename(file));
-  const isTable = /\.[ct]sv$/i.test(name);
-  if (!isTable && ![logName, possibleLogName, databaseName].some((one) => one.test(name))) return undefined;
+function readKind(listed: Listed, converters: object): Kind | 'unreadable' | undefined {
+  const name = withoutRotation(basename(listed.file));
+  const isUsual =
+    hasLogName(name) || [/\.[ct]sv$/i, possibleLogName, databaseName].some((one) => one.test(name));
+  const isConverted = Object.hasOwn(converters, extname(listed.file).slice(1).toLowerCase());
+  // Closing a database's journal would drop this process's locks on it.
+  const isOther = otherName.test(name) || sidecar.test(name) || !isPlainText(name);
+  if (!isUsual && (isConverted || isOther)) return undefined;
 
+  let text: OpenText | undefined;
   try {
-    const { head, canSeek, close } = openText(path);
-    close();
-    if (head.startsWith('SQLite format 3\0')) return canSeek ? 'database' : undefined;
-    if (isTable) return readTableLayout(head, modifiedAtMs) && 'table';
-    // Rotation by truncation can leave zeros at the start of a log.
-    if (head.replace(/^\0+/, '').includes('\0')) return undefined;
-    // Its lines have times, but they also have the output of tools.
-    if (isTranscript(head)) return undefined;
-    const format = chooseTimeFormat(sampleLines(head), modifiedAtMs);
-    if (logName.test(name)) return format === undefined && /[^\s\0]/.test(head) ? 'untimed' : 'log';
-    return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
+    text = openText(listed.path);
+    if (isUsual || jobName.test(name) || name.endsWith('.journal')) return judgeContent(name, text, listed);
+    const isText = isPlainText(name, Buffer.from(text.head)) && text.head.trim().includes('\n');
+    return isText ? judgeContent(name, text, listed) : undefined;
   } catch {
-    // It stays a document, and the index reports why that cannot be read.
-    return undefined;
+    // It stays a document. The index and `findUnread` report why it cannot be read.
+    return 'unreadable';
+  } finally {
+    text?.close();
   }
+}
+
+function judgeContent(name: string, text: OpenText, listed: Listed): Kind | undefined {
+  const { head } = text;
+  if (head.startsWith('SQLite format 3\0')) return text.canSeek ? 'database' : undefined;
+  if (/\.[ct]sv$/i.test(name) && !csvLogStart.test(head)) return readTableLayout(head, listed) && 'table';
+  // A transcript's lines have times, but they also have the output of tools.
+  if (head.replace(/^\0+/, '').includes('\0') || isTranscript(head)) return undefined;
+  if (name.endsWith('.journal')) return text.isPacked ? 'log' : undefined;
+
+  const format = chooseLogFormat(text, listed);
+  if (hasLogName(name) || jobName.test(name))
+    return format === undefined && /[^\s\0]/.test(head) ? 'untimed' : 'log';
+  return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
 }
 
 function judge({ file, bytes }: Listed, kind: Kind): Pick<ClassifiedFile, 'isIndexed' | 'needs'> {
   if (kind === 'database') return { isIndexed: false, needs: 'databases' };
-  if (bytes > fileBytesMax || /\.gz$/i.test(file)) return { isIndexed: false, needs: 'logs' };
+  if (withoutRotation(file).endsWith('.journal')) return { isIndexed: false, needs: 'journal' };
+  if (bytes > fileBytesMax || packedName.test(file)) return { isIndexed: false, needs: 'logs' };
   if (kind === 'untimed') return { isIndexed: bytes <= indexedBytesMax.text, needs: undefined };
-  const isSmall = bytes <= indexedBytesMax[/\.txt$/i.test(file) ? 'text' : 'other'];
+  const mayBeDocument = /\.txt$/i.test(file) || !possibleLogName.test(withoutRotation(basename(file)));
+  const isSmall = bytes <= indexedBytesMax[mayBeDocument ? 'text' : 'other'];
   const isIndexed = kind === 'table' || (isSmall && !hasLogName(file));
   return { isIndexed, needs: undefined };
 }

@@ -13,7 +13,7 @@ const listedFilesMax = 50_000;
 export function findInclusions(folder: string, exclude: readonly string[] | undefined): Inclusion[] {
   const listing = listFolder(folder, listedFilesMax, { exclude });
   const files = createClassifier()(listing.files);
-  const found = new Set(files.map(({ kind, needs }) => (kind === 'log' ? 'logs' : needs)));
+  const found = new Set(files.map(({ kind, needs }) => needs ?? (kind === 'log' ? 'logs' : undefined)));
   if (existsSync(join(folder, '.git'))) found.add('history');
   if (listRepositories(listing).length > 0) found.add('repositories');
   if (found.has('databases') || found.has('repositories') || found.has('history')) found.add('queries');

@@ -16,8 +16,9 @@ import {
 import { hasLogName } from '../../host/release/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
+import { openText } from '../kinds/log/open-text.ts';
 import type { Listing } from '../serve/open-exit.ts';
-import type { ClassifiedFile } from './classify-file.ts';
+import { type ClassifiedFile, sidecar } from './classify-file.ts';
 import type { Inclusion } from './inclusions.ts';
 
 export interface FolderInputsInit extends ShareRules {
@@ -27,10 +28,13 @@ export interface FolderInputsInit extends ShareRules {
   readonly classify: (files: readonly ListedFile[]) => ClassifiedFile[];
 }
 
-export const sidecar = /-(wal|shm|journal)$/;
 /** File systems round their times, so a later change could leave a folder with the same one. */
 const clockStepMs = 50;
 const filesNamedMax = 3;
+const remedies: Readonly<Record<string, string>> = {
+  'cannot be read (EACCES)': " Its owner can add the service's user to that file's group, or use --exclude.",
+  'is a link that leads out of the folder': ' For a log, its owner can use --include links.',
+};
 
 const stat = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 
@@ -72,7 +76,7 @@ const isLog = (input: Input) => input.kind === 'log';
 function takeSnapshot(init: FolderInputsInit) {
   const { folder, exclude, agentFolder, isFile, include, converters = {} } = init;
   const startMs = Date.now();
-  const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile });
+  const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile, include });
   const readTimes = () => listing.folders.map((path) => stat(path)?.mtimeMs ?? 0);
   const times = readTimes();
   const isSettled = times.every((ms) => ms < startMs - clockStepMs);
@@ -106,6 +110,9 @@ export function findUnread(
 ) {
   const paths = new Set(found.map(({ path }) => path));
   const unknown = listing.files.filter(({ path }) => !paths.has(path)).flatMap(judgeUnknown);
+  if (!include.includes('journal'))
+    for (const { file } of found.filter(({ needs }) => needs === 'journal'))
+      unknown.push({ file, reason: 'is not shared. Its owner can use --include journal' });
   const withheld = include.includes('logs') ? [] : found.filter(({ needs }) => needs === 'logs');
 
   return (path: string | undefined): Gap[] => {
@@ -119,7 +126,7 @@ export function findUnread(
         `${listNames(
           own.map(({ file }) => file),
           filesNamedMax,
-        )} ${reason}.`,
+        )} ${reason}.${remedies[reason] ?? ''}`,
     );
 
     const count = withheld.filter(isChosen).length;
@@ -132,11 +139,12 @@ export function findUnread(
 }
 
 function judgeUnknown({ file, path }: ListedFile): UnreadFile[] {
+  const isLogName = hasLogName(file) || file.endsWith('.journal');
   try {
     accessSync(path, constants.R_OK);
+    if (isLogName) openText(path).close();
   } catch (error) {
-    return [{ file, reason: `cannot be read (${Object(error).code})` }];
+    return [{ file, reason: `cannot be read (${Object(error).code ?? Object(error).message})` }];
   }
-  const isLogName = hasLogName(file.replace(/\.(?:xz|zst|bz2|lz4)$/i, '')) || file.endsWith('.journal');
   return isLogName ? [{ file, reason: 'is in a format that cannot be read as a log' }] : [];
 }

@@ -24,9 +24,9 @@ import { hasLogName } from '../../host/release/rotations.ts';
 import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
-import { type ClassifiedFile, createClassifier } from './classify-file.ts';
+import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
 import { openFolderHistories } from './folder-histories.ts';
-import { type FolderInputsInit, findUnread, openFolderInputs, sidecar } from './folder-inputs.ts';
+import { type FolderInputsInit, findUnread, openFolderInputs } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
 
 const passageChars = { usual: 1_000, max: 7_900 } as const;
@@ -35,13 +35,14 @@ export type FolderRecords = ReturnType<typeof openFolderRecords>;
 
 export function openFolderRecords(
   init: Omit<FolderHistoryInit, 'wantsDeleted'> &
+    ClassifierInit &
     Pick<FolderInputsInit, 'converters' | 'isFile'> & { readonly onMasked?: () => void },
   include: readonly Inclusion[],
   exitInit: ExitInit = { cursorKey: randomBytes(32) },
 ) {
   const { unmask } = init;
   const masked = watchMasked(init.onProblem, init.onMasked);
-  const classify = createClassifier();
+  const classify = createClassifier(init);
   const current = openFolderInputs({ ...init, include, classify });
   const exit = openExit(
     {
@@ -201,7 +202,9 @@ export function openFolderRecords(
       const counts = [...Map.groupBy(files, ({ kind }) => kind)].map(([kind, own]) =>
         countOf(own.length, kind === 'table' ? 'timed table' : kind),
       );
-      return [...counts, ...histories.describe()];
+      const unread =
+        files.length === 0 ? [] : listGaps(undefined).map(({ text }) => `not read: ${text.slice(0, -1)}`);
+      return [...counts, ...histories.describe(), ...unread];
     },
   };
 }

@@ -60,6 +60,10 @@ export interface Knowledge {
   readonly include?: readonly Inclusion[] | undefined;
   /** Fields that are not masked, although their names suggest credentials: `name` or `table.column`. */
   readonly unmask?: readonly string[] | undefined;
+  /** The zone of times that name none. @default the machine's */
+  readonly zone?: string | undefined;
+  /** Further formats of times, in the notation of strftime. */
+  readonly timeFormats?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
@@ -188,6 +192,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const early = setTimeout(() => folderIndex.hasRead || onChange(), earlyAnnouncementMs);
   const folderIndex = new FolderIndex({
     folder: knowledge.folder,
+    include: knowledge.include,
     isFile: knowledge.isFile,
     converters: knowledge.converters,
     exclude: knowledge.exclude,

@@ -15,6 +15,7 @@ import type { FolderIndex } from '../../documents/host/folder-index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
 import { checkContent } from '../../host/release/release-files.ts';
 import { readNamedPaths } from '../../host/release/withheld.ts';
+import { openText } from '../kinds/log/open-text.ts';
 import { queryFile } from '../sql/query-file.ts';
 import type { FolderRecords } from './folder-records.ts';
 
@@ -64,7 +65,9 @@ export function shareFiles(
   /** The index has not seen a log or a fresh edit, so each version that leaves whole is scanned. */
   async function checkLog({ file, version: stamp }: FileChunk): Promise<void> {
     if (checkedLog === `${stamp} ${file}`) return;
-    if (/\.gz$/i.test(file)) throw new Error('a compressed log can only be searched and read');
+    const { isPacked, close } = openText(join(folder, file));
+    close();
+    if (isPacked) throw new Error('a compressed log can only be searched and read');
     if ((await checkContent(join(folder, file), { unmask })) !== undefined) throw new Error(onlyPassages);
     checkedLog = `${stamp} ${file}`;
   }

@@ -1,8 +1,10 @@
 /** One row for each kind of source. `source.ts` has their interface, and `test/sources/contract.system.test.ts` their tests. */
+
 import type { SourceKind } from '../source.ts';
 import { entriesKind, outputKind } from './command/index.ts';
 import { gitKind } from './git/index.ts';
 import { logKind } from './log/index.ts';
+import { postgresKind } from './postgres/index.ts';
 import { rowsKind } from './rows/index.ts';
 import { sqliteKind } from './sqlite/index.ts';
 import { tableKind } from './table/index.ts';
@@ -13,6 +15,7 @@ const kinds = {
   text: textKind,
   table: tableKind,
   database: sqliteKind,
+  postgres: postgresKind,
   git: gitKind,
   output: outputKind,
   entries: entriesKind,

@@ -1,8 +1,11 @@
 /** Reads a listed file. It may have been replaced by a link or a pipe since the listing. */
 import { closeSync, constants, lstatSync, openSync, readSync } from 'node:fs';
 
+export const openListed = (path: string) =>
+  openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+
 export function readStart(path: string, bytes: number): Buffer {
-  const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const fd = openListed(path);
   try {
     const buffer = Buffer.allocUnsafe(bytes);
     let filled = 0;

@@ -1,8 +1,10 @@
 /** Reads what was written to one log since a follower's positions, through any rotation. */
+
 import { lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { Gap, SourceRecord } from '../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
+import { packedName } from '../../host/release/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
 import type { Position } from './follow-cursor.ts';
@@ -29,7 +31,6 @@ const headChars = 1_024;
 const tailBytes = 256;
 /** A rotated file that was written this recently may be a copy in progress. */
 const settleMs = 5_000;
-const packedName = /\.(?:gz|xz|zst|bz2)$/i;
 const newline = 10;
 
 const toHead = (text: string, length = Math.min(headChars, text.lastIndexOf('\n') + 1)) =>

@@ -1,10 +1,12 @@
 /** The decoded and masked lines of any input, in blocks. Queries, following and citations all read lines through this. */
+
 import { type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
+import { cutBetweenMessages, isContainerLog } from '../kinds/log/container-lines.ts';
 import { decodeLines, type OpenText } from '../kinds/log/open-text.ts';
-import { sampleLines } from '../kinds/log/read-log.ts';
-import { chooseTimeFormat, type TimeFormat } from '../kinds/log/timestamps.ts';
+import { chooseLogFormat } from '../kinds/log/read-log.ts';
+import type { TimeFormat } from '../kinds/log/timestamps.ts';
 
 /** Also the longest line. An append changes only the last block. */
 export const blockBytes = 4 * 2 ** 20;
@@ -40,15 +42,18 @@ export async function withLines<Result>(
   if (text === undefined) return undefined;
 
   try {
-    const sample = lines!.kind === 'text' ? [] : sampleLines(text.head);
-    const format = chooseTimeFormat(sample, input.modifiedAtMs ?? Date.now());
+    const format = lines!.kind === 'text' ? undefined : chooseLogFormat(text, input);
     // Lines without times may be a table, whose header says which cells are secret.
     const header = format === undefined ? text.head.slice(0, text.head.indexOf('\n') + 1) : '';
 
-    async function mask({ bytes, before }: Block): Promise<string[]> {
-      const lead =
-        before.length === 0 ? '' : header + decodeLines(before.subarray(before.indexOf(newline) + 1));
-      const whole = lead + decodeLines(bytes);
+    async function mask({ bytes, before, position }: Block): Promise<string[]> {
+      const earlier = before.subarray(format && position === before.length ? 0 : before.indexOf(newline) + 1);
+      const lead = before.length === 0 ? '' : header + decodeLines(earlier);
+      // A follower may have stopped between the pieces of a message.
+      const whole =
+        format && isContainerLog(text.head)
+          ? decodeLines(Buffer.concat([earlier, bytes]))
+          : lead + decodeLines(bytes);
       const masked = await (format ? maskCredentials(whole, init) : maskFile(input.file, whole, init));
       return masked.split('\n').slice(lead.split('\n').length - 1, bytes.at(-1) === newline ? -1 : undefined);
     }
@@ -76,7 +81,7 @@ async function* readBlocks(text: OpenText, start: number): AsyncGenerator<Block>
     // Rotation by truncation can leave zeros at the start of a log.
     let zeros = 0;
     while (zeros < filled && buffer[zeros] === 0) zeros += 1;
-    const cut = isLast ? filled : buffer.lastIndexOf(newline) + 1 || zeros;
+    const cut = isLast ? filled : cutBetweenMessages(buffer, buffer.lastIndexOf(newline) + 1) || zeros;
     if (cut === 0 && !isLast) throw new Error(`it has a line of more than ${blockBytes / 2 ** 20} MiB`);
 
     const bytes = buffer.subarray(zeros, cut);

@@ -1,14 +1,24 @@
 /** Turns the rows of a table or a database into entries. */
 
-import type { SourceRecord } from '../../../protocol/sources/index.ts';
+import {
+  isInWindow,
+  listSpellings,
+  type SourceRecord,
+  type TimeWindow,
+} from '../../../protocol/sources/index.ts';
 import { credentialMask, type MaskInit } from '../../host/release/credentials.ts';
 import { tableOfFile } from '../../host/release/mask-file.ts';
-import { chooseTimeFormat, type TimeFormat } from '../kinds/log/timestamps.ts';
+import { chooseTimeFormat, type TimeFormat, type TimeSettings } from '../kinds/log/timestamps.ts';
 import type { Entry } from './scan.ts';
 
 export interface TimeColumn {
   readonly position: number;
   readonly format: TimeFormat;
+}
+
+interface TimeReader {
+  readonly position: number;
+  readonly format: Pick<TimeFormat, 'read'>;
 }
 
 const timedShareMin = 0.8;
@@ -24,30 +34,64 @@ export function unmaskFor({ file = '', place = '' }: SourceRecord, { unmask = []
   return { unmask: [...unmask, ...own.map((field) => field.slice(prefix.length))] };
 }
 
-/** The first column whose cells have a date and a time of day. */
-export function findTimeColumn(
+/** The column to which a window applies, and after it those that say when a row was edited. */
+export function chooseTimeColumns<Column extends { readonly name: string }>(
+  timed: readonly Column[],
+): Column[] {
+  return timed.filter(({ name }, at) => at === 0 || /creat|updat|modif|changed/i.test(name));
+}
+
+/** The same among the columns whose cells have a date and a time of day. */
+export function findTimeColumns(
   columns: readonly string[],
   sample: readonly (readonly string[])[],
   writtenAtMs: number,
-): TimeColumn | undefined {
-  for (const [position, name] of columns.entries()) {
+  settings?: TimeSettings,
+): TimeColumn[] {
+  const timed = columns.flatMap((name, position) => {
     const cells = sample.map((row) => row[position] ?? '');
     // Account and phone numbers look like Unix times.
     const isNumber = cells.every((cell) => /^[\d.]*$/.test(cell));
-    if (isNumber && !/time|date|epoch|(?:^|_)(?:ts|at)$/i.test(name)) continue;
-    if (cells.some(({ length }) => length > timeCharsMax)) continue;
+    if (isNumber && !/time|date|epoch|created|modified|(?:^|_)(?:ts|at)$/i.test(name) && !name.endsWith('At'))
+      return [];
+    if (cells.some(({ length }) => length > timeCharsMax)) return [];
 
-    const format = chooseTimeFormat(cells, writtenAtMs);
-    if (format !== undefined && format.share >= timedShareMin) return { position, format };
-  }
-  return undefined;
+    const format = chooseTimeFormat(cells, writtenAtMs, settings);
+    return format !== undefined && format.share >= timedShareMin ? { name, position, format } : [];
+  });
+  return chooseTimeColumns(timed);
+}
+
+/** An old row that was edited in the window has the time of that edit. */
+export function readRowTime(
+  cells: readonly string[],
+  times: readonly TimeReader[],
+  window: TimeWindow,
+): number | undefined {
+  const found = times.flatMap(({ position, format }) => format.read(cells[position] ?? '') ?? []);
+  return found.find((at) => isInWindow(at, window)) ?? found[0];
+}
+
+/** A row's text also has the names of its table and columns, which its cells lack. */
+export function toCellNeedles(table: string, needles: readonly string[] | undefined) {
+  if (needles?.some((needle) => table.toLowerCase().includes(needle))) return undefined;
+  return needles?.flatMap(toCellSpellings);
+}
+
+const toCellSpellings = (needle: string) => listSpellings(needle.replace(/^\w+="?|"$/g, ''));
+
+/** An index finds only exact values. */
+export function listKeySpellings(identifier: string): string[] {
+  return [
+    ...new Set(toCellSpellings(identifier).flatMap((one) => [one, one.toLowerCase(), one.toUpperCase()])),
+  ];
 }
 
 /** Each cell stands beside its column's name, so that a row can be read alone. */
 export function describeRow(
   columns: readonly string[],
   cells: readonly string[],
-  time: { readonly position: number; readonly format: Pick<TimeFormat, 'read'> } | undefined,
+  time: TimeReader | undefined,
 ): Pick<Entry, 'text' | 'at' | 'values' | 'labels'> {
   const pairs: string[] = [];
   const labels: string[] = [];

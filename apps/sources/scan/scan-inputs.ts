@@ -97,8 +97,7 @@ async function readInput(input: Input, scan: Scan): Promise<void> {
   if (kind.scan !== undefined) return kind.scan(input, scan);
 
   const text = kind.lines?.open(input);
-  if (text !== undefined)
-    await readLog(input.file, text, input.modifiedAtMs ?? Date.now(), scan).finally(text.close);
+  if (text !== undefined) await readLog(input, text, scan).finally(text.close);
   for (const table of (await kind.listTables?.(input)) ?? []) await readRows(input.file, table, scan);
 }
 

@@ -2,6 +2,7 @@
 
 import type { Severity, SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
+import type { TimeSettings } from '../kinds/log/timestamps.ts';
 
 /** One log record, row or commit. Its credentials are not masked yet. */
 export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'at' | 'isLog'> {
@@ -21,6 +22,8 @@ export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'a
 export interface Collector {
   /** If set, a reader may skip the entries that contain none of these texts, in any case. The list may shrink. */
   needles?: readonly string[] | undefined;
+  /** The needles are whole identifiers, which an index may have. */
+  readonly isLookup?: boolean;
   /** If set, a reader may skip every entry but the one at this place. */
   readonly place?: string | undefined;
   /** How much of a log to read, at most, and how much before the window. */
@@ -52,6 +55,7 @@ export interface RecordFile {
   readonly file: string;
   readonly path: string;
   readonly modifiedAtMs: number;
+  readonly times?: TimeSettings | undefined;
 }
 
 export function toRecord({ text, file, line, place, at, isLog }: Entry): SourceRecord {

@@ -3,6 +3,7 @@
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import {
+  hasPart,
   hasWhole,
   recordsMax,
   type SourceRecord,
@@ -39,7 +40,10 @@ export async function releaseRecords(
     const kept: SourceRecord[] = [];
     for (const record of group) {
       const text = await maskCredentials(record.text, unmaskFor(record, init));
-      const isProbe = record.identifier !== undefined && !hasWhole(text, record.identifier);
+      const isProbe =
+        record.identifier !== undefined &&
+        !hasWhole(text, record.identifier) &&
+        !hasPart(text, record.identifier);
       if (
         isProbe ||
         (matcher !== undefined && matcher.score(toMatchedText({ ...record, text })).share < record.score!)

@@ -14,7 +14,7 @@ const version = 'command';
 
 export function serveShare(
   seat: Omit<AgentSeat, 'onDrain'>,
-  share: Share & { close(): Promise<void> },
+  share: Share & { close?(): Promise<void> },
   given: AudienceRule,
   daily?: number,
 ): () => Promise<void> {
@@ -62,7 +62,7 @@ export function serveShare(
   return async () => {
     stopServing();
     audience.stop();
-    await Promise.all([share.close(), exit.close()]);
+    await Promise.all([share.close?.(), exit.close()]);
     log.close();
   };
 }

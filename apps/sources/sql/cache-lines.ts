@@ -2,9 +2,11 @@
  * Brings the cached lines of a share up to date. A large file has a segment for each block, whose key is a checksum of
  * everything up to its end. So an append costs one block, and no edit or rotation can leave a stale row. Small files share segments.
  */
+
 import { lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
+import { packedName } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readStamp } from '../kinds/read-file.ts';
@@ -45,7 +47,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
   const sized = inputs.map((input) => ({ input, bytes: sizeOf(input) }));
   // A compressed log may be a thousand times its size.
   const isSmall = ({ input, bytes }: (typeof sized)[number]) =>
-    bytes <= smallFileBytes && !/\.(?:gz|xz|zst|bz2)$/i.test(input.file);
+    bytes <= smallFileBytes && !packedName.test(input.file);
   const segments: Segment[] = [];
   const keys: string[] = [];
 

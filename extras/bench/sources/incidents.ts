@@ -1,4 +1,4 @@
-/** `bench incidents`: how often the sources' changes rank the faulty owner first, beside a search for error lines. */
+/** `bench incidents`: how often the sources' changes rank the faulty owner first, beside grep and diff. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,7 +33,11 @@ export async function runIncidentsBench(init: IncidentsInit): Promise<BenchRepor
 
   for (const incident of readIncidents(init)) {
     const answers = await askForChanges(incident);
-    const rankings = { changes: rankChanges(answers), grep: rankByGrep(incident) };
+    const rankings = {
+      changes: rankChanges(answers),
+      grep: rankByGrep(incident),
+      diff: rankByDiff(incident),
+    };
     count('cases');
     count('cases without some logs', incident.lacksLogs);
     count(`${incident.kind}: cases`);
@@ -111,6 +115,25 @@ function rankByGrep({ owners }: Incident) {
   }
   return owners
     .map((owner) => ({ name: owner.name, count: countErrors(owner) }))
+    .filter(({ count }) => count > 0)
+    .sort((a, b) => b.count - a.count);
+}
+
+/** By the number of lines that no earlier state has. Words with digits are blanked, or ages and generated names would decide. */
+function rankByDiff({ owners }: Incident) {
+  function countNew({ snapshots = [] }: OwnerData): number {
+    const states = snapshots.map(({ text }) =>
+      text.split('\n').map((line) =>
+        line
+          .split(/\s+/)
+          .filter((word) => !/\d/.test(word))
+          .join(' '),
+      ),
+    );
+    return new Set(states.pop()).difference(new Set(states.flat())).size;
+  }
+  return owners
+    .map((owner) => ({ name: owner.name, count: countNew(owner) }))
     .filter(({ count }) => count > 0)
     .sort((a, b) => b.count - a.count);
 }

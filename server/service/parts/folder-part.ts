@@ -7,6 +7,8 @@ import { audienceListSchema } from '../../../apps/documents/host/audience-file.t
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { inclusions } from '../../../apps/sources/folder/inclusions.ts';
+import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds/log/time-formats.ts';
+import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
@@ -30,6 +32,8 @@ const schema = z
     exclude: z.array(z.string().min(1)).optional(),
     include: z.array(z.enum(inclusions)).optional(),
     unmask: z.array(z.string().min(1)).optional(),
+    zone: z.string().refine(isTimeZone, 'It must be a zone such as UTC or Europe/Berlin').optional(),
+    timeFormats: z.array(z.string().refine(compileTimeFormat, timeFormatAdvice)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
     summary: z.enum(['words', 'vectors', 'none']).optional(),
     converters: z.record(z.string(), z.string()).optional(),

@@ -58,6 +58,17 @@ function judgeColumn(column: string, table: string, hasLogins: boolean): ValueTe
   return judgeField(column.replace(/_KEY$/, '_key'));
 }
 
+/** In a table of settings, the positions of the values, and of the columns that may name them. */
+export function findSettingColumns(columns: readonly string[], isAllowed = (_: string) => false) {
+  const find = (pattern: RegExp) =>
+    columns.flatMap((one, at) => (pattern.test(normalizeField(one)) ? at : []));
+  const named = find(valueColumn);
+  const isPair = named.length === 0 && columns.length === 2;
+  const values = (isPair ? [1] : named).filter((at) => !isAllowed(columns[at]!));
+  const labels = values.length === 0 ? [] : [...new Set([...find(nameColumn), values[0]! - 1])];
+  return { isPair, values, labels };
+}
+
 /** Returns a function that lists the secret cells of a row. */
 export function createCellJudge(names: TableNames): (row: readonly unknown[]) => SecretCell[] {
   const { table, columns } = names;
@@ -68,12 +79,7 @@ export function createCellJudge(names: TableNames): (row: readonly unknown[]) =>
     return test === undefined || isAllowed(field) ? [] : { position, field, test };
   });
 
-  const find = (pattern: RegExp) =>
-    columns.flatMap((one, at) => (pattern.test(normalizeField(one)) ? at : []));
-  const named = find(valueColumn);
-  const isPair = named.length === 0 && columns.length === 2;
-  const values = (isPair ? [1] : named).filter((at) => !isAllowed(columns[at]!));
-  const labels = values.length === 0 ? [] : [...new Set([...find(nameColumn), values[0]! - 1])];
+  const { isPair, values, labels } = findSettingColumns(columns, isAllowed);
 
   return (row) => {
     const read = (position: number) => String(row[position] ?? '').trim();

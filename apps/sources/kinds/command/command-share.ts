@@ -4,7 +4,12 @@ import { basename } from 'node:path';
 import type { AgentStore } from '../../../../client/connection/index.ts';
 import { Limiter, reasonOf } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
-import type { Gap, OperationRequest, SourceRequest } from '../../../../protocol/sources/index.ts';
+import {
+  type Gap,
+  type OperationRequest,
+  type SourceRequest,
+  showTime,
+} from '../../../../protocol/sources/index.ts';
 import { matchesFilter, type RecordScope } from '../../../documents/client/index.ts';
 import type { MaskInit } from '../../../host/release/credentials.ts';
 import { maskFile } from '../../../host/release/mask-file.ts';
@@ -14,7 +19,7 @@ import type { Found } from '../../scan/scan-inputs.ts';
 import type { Listing, ShareScope } from '../../serve/open-exit.ts';
 import type { Input } from '../index.ts';
 import { decodeLines } from '../log/open-text.ts';
-import { sampleLines } from '../log/read-log.ts';
+import { readTimes, sampleLines } from '../log/read-log.ts';
 import { chooseTimeFormat } from '../log/timestamps.ts';
 import { fillTemplate, isSafeValue, takesIdentifier, takesTime } from './command-template.ts';
 import { keepSnapshots, snapshotCharsMax } from './keep-snapshots.ts';
@@ -28,6 +33,11 @@ export interface CommandInit extends MaskInit {
   readonly allowsQueries?: boolean | undefined;
 }
 
+interface Output {
+  readonly text: string;
+  readonly warnings: readonly Gap[];
+}
+
 const runsMax = { atOnce: 2, waiting: 64, perLookup: 8 } as const;
 const snapshotEveryMs = 300_000;
 /** The rounds of one question share a run. */
@@ -36,6 +46,7 @@ const scanMs = 4_000;
 const hourMs = 3_600_000;
 /** What `{since}` means without a window. */
 const defaultPastMs = 24 * hourMs;
+const warningLinesMax = 5;
 const timedShareMin = 0.5;
 
 const isLog = (text: string) =>
@@ -59,19 +70,28 @@ export function openCommandShare(
   const stopped = new AbortController();
   const isFixed = !takesIdentifier(words) && !takesTime(words);
   let printsState = false;
-  let last: { readonly key: string; readonly atMs: number; readonly output: Promise<string> } | undefined;
+  let last: { readonly key: string; readonly atMs: number; readonly output: Promise<Output> } | undefined;
 
-  async function runLimited(filled: readonly string[], deadlineAtMs: number): Promise<string> {
+  async function runLimited(filled: readonly string[], deadlineAtMs: number): Promise<Output> {
     const signal = AbortSignal.any([
       stopped.signal,
       AbortSignal.timeout(Math.max(1, deadlineAtMs - Date.now())),
     ]);
     const place = await limiter.enter(Infinity, signal);
     try {
-      const output = await run(filled, signal);
-      onResult(undefined);
+      let stderr = '';
+      const output = await run(filled, signal, (text) => {
+        stderr = text.trim();
+      });
       // A key or a table is recognised only before the output is split into records.
-      return await maskFile(file, decodeLines(Buffer.from(output)), { unmask });
+      const mask = (text: string) => maskFile(file, decodeLines(Buffer.from(text)), { unmask });
+      // Many lines with times are a log, as `docker logs` prints it.
+      const isWarning = stderr !== '' && !(isLog(stderr) && sampleLines(stderr).length > warningLinesMax);
+      const warnings: Gap[] = isWarning
+        ? [{ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` }]
+        : [];
+      onResult(undefined);
+      return { text: await mask(output), warnings };
     } catch (error) {
       if (!stopped.signal.aborted)
         onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
@@ -85,7 +105,7 @@ export function openCommandShare(
     request: SourceRequest | OperationRequest,
     deadlineAtMs: number,
     identifier?: string,
-  ): Promise<string> {
+  ): Promise<Output> {
     const { until = Date.now(), since = until - defaultPastMs } = request;
     // A comparison also needs the time before the window.
     const start = request.kind === 'changes' ? since - Math.max(hourMs, until - since) : since;
@@ -96,10 +116,21 @@ export function openCommandShare(
     return last.output;
   }
 
-  const describeWindow = ({ since }: SourceRequest | OperationRequest): Gap[] =>
-    takesTime(words) && since === undefined
-      ? [{ severity: 'assumed', text: 'Without a time window, it reads 24 hours.' }]
-      : [];
+  function listGaps({ since }: SourceRequest | OperationRequest, { text, warnings }: Output): Gap[] {
+    const gaps = [...warnings];
+    if (takesTime(words) && since === undefined)
+      gaps.push({ severity: 'assumed', text: 'Without a time window, it reads 24 hours.' });
+    if (since === undefined) return gaps;
+
+    // A program may print only its last lines, whatever the window.
+    const own = readTimes(text, text, chooseTimeFormat(sampleLines(text), Date.now()));
+    if (isLog(text) && own.since! > since)
+      gaps.push({
+        severity: 'assumed',
+        text: `${file} printed only lines from ${showTime(own.since!)} to ${showTime(own.until!)}.`,
+      });
+    return gaps;
+  }
 
   /** The command runs only for a request that may use its lines. */
   async function listInputs(request: SourceRequest | OperationRequest, scope: ShareScope): Promise<Listing> {
@@ -111,10 +142,10 @@ export function openCommandShare(
       return { inputs: [] };
     if (request.kind === 'follow' && printsState) return { inputs: [] };
 
-    const text = await read(request, Math.min(scope.deadlineAtMs, Date.now() + timeoutMs));
+    const output = await read(request, Math.min(scope.deadlineAtMs, Date.now() + timeoutMs));
     return {
-      inputs: [{ kind: 'output', file, text }],
-      gaps: request.kind === 'follow' ? [] : describeWindow(request),
+      inputs: [{ kind: 'output', file, text: output.text }],
+      gaps: request.kind === 'follow' ? output.warnings : listGaps(request, output),
     };
   }
 
@@ -127,11 +158,13 @@ export function openCommandShare(
     const skipped = identifiers.splice(runsMax.perLookup);
     const results = await Promise.allSettled(
       identifiers.map(async (identifier) => {
-        const text = (await read(request, deadlineAtMs, identifier)).trim();
+        const output = await read(request, deadlineAtMs, identifier);
+        const text = output.text.trim();
         const input: Input = isLog(text)
           ? { kind: 'output', file, text }
           : { kind: 'entries', file, entries: [{ file, text }] };
-        return scan(scanner, { ...request, identifiers: [identifier] }, input);
+        const found = await scan(scanner, { ...request, identifiers: [identifier] }, input);
+        return { ...found, gaps: [...output.warnings, ...found.gaps] };
       }),
     );
 
@@ -155,13 +188,15 @@ export function openCommandShare(
         ? withoutRecords('assumed', 'It only looks up identifiers.')
         : lookUpEach(request, deadlineAtMs, scanner);
 
-    const text = await read(request, deadlineAtMs);
+    const output = await read(request, deadlineAtMs);
+    const { text } = output;
     const isState = isFixed && !isLog(text);
     if (isState && request.kind === 'changes') {
       if (text.length > snapshotCharsMax)
         return withoutRecords('unread', 'Its output is too long to compare.');
       await snapshots.add(text);
-      return compareSnapshots(file, snapshots.list(), request);
+      const compared = compareSnapshots(file, snapshots.list(), request);
+      return { ...compared, gaps: [...output.warnings, ...compared.gaps] };
     }
 
     const entries = isState
@@ -171,13 +206,13 @@ export function openCommandShare(
       ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') }
       : { kind: 'output', file, text };
     const found = await scan(scanner, request, input);
-    return { ...found, gaps: [...describeWindow(request), ...found.gaps] };
+    return { ...found, gaps: [...listGaps(request, output), ...found.gaps] };
   }
 
   /** No event says that a command's output would change, so the command is run again. */
   async function takeSnapshot(): Promise<void> {
     // `runLimited` has reported a failure.
-    const text = await runLimited(words, Date.now() + timeoutMs).catch(() => undefined);
+    const text = (await runLimited(words, Date.now() + timeoutMs).catch(() => undefined))?.text;
     printsState = Boolean(text) && !isLog(text!);
     if (text === undefined || isLog(text) || text.length > snapshotCharsMax) return;
     await snapshots.add(text).catch((error: unknown) => onResult(reasonOf(error)));

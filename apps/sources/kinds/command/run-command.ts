@@ -4,13 +4,18 @@ import { execFile } from 'node:child_process';
 const outputBytesMax = 16 * 2 ** 20;
 
 /** Resolves with what the words print. @throws Error whose `message` others may read, and whose `cause` only the owner may */
-export type RunWords = (words: readonly string[], signal: AbortSignal) => Promise<string>;
+export type RunWords = (
+  words: readonly string[],
+  signal: AbortSignal,
+  onStderr?: (text: string) => void,
+) => Promise<string>;
 
 export function createCommandRunner(cwd: string): RunWords {
-  return ([program, ...words], signal) =>
+  return ([program, ...words], signal, onStderr) =>
     new Promise((resolve, reject) => {
       const options = { cwd, signal, maxBuffer: outputBytesMax, killSignal: 'SIGKILL' } as const;
       const child = execFile(program!, words, options, (error, stdout, stderr) => {
+        onStderr?.(stderr);
         // `docker logs` prints a part of the log on stderr.
         if (error === null) resolve(stderr === '' ? stdout : `${stdout}\n${stderr}`);
         // Like grep, many programs report in this way that nothing matched.

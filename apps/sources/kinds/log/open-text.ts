@@ -1,7 +1,11 @@
-/** Opens a text file that may be growing, gzipped or in UTF-16, and reads it as UTF-8 with constant memory. */
-import { closeSync, constants, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
+/** Opens a text file that may be growing, compressed or in UTF-16, and reads it as UTF-8 with constant memory. */
+
+import { closeSync, createReadStream, fstatSync, readSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { createGunzip, gunzipSync, constants as zlib } from 'node:zlib';
+import { openListed } from '../read-file.ts';
+import { isContainerLog, unwrapContainerLines } from './container-lines.ts';
+import { findUnpacker, unpackAll, unpackStart } from './unpackers.ts';
 
 const headBytes = 32 * 1024;
 /** Deflate expands data at most about a thousandfold. */
@@ -12,30 +16,45 @@ export interface OpenText {
   readonly head: string;
   /** The size on disk when it was opened. */
   readonly bytes: number;
+  /** It is compressed, or a journal. */
+  readonly isPacked?: boolean;
   /** Whether `read` accepts any position. Otherwise each call must continue where the last one ended. */
   readonly canSeek: boolean;
   /** Fills the start of `target`, and returns the number of bytes. 0 means the end. */
   read(target: Buffer, position: number): number | Promise<number>;
+  /** The last lines of a long file that can seek. */
+  readTail?(): string;
   close(): void;
 }
 
 /** @throws Error if the file cannot be opened, or has been replaced by a link */
 export function openText(path: string): OpenText {
-  const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const fd = openListed(path);
   try {
     const first = Buffer.alloc(headBytes);
     const raw = first.subarray(0, readSync(fd, first, 0, headBytes, 0));
     const isPacked = raw[0] === 0x1f && raw[1] === 0x8b;
-    const start = isPacked ? unpackHead(raw) : raw;
-    const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[start.toString('hex', 0, 2)];
-    const head = encoding === undefined ? decodeLines(start) : new TextDecoder(encoding).decode(start);
-    const facts = { head, bytes: fstatSync(fd).size };
-    if (isPacked || encoding !== undefined) return { ...facts, ...openStream(fd, isPacked, encoding) };
+    const unpacker = findUnpacker(raw);
+    const start = unpacker ? unpackStart(unpacker, path, headBytes) : isPacked ? unpackHead(raw) : raw;
+    const head = decodeLines(createConverter(start)?.(start) ?? start);
+    const facts = { head, bytes: fstatSync(fd).size, isPacked: isPacked || unpacker !== undefined };
+    const convert = createConverter(start);
+    if (facts.isPacked || convert) {
+      const file = createReadStream('', { fd, start: 0 });
+      // The iterator throws the pipeline's errors.
+      const gunzip = () => pipeline(file, createGunzip({ chunkSize: 256 * 1024 }), () => undefined);
+      const open = () => (unpacker ? unpackAll(unpacker, path) : isPacked ? gunzip() : file);
+      return { ...facts, ...openStream(open, convert, () => file.destroy()) };
+    }
 
     return {
       ...facts,
       canSeek: true,
       read: (target, position) => readSync(fd, target, 0, target.length, position),
+      readTail: () =>
+        facts.bytes <= headBytes
+          ? ''
+          : decodeLines(first.subarray(0, readSync(fd, first, 0, headBytes, facts.bytes - headBytes))),
       close: () => closeSync(fd),
     };
   } catch (error) {
@@ -57,20 +76,37 @@ export function wrapText(text: string): OpenText {
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals' colour codes begin with ESC
-const decoration = /(?:\x1b|\\u001b(?<!\\\\u001b))\[[\d;]*[A-Za-z]|\r$|^\ufeff/gm;
-/** Go's JSON encoder, which Docker uses, escapes angle brackets. */
-const escapedBracket = /(?<!\\)\\u003[ce]/g;
+const decoration = /(?:\x1b|\\u001b(?<!\\\\u001b))\[[\d;]*[A-Za-z]|\0{8,}|\r$|^\ufeff/gm;
+const jsonLine = /^(?:\S+ std(?:out|err) F )?\{.*/gm;
+/** Go escapes angle brackets, Python letters, and PHP slashes. Quotation marks and control characters stay escaped. */
+const needlessEscape = /\\(?:\\|\/|u(?!00[0189]|0022|005c|202[89])[\da-f]{4})/gi;
 
-/** Decodes UTF-8, or else Latin-1, without colour codes and carriage returns. */
+const unescapeJson = (line: string) =>
+  line.replaceAll(needlessEscape, (code) => (code === '\\\\' ? code : JSON.parse(`"${code.toLowerCase()}"`)));
+
+/** Decodes UTF-8, or else Latin-1, without containers' wrappers, colour codes, and the zeros that a crash leaves. */
 export function decodeLines(bytes: Buffer): string {
   const text = bytes.toString();
   // A cut may have split the last character.
   const isLegacy = text.slice(0, -1).includes('\ufffd') && !/[\xa0-\ufffc]/.test(text);
-  const decoded = isLegacy ? bytes.toString('latin1') : text;
+  const raw = isLegacy ? bytes.toString('latin1') : text;
+  const decoded = isContainerLog(raw) ? unwrapContainerLines(raw) : raw;
   // Searching for single characters is many times faster than the pattern.
-  const isDecorated = ['\x1b', '\\u001b', '\r', '\ufeff'].some((mark) => decoded.includes(mark));
+  const isDecorated = ['\x1b', '\\u001b', '\0', '\r', '\ufeff'].some((mark) => decoded.includes(mark));
   const plain = isDecorated ? decoded.replaceAll(decoration, '') : decoded;
-  return plain.startsWith('{') ? plain.replaceAll(escapedBracket, (code) => JSON.parse(`"${code}"`)) : plain;
+  return plain.includes('\\') ? plain.replaceAll(jsonLine, unescapeJson) : plain;
+}
+
+/** Returns `undefined` unless the text is in UTF-16, or ends its lines with carriage returns alone. */
+function createConverter(start: Buffer): ((piece: Buffer) => Buffer) | undefined {
+  const hex = start.toString('hex', 0, 16);
+  const isLittle = /^fffe|^(?:[2-7].00){8}/.test(hex);
+  if (isLittle || /^feff|^(?:00[2-7].){8}/.test(hex)) {
+    const decoder = new TextDecoder(isLittle ? 'utf-16le' : 'utf-16be');
+    return (piece) => Buffer.from(decoder.decode(piece, { stream: true }));
+  }
+  if (start.includes('\n') || start.includes(0) || !start.subarray(0, -1).includes('\r')) return undefined;
+  return (piece) => Buffer.from(piece.toString('latin1').replaceAll('\r', '\n'), 'latin1');
 }
 
 function unpackHead(raw: Buffer): Buffer {
@@ -78,25 +114,30 @@ function unpackHead(raw: Buffer): Buffer {
   return unpacked.subarray(0, headBytes);
 }
 
-function openStream(fd: number, isPacked: boolean, encoding: string | undefined) {
-  const file = createReadStream('', { fd, start: 0 });
-  const decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
+function openStream(
+  open: () => AsyncIterable<Buffer>,
+  convert: ReturnType<typeof createConverter>,
+  closeFile: () => void,
+) {
   let pieces: AsyncIterator<Buffer> | undefined;
   let rest: Buffer = Buffer.alloc(0);
 
   async function read(target: Buffer): Promise<number> {
-    // The iterator throws the pipeline's errors.
-    const unpack = () => pipeline(file, createGunzip({ chunkSize: 256 * 1024 }), () => undefined);
-    pieces ??= (isPacked ? unpack() : file)[Symbol.asyncIterator]();
+    pieces ??= open()[Symbol.asyncIterator]();
     while (rest.length === 0) {
       const { done, value } = await pieces.next();
       if (done) return 0;
-      rest = decoder === undefined ? value : Buffer.from(decoder.decode(value, { stream: true }));
+      rest = convert?.(value) ?? value;
     }
     const count = rest.copy(target);
     rest = rest.subarray(count);
     return count;
   }
 
-  return { canSeek: false, read, close: () => void file.destroy() };
+  function close(): void {
+    void pieces?.return?.();
+    closeFile();
+  }
+
+  return { canSeek: false, read, close };
 }

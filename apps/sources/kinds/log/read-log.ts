@@ -1,9 +1,12 @@
 /** Reads a log in place, without an index. A stack trace stays with the line that it follows. */
+
 import { hasBound, joinWindows, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { credentialMask } from '../../../host/release/credentials.ts';
 import { createNeedleFinder } from '../../../host/release/masker/find-needles.ts';
 import { findPrivateKeys } from '../../../host/release/masker/private-keys.ts';
 import type { Scan } from '../../scan/scan.ts';
+import type { SourceInput } from '../../source.ts';
+import { continuesTrace, cutBetweenMessages, isContainerLog, mayHavePieces } from './container-lines.ts';
 import { findRange, smallLogBytes } from './find-range.ts';
 import { decodeLines, type OpenText } from './open-text.ts';
 import { chooseTimeFormat, type TimeFormat } from './timestamps.ts';
@@ -12,10 +15,27 @@ const chunkBytes = 2 ** 20;
 /** Further lines begin a new record. */
 const foldedLinesMax = 200;
 const sampledLinesMax = 100;
+/** With this share of timed lines, any text is a log. */
+export const timedShareMin = 0.5;
 const newline = 10;
 const edgeBytes = 2_048;
 
 export const sampleLines = (head: string) => head.split('\n', sampledLinesMax);
+
+/** A log may begin with a banner, its settings or zeros, so its last lines count too. */
+export function chooseLogFormat(
+  text: OpenText,
+  { modifiedAtMs = Date.now(), times }: Pick<SourceInput, 'modifiedAtMs' | 'times'>,
+): TimeFormat | undefined {
+  const first = chooseTimeFormat(sampleLines(text.head), modifiedAtMs, times);
+  if (first !== undefined && first.share >= timedShareMin) return first;
+  const last = chooseTimeFormat(
+    (text.readTail?.() || text.head).split('\n').slice(-sampledLinesMax),
+    modifiedAtMs,
+    times,
+  );
+  return first === undefined || (last?.share ?? 0) >= timedShareMin ? last : first;
+}
 
 /** The first time in `start` and the last one in `end`. */
 export function readTimes(start: string, end: string, format: TimeFormat | undefined): TimeWindow {
@@ -27,9 +47,10 @@ export function readTimes(start: string, end: string, format: TimeFormat | undef
   return joinWindows([{ since: findTime(sampleLines(start)), until: findTime(end.split('\n').reverse()) }]);
 }
 
-export async function readLog(file: string, text: OpenText, writtenAtMs: number, scan: Scan): Promise<void> {
+export async function readLog(input: SourceInput, text: OpenText, scan: Scan): Promise<void> {
+  const { file } = input;
   const { collector, window } = scan;
-  const format = chooseTimeFormat(sampleLines(text.head), writtenAtMs);
+  const format = chooseLogFormat(text, input);
   const caveat = format === undefined ? 'it has no times, so the window does not apply' : format.assumption;
   if (hasBound(window) && caveat !== undefined && text.head !== '') scan.notify(`${file}: ${caveat}.`);
 
@@ -49,19 +70,48 @@ export async function readLog(file: string, text: OpenText, writtenAtMs: number,
       findNeedles = needles && createNeedleFinder(needles);
     }
 
-    const hits = findNeedles?.(bytes);
-    if (hits?.length !== 0) overwritePrivateKeys(bytes);
+    const { decoded, hits } = decodeChunk(bytes, isContainerLog(text.head), needles, findNeedles);
+    if (hits?.length !== 0) overwritePrivateKeys(decoded);
 
+    const locate = createLocator(bytes, decoded);
     let counted = 0;
-    for (const { start, ...record } of listRecords(bytes, format, hits)) {
-      if (line !== undefined) line += countLines(bytes.subarray(counted, start));
+    for (const { start, ...record } of listRecords(decoded, format, hits)) {
+      if (line !== undefined) line += countLines(decoded.subarray(counted, start));
       counted = start;
-      const place = line === undefined ? `byte ${position + start}` : undefined;
+      const place = line === undefined ? `byte ${position + locate(start)}` : undefined;
       if (record.text !== '')
         collector.add({ text: record.text, at: record.at, file, line, place, isLog: true });
     }
-    if (line !== undefined) line += countLines(bytes.subarray(counted));
+    if (line !== undefined) line += countLines(decoded.subarray(counted));
   }
+}
+
+/** Decoding costs many times more than searching, so a chunk is decoded first only if that could reveal a needle. */
+function decodeChunk(
+  bytes: Buffer,
+  isContainer: boolean,
+  needles: readonly string[] | undefined,
+  find: ((bytes: Buffer) => number[]) | undefined,
+) {
+  const hits = find?.(bytes);
+  const mayBeEscaped =
+    needles?.some((one) => /[^\w.-]/.test(one)) && (bytes.includes('\\') || bytes.includes('\x1b'));
+  const mayBeSplit = isContainer && (hits?.length !== 0 || mayHavePieces(bytes));
+  if (!mayBeEscaped && !mayBeSplit) return { decoded: bytes, hits };
+  const decoded = Buffer.from(decodeLines(bytes));
+  return { decoded, hits: find?.(decoded) };
+}
+
+/** Returns a function that takes ascending starts of lines in `decoded`, and gives their starts in `bytes`. */
+function createLocator(bytes: Buffer, decoded: Buffer): (start: number) => number {
+  let own = 0;
+  let original = 0;
+  return (start) => {
+    if (decoded === bytes) return start;
+    for (; own < start; own = decoded.indexOf(newline, own) + 1)
+      original = bytes.indexOf(newline, original) + 1;
+    return original;
+  };
 }
 
 /** A key may span many records, of which a reply has only one. Lines and bytes keep their positions. */
@@ -107,7 +157,9 @@ async function* readChunks(
     const isFileEnd = isLast && end >= text.bytes;
     const linesEnd = bytes.lastIndexOf(newline) + 1;
     const cut =
-      isFileEnd || linesEnd === 0 ? filled : findRecordStart(bytes, linesEnd - 1, 0, format) || linesEnd;
+      isFileEnd || linesEnd === 0
+        ? filled
+        : cutBetweenMessages(bytes, findRecordStart(bytes, linesEnd - 1, 0, format) || linesEnd);
     const skipped = position === start && start > 0 ? bytes.indexOf(newline) + 1 : 0;
     yield { bytes: bytes.subarray(skipped, cut), position: position + skipped };
 
@@ -122,7 +174,7 @@ function readLine(bytes: Buffer, start: number, format: TimeFormat | undefined) 
   const end = found < 0 ? bytes.length : found;
   const text = decodeLines(bytes.subarray(start, end));
   const at = format?.read(text);
-  const isContinuation = format === undefined ? /^\s/.test(text) : at === undefined;
+  const isContinuation = format === undefined ? /^\s/.test(text) : at === undefined || continuesTrace(text);
   return { start, next: end + 1, text, at, isContinuation };
 }
 
@@ -141,6 +193,8 @@ function* listRecords(bytes: Buffer, format: TimeFormat | undefined, hits: reado
   let line = readLine(bytes, 0, format);
 
   function takeRecord() {
+    // The earlier pieces of a joined message are empty.
+    while (line.text === '' && line.next < bytes.length) line = readLine(bytes, line.next, format);
     const { start, at } = line;
     const lines: string[] = [];
     do {

@@ -1,37 +1,29 @@
 /** Reads the time of a log line. Each file has one format, which is chosen from a sample of its lines. */
+
 import { createMinuteReader } from './same-minute.ts';
-
-const months = 'JanFebMarAprMayJunJulAugSepOctNovDec';
-const monthName = `(?<month>${months.match(/.../g)!.join('|')})`;
-const clock = String.raw`(?<hour>\d\d?):(?<minute>\d\d?)(?::(?<second>\d\d?)(?:[.,:](?<fraction>\d+))?)?`;
-const zone = String.raw`(?: ?(?<half>[AP]M)\b)?(?: ?(?<zone>Z\b|UTC|GMT|[+-]\d\d(?::?\d\d)?(?![\d.])))?`;
-const time = `${clock}${zone}`;
-
-/** Of the formats that fit equally many lines, the first is used. */
-const formats = [
-  String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:T| - | )${time}`,
-  // Access logs, Redis and Tomcat
-  String.raw`(?<day>\d\d?)[-/ ]${monthName}[-/ ](?<year>\d{4})[: ]${time}`,
-  String.raw`^.{0,16}?(?<![\w.-])(?<epoch>[12]\d{9})\.?(?<fraction>\d{0,9})(?![\w-])`,
-  // Syslog and ctime
-  String.raw`${monthName} +(?<day>\d\d?) ${time}(?: (?<year>(?:19|20)\d\d)\b)?`,
-  String.raw`(?<day>\d\d?)\.(?<month>\d\d?)\.(?<year>\d{4}),? ${time}`,
-  String.raw`(?<!\d)(?<month>\d\d?)/(?<day>\d\d?)/(?<year>\d{4}),? ${time}(?<isAmbiguous>)`,
-  String.raw`(?<day>\d\d?)[-/](?<month>\d\d?)[-/](?<year>\d{4}),? ${time}`,
-  String.raw`^(?<year>\d\d|\d{4})/?(?<month>\d\d)/?(?<day>\d\d)[- ]${time}`,
-  String.raw`^(?<year>\d\d)(?<month>\d\d)(?<day>\d\d) (?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d) `,
-  // Android, and the log of Kubernetes' components
-  String.raw`^[[IWEF]?(?<month>\d\d)[-.]?(?<day>\d\d) ${time}`,
-  String.raw`[ (](?<epoch>[12]\d{9})(?:\.(?<fraction>\d+))?[ :]`,
-].map((source) => new RegExp(source));
+import { clearFormats, compileTimeFormat, formats, months } from './time-formats.ts';
+import { fromWallTime, readOffsetMs } from './time-zones.ts';
 
 const jsonTime =
-  /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)": ?"?([^"]{10,40})/i;
+  /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)" ?: ?"?([^"]{10,40})/i;
+const jsonEpoch =
+  /"\w{0,30}(?:timestamp|timeUnixNano|timeMillis|epochSecond|started_at)" ?: ?"?([12]\d{9}[\d.]*)/i;
+/** As `docker compose logs` prints it. */
+const prefixedJson = /^[\w.-]{1,64} +\| \{/;
 /** A later time in a line belongs to its message. */
 const headChars = 160;
+const otherHeadChars = 40;
 /** A log with long stack traces has times in few of its lines. */
 const timedShareMin = 0.05;
 const dayMs = 86_400_000;
+
+/** What an owner has stated. */
+export interface TimeSettings {
+  /** For times without a zone. @default the machine's */
+  readonly zone?: string | undefined;
+  /** In the notation of strftime. They come before the built-in ones. */
+  readonly formats?: readonly string[] | undefined;
+}
 
 export interface TimeFormat {
   read(line: string): number | undefined;
@@ -42,21 +34,44 @@ export interface TimeFormat {
 }
 
 /** Returns `undefined` if the lines have no times. A time without a year is the latest one up to `writtenAtMs`. */
-export function chooseTimeFormat(sample: readonly string[], writtenAtMs: number): TimeFormat | undefined {
+export function chooseTimeFormat(
+  sample: readonly string[],
+  writtenAtMs: number,
+  { zone, formats: own = [] }: TimeSettings = {},
+): TimeFormat | undefined {
+  const toHead = sample.some((line) => prefixedJson.test(line))
+    ? (line: string) => readHead(line.replace(prefixedJson, '{'))
+    : readHead;
   const heads = sample.filter((line) => /^\S/.test(line)).map(toHead);
-  const readWith = (format: RegExp, head: string) => toMs(format.exec(head)?.groups, writtenAtMs);
-  const [best] = formats
+  const readWith = (format: RegExp, head: string) => toMs(format.exec(head)?.groups, writtenAtMs, zone);
+  const ranked = [...own.flatMap((one) => compileTimeFormat(one) ?? []), ...formats]
     .map((format) => ({ format, timed: heads.filter((head) => readWith(format, head) !== undefined) }))
     .sort((a, b) => b.timed.length - a.timed.length);
-  const { format, timed } = best!;
+  const { timed } = ranked[0]!;
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
+
+  // Any number in `31/12/26` may be the year. The latest reading that is not in the future is the likeliest.
+  const isShort = (one: RegExp) => one.exec(timed[0]!)?.groups!.isShort !== undefined;
+  const readings = ranked
+    .filter((one) => isShort(ranked[0]!.format) && one.timed.length === timed.length && isShort(one.format))
+    .map((one) => ({ ...one, at: readWith(one.format, timed[0]!)! }))
+    .filter(({ at }) => at <= writtenAtMs + dayMs);
+  const { format } = readings.sort((a, b) => b.at - a.at)[0] ?? ranked[0]!;
+
+  /** Several programs may write to one file, and a program may change its format. */
+  function readOther(line: string): number | undefined {
+    const head = toHead(line);
+    const start = head.slice(0, otherHeadChars);
+    if (!/\d:\d\d/.test(start) && !(line.startsWith('{') && /^\d/.test(start))) return undefined;
+    const other = (/^\s/.test(line) ? clearFormats.slice(0, 1) : clearFormats).find((one) => one.test(start));
+    return other && readWith(other, head);
+  }
 
   let readSameMinute: TimeFormat['read'] | undefined;
   function readWhole(line: string): number | undefined {
     const match = format.exec(toHead(line));
-    const at = toMs(match?.groups, writtenAtMs);
-    // Several programs may write to one file, and the ISO format is unmistakable.
-    if (at === undefined) return readWith(formats[0]!, toHead(line).slice(0, 40));
+    const at = toMs(match?.groups, writtenAtMs, zone);
+    if (at === undefined) return readOther(line);
     readSameMinute = createMinuteReader(line, match!, at);
     return at;
   }
@@ -64,18 +79,21 @@ export function chooseTimeFormat(sample: readonly string[], writtenAtMs: number)
   return {
     read: (line) => readSameMinute?.(line) ?? readWhole(line),
     share: timed.length / heads.length,
-    assumption: describeAssumption(format.exec(timed[0]!)!.groups!),
+    assumption: describeAssumption(format.exec(timed[0]!)!.groups!, zone),
   };
 }
 
-function toHead(line: string): string {
-  return line.startsWith('{') ? (jsonTime.exec(line)?.[1] ?? line.slice(0, 2_000)) : line.slice(0, headChars);
+function readHead(line: string): string {
+  return line.startsWith('{')
+    ? ((jsonTime.exec(line) ?? jsonEpoch.exec(line))?.[1] ?? line.slice(0, 2_000))
+    : line.slice(0, headChars);
 }
 
 type Parts = Readonly<Record<string, string | undefined>>;
 
-function toMs(parts: Parts | undefined, writtenAtMs: number): number | undefined {
+function toMs(parts: Parts | undefined, writtenAtMs: number, zone: string | undefined): number | undefined {
   if (parts === undefined) return undefined;
+  if (parts.tai !== undefined) return readTai(parts.tai);
   const ms = Number((parts.fraction ?? '').padEnd(3, '0').slice(0, 3));
   if (parts.epoch !== undefined) return Number(parts.epoch) * 1_000 + ms;
 
@@ -86,27 +104,33 @@ function toMs(parts: Parts | undefined, writtenAtMs: number): number | undefined
   if (month < 0 || month > 11 || day < 1 || day > 31 || hour > 23 || minute > 59) return undefined;
 
   const rest = [month, day, hour, minute, Number(parts.second ?? 0), ms] as const;
-  const inYear = (year: number) =>
-    parts.zone === undefined
+  function inYear(year: number): number {
+    if (parts!.zone !== undefined) return Date.UTC(year, ...rest) - readOffsetMs(parts!.zone);
+    return zone === undefined
       ? new Date(year, ...rest).getTime()
-      : Date.UTC(year, ...rest) - readOffsetMs(parts.zone);
+      : fromWallTime(Date.UTC(year, ...rest), zone);
+  }
   if (parts.year !== undefined) return inYear(Number(parts.year.padStart(4, '20')));
 
   const year = new Date(writtenAtMs + dayMs).getFullYear();
   return inYear(year) <= writtenAtMs + dayMs ? inYear(year) : inYear(year - 1);
 }
 
-function readOffsetMs(name: string): number {
-  const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(name) ?? [];
-  return (sign === '-' ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes));
+/** The programs that write TAI64N add ten seconds to the system's time. */
+function readTai(digits: string): number {
+  return (
+    (Number.parseInt(digits.slice(0, 8), 16) - 10) * 1_000 +
+    Math.floor(Number.parseInt(digits.slice(8), 16) / 1e6)
+  );
 }
 
-function describeAssumption(parts: Parts): string | undefined {
-  if (parts.epoch !== undefined) return undefined;
+function describeAssumption(parts: Parts, zone: string | undefined): string | undefined {
+  if ((parts.epoch ?? parts.tai) !== undefined) return undefined;
   const assumed = [
-    parts.zone === undefined && `the time zone ${Intl.DateTimeFormat().resolvedOptions().timeZone}`,
+    parts.zone === undefined && `the time zone ${zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}`,
     parts.year === undefined && 'the year of its last change',
     parts.isAmbiguous !== undefined && 'the month before the day',
+    parts.isShort !== undefined && `the ${Object.keys(parts)[0]} first`,
   ].filter(Boolean);
   return assumed.length === 0 ? undefined : `its times were read with ${assumed.join(' and ')}`;
 }

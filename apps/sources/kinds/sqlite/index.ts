@@ -1,5 +1,5 @@
 /** A SQLite file that another program may be writing. */
-import { findTimeColumn } from '../../scan/rows.ts';
+import { findTimeColumns } from '../../scan/rows.ts';
 import type { FileInput, OpenTable, SourceKind, Table } from '../../source.ts';
 import { readStamp } from '../read-file.ts';
 import { readDatabase } from './read-database.ts';
@@ -25,7 +25,7 @@ export const sqliteKind: SourceKind<Database> = {
   scan: readDatabase,
 };
 
-async function openTable(input: Database, { name, columns }: SqliteTable): Promise<OpenTable> {
+async function openTable(input: Database, { name, columns, zone }: SqliteTable): Promise<OpenTable> {
   async function* readRows() {
     for await (const table of readSqlite(input.path)) {
       if (table.name !== name || JSON.stringify(table.columns) !== JSON.stringify(columns)) continue;
@@ -38,10 +38,11 @@ async function openTable(input: Database, { name, columns }: SqliteTable): Promi
   const batches = readRows();
   const sample = (await batches.next()).value ?? [];
   await batches.return();
-  const time = findTimeColumn(
+  const [time] = findTimeColumns(
     columns.map((column) => column.name),
     sample.slice(0, sampledRowsMax).map((row) => row.map((cell) => String(cell ?? ''))),
     input.modifiedAtMs,
+    { zone, ...input.times },
   );
 
   return {

@@ -1,53 +1,107 @@
 /** Turns the rows of a SQLite file into entries. */
 import { hasBound } from '../../../../protocol/sources/index.ts';
 import { maskRows } from '../../../host/release/mask-rows.ts';
-import { describeRow, findTimeColumn } from '../../scan/rows.ts';
+import {
+  describeRow,
+  findTimeColumns,
+  listKeySpellings,
+  readRowTime,
+  toCellNeedles,
+} from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
-import { readSqlite, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
+import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 
 const sampledRowsMax = 20;
 const textCharsMax = 65_536;
+/** About a second. A larger table is not scanned for an identifier that one of its indexes has. */
+const scannedRowsMax = 500_000;
 
 const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ?? ''));
 
 export async function readDatabase(input: RecordFile, scan: Scan): Promise<void> {
+  const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
-    if (table.kind === 'table') await readRows(table, input, scan);
     if (table.kind === 'virtual')
       scan.notify(`${input.file}: the virtual table ${table.name} was not read.`, 'unread');
+    const rows = table.kind === 'table' ? await openRows(table, input, scan) : undefined;
+    if (rows === undefined) continue;
+
+    const { place, isLookup } = scan.collector;
+    const rowid = /, row (-?\d{1,18})\b/.exec(place ?? '')?.[1];
+    if (rowid !== undefined) await rows.add(await table.readRow(BigInt(rowid), textCharsMax));
+    else if (isLookup && (await table.hasMoreRows(scannedRowsMax)))
+      slow.set(table.name, await rows.lookUpKeys());
+    else await rows.scanAll();
   }
+
+  // Large tables come last, in case the time runs out.
+  if (!slow.values().some((needles) => needles?.length)) return;
+  for await (const table of readSqlite(input.path))
+    if (slow.get(table.name)?.length)
+      await (await openRows(table, input, scan))?.scanAll(slow.get(table.name));
 }
 
-async function readRows(source: SqliteTable, { file, modifiedAtMs }: RecordFile, scan: Scan): Promise<void> {
+/** Returns `undefined` if the table has nothing for this request. */
+async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
+  const { file } = input;
   const { collector, unmask } = scan;
   const table = source.name;
   const columns = source.columns.map(({ name }) => name);
+  if (collector.place !== undefined && !`${collector.place},`.startsWith(`table ${table},`)) return undefined;
   scan.checkTime();
   const first = await source.batches({ textCharsMax }).next();
-  if (first.done || first.value.rows.length === 0) return;
+  if (first.done || first.value.rows.length === 0) return undefined;
 
-  const time = findTimeColumn(columns, first.value.rows.slice(0, sampledRowsMax).map(toTexts), modifiedAtMs);
-  if (time === undefined && collector.pastBytes > 0) return;
+  const times = findTimeColumns(
+    columns,
+    first.value.rows.slice(0, sampledRowsMax).map(toTexts),
+    input.modifiedAtMs,
+    { zone: source.zone, ...input.times },
+  );
+  const [time] = times;
+  if (time === undefined && collector.pastBytes > 0) return undefined;
   if (hasBound(scan.window) && time?.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
-
   collector.begin?.(file, false);
-  // The newest batch comes first, in case the time runs out.
-  for await (const batch of source.batches({
-    textCharsMax,
-    isNewestFirst: true,
-    needles: () => toCellNeedles(table, collector.needles),
-  })) {
+
+  /** Returns the masked rows. */
+  async function add(batch: SqliteBatch) {
     scan.checkTime();
     const { rows } = await maskRows({ table, columns, unmask }, batch.rows.toReversed().map(toTexts));
     for (const [at, row] of rows.entries()) {
       const place = `table ${table}${batch.rowids ? `, row ${batch.rowids.at(-1 - at)}` : ''}`;
-      collector.add({ ...describeRow(columns, row, time), file, table, place });
+      collector.add({
+        ...describeRow(columns, row, time),
+        at: readRowTime(row, times, scan.window),
+        file,
+        table,
+        place,
+      });
     }
+    return rows;
   }
-}
 
-/** A row's text also has the names of its table and columns, which its cells lack. */
-function toCellNeedles(table: string, needles: readonly string[] | undefined) {
-  if (needles?.some((needle) => table.toLowerCase().includes(needle))) return undefined;
-  return needles?.map((needle) => needle.replace(/^\w+="?|"$/g, ''));
+  async function scanAll(wanted = collector.needles): Promise<void> {
+    collector.needles = wanted;
+    const needles = () => toCellNeedles(table, collector.needles);
+    // The newest batch comes first, in case the time runs out.
+    for await (const batch of source.batches({ textCharsMax, isNewestFirst: true, needles }))
+      await add(batch);
+  }
+
+  /** Returns the identifiers that no index has. */
+  async function lookUpKeys(): Promise<string[]> {
+    const missed: string[] = [];
+    for (const identifier of collector.needles ?? []) {
+      const keys = listKeySpellings(identifier);
+      collector.needles = [identifier];
+      const rows = await add(await source.findRows(keys, textCharsMax));
+      // A masked key counts as missed, or the notice would confirm a guess.
+      if (rows.some((row) => row.some((cell) => keys.includes(cell.toLowerCase()))))
+        scan.notify(`${file}: ${table} is large, so ${identifier} was looked up only in its indexes.`, 'cut');
+      else missed.push(identifier);
+    }
+    return missed;
+  }
+
+  return { add, scanAll, lookUpKeys };
 }

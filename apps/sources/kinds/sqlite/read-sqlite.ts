@@ -27,6 +27,13 @@ export interface SqliteTable {
   readonly columns: readonly { readonly name: string; readonly type: string }[];
   /** Each batch is a transaction of its own. A row that exists throughout, with the same key, is read exactly once. */
   batches(init?: BatchInit): AsyncGenerator<SqliteBatch>;
+  /** UTC, if the schema shows that SQLite itself or a known framework writes the times. */
+  readonly zone: string | undefined;
+  /** It may overestimate a table from which rows were deleted. */
+  hasMoreRows(count: number): Promise<boolean>;
+  /** The rows that have one of these values in the first column of an index. */
+  findRows(keys: readonly string[], textCharsMax: number): Promise<SqliteBatch>;
+  readRow(rowid: bigint, textCharsMax: number): Promise<SqliteBatch>;
 }
 
 type Layout = ReturnType<typeof readLayout>;
@@ -36,6 +43,8 @@ type Values = readonly SqliteCell[];
 const batchMs = 20;
 const batchRows = { min: 256, max: 32_768 } as const;
 const batchCharsMax = 8 * 2 ** 20;
+const foundRowsMax = 10_000;
+const utcSchema = /CURRENT_TIMESTAMP|'now'\)|django_migrations|ar_internal_metadata/i;
 
 const quote = (name: unknown) => `"${String(name).replaceAll('"', '""')}"`;
 
@@ -63,7 +72,22 @@ export async function* readSqlite(path: string): AsyncGenerator<SqliteTable> {
         .all()
         .map((table) => readLayout(db, table)),
     );
-    for (const layout of layouts) yield { ...layout, batches: (init) => readBatches(layout, init) };
+    const schema = await visit((db) =>
+      String(db.prepare('SELECT group_concat(sql) AS text FROM sqlite_schema').get()!.text),
+    );
+    const zone = utcSchema.test(schema) && !/localtime/i.test(schema) ? 'UTC' : undefined;
+
+    for (const layout of layouts)
+      yield {
+        ...layout,
+        zone,
+        batches: (init) => readBatches(layout, init),
+        hasMoreRows: (count) => visit((db) => hasMoreRows(db, layout, count)),
+        findRows: (keys, charsMax) =>
+          visit((db) => findRows(db, layout, listIndexed(db, layout), keys, charsMax)),
+        readRow: (rowid, charsMax) =>
+          visit((db) => findRows(db, layout, [layout.keys[0]!.column], [rowid], charsMax)),
+      };
   } finally {
     close();
   }
@@ -89,6 +113,62 @@ function readLayout(db: DatabaseSync, table: Record<string, unknown>) {
         collation: `COLLATE ${quote(one.coll)}`,
       }));
   return { name, kind, columns, hasRowid, keys };
+}
+
+const listCells = ({ columns }: Layout) =>
+  columns.map(({ name }) => `iif(typeof(${quote(name)}) = 'blob', NULL, ${quote(name)})`);
+
+function hasMoreRows(db: DatabaseSync, { name, hasRowid, keys }: Layout, count: number): boolean {
+  const edge = (end: string) => `(SELECT ${end}(${keys[0]!.column}) FROM ${quote(name)})`;
+  const hasRowAt = (offset: number) =>
+    db.prepare(`SELECT 1 FROM ${quote(name)} LIMIT 1 OFFSET ?`).get(offset) !== undefined;
+  if (!hasRowid) return hasRowAt(count);
+  // Counting would take as long as a scan. A few rows may have distant ids.
+  return (
+    db.prepare(`SELECT 1 WHERE ${edge('max')} - ${edge('min')} > ?`).get(count) !== undefined &&
+    hasRowAt(batchRows.max)
+  );
+}
+
+/** An `INTEGER PRIMARY KEY` has no index of its own. */
+function listIndexed(db: DatabaseSync, { name }: Layout): string[] {
+  const sql = `SELECT x.name, coll FROM pragma_index_list($name) AS i, pragma_index_xinfo(i.name) AS x
+    WHERE seqno = 0 AND NOT partial AND x.name IS NOT NULL
+    UNION SELECT name, 'BINARY' FROM pragma_table_xinfo($name) WHERE pk = 1 AND type LIKE 'integer'`;
+  return db
+    .prepare(sql)
+    .all({ name })
+    .map((one) => `${quote(one.name)} COLLATE ${quote(one.coll)}`);
+}
+
+function findRows(
+  db: DatabaseSync,
+  layout: Layout,
+  columns: readonly string[],
+  keys: Values,
+  charsMax: number,
+): SqliteBatch {
+  // A column without a type does not convert a text.
+  const values = [...keys, ...keys.flatMap((key) => (/^\d{1,18}$/.test(String(key)) ? BigInt(key!) : []))];
+  const cells = [
+    layout.keys[0]!.column,
+    ...listCells(layout).map((cell) => `substr(${cell}, 1, ${charsMax})`),
+  ];
+  const found = new Map<string, Values>();
+
+  for (const column of columns) {
+    const statement = db.prepare(
+      `SELECT ${cells.join()} FROM ${quote(layout.name)} WHERE ${column} IN (${values.map(() => '?').join()}) LIMIT ${foundRowsMax}`,
+    );
+    statement.setReturnArrays(true);
+    statement.setReadBigInts(true);
+    for (const row of statement.all(...values) as unknown as Values[]) found.set(row.join('\0'), row);
+  }
+  const rows = [...found.values()].reverse();
+  return {
+    rows: rows.map((row) => row.slice(1)),
+    rowids: layout.hasRowid ? rows.map(([id]) => id as bigint) : undefined,
+  };
 }
 
 /** `from` is the key of the first row, or empty at the start. A needle is only ever a bound value. */
@@ -120,9 +200,7 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   let [next] = select(key, `LIMIT 1 OFFSET ${count}`);
   if (next !== undefined) bound(isNewestFirst ? '>' : '<', next);
 
-  const cells = layout.columns.map(
-    ({ name }) => `iif(typeof(${quote(name)}) = 'blob', NULL, ${quote(name)})`,
-  );
+  const cells = listCells(layout);
   const needles = init.needles?.();
   // SQLite folds the case of ASCII letters only.
   if (needles?.every((one) => /^[ -~]*$/.test(one))) {

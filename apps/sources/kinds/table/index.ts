@@ -15,8 +15,8 @@ export const tableKind: SourceKind<FileInput<'table'>> = {
       open: async (hints) => (await import('./open-sheet.ts')).openSheet(path, hints),
     },
   ],
-  async scan({ file, path, modifiedAtMs }, scan) {
-    const text = openText(path);
-    await readTable(file, text, modifiedAtMs, scan).finally(text.close);
+  async scan(input, scan) {
+    const text = openText(input.path);
+    await readTable(input, text, scan).finally(text.close);
   },
 };

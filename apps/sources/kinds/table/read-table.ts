@@ -6,46 +6,63 @@ import { parse as parseAll } from 'csv-parse/sync';
 import { hasBound } from '../../../../protocol/sources/index.ts';
 import { tableOfFile } from '../../../host/release/mask-file.ts';
 import { maskRows } from '../../../host/release/mask-rows.ts';
-import { describeRow, findTimeColumn } from '../../scan/rows.ts';
+import { describeRow, findTimeColumns } from '../../scan/rows.ts';
 import type { Scan } from '../../scan/scan.ts';
+import type { FileInput } from '../../source.ts';
 import { decodeLines, type OpenText } from '../log/open-text.ts';
 
 const delimiters = [',', ';', '\t', '|'];
 const sampledRowsMax = 20;
+const headRowsMax = 12;
 const pieceBytes = 64 * 1024;
 const leniency = { relax_quotes: true, relax_column_count: true, skip_empty_lines: true } as const;
 
-/** Returns `undefined` unless the text begins with a header, and has a time column. */
-export function readTableLayout(head: string, writtenAtMs: number) {
-  const [header = ''] = head.trimStart().split('\n', 1);
-  const delimiter = delimiters.toSorted((a, b) => header.split(b).length - header.split(a).length)[0]!;
-  const options = { ...leniency, delimiter, to: sampledRowsMax, skip_records_with_error: true };
-  const [columns = [], ...rows] = parseAll(head, options).map((row) => row.map((cell) => cell.trim()));
-  const time = findTimeColumn(columns, rows, writtenAtMs);
-  const hasHeader = time?.format.read(columns[time.position]!) === undefined;
-  return time && hasHeader ? { delimiter, columns, time } : undefined;
+/** Returns `undefined` unless the text has a header and a time column. Titles and further headers may precede the rows. */
+export function readTableLayout(
+  head: string,
+  { modifiedAtMs, times }: Pick<FileInput, 'modifiedAtMs' | 'times'>,
+) {
+  const options = { ...leniency, to: headRowsMax + sampledRowsMax, skip_records_with_error: true };
+  const countNames = (row: readonly string[]) => row.filter((cell) => cell !== '').length;
+  const readings = delimiters.flatMap((delimiter) => {
+    const rows = parseAll(head, { ...options, delimiter }).map((row) => row.map((cell) => cell.trim()));
+    // The header is the first row that is more than half as full as the fullest.
+    const start = rows.slice(0, headRowsMax);
+    const width = Math.max(...start.map(countNames));
+    const position = start.findIndex((row) => countNames(row) > width / 2);
+    const columns = rows[position] ?? [];
+    const body = rows.slice(position + 1);
+    const findTime = (sample: string[][]) => findTimeColumns(columns, sample, modifiedAtMs, times)[0];
+    const time = findTime(body) ?? findTime(body.slice(1));
+    if (time === undefined || time.format.read(columns[time.position]!) !== undefined) return [];
+
+    // The next row may be a second header. It is also read as a row, in case it is none.
+    const second = body.slice(0, 1).filter((row) => time.format.read(row[time.position] ?? '') === undefined);
+    return {
+      delimiter,
+      columns,
+      time,
+      headers: [...rows.slice(0, position + 1), ...second],
+      from: position + 2,
+    };
+  });
+  return readings.sort((a, b) => b.columns.length - a.columns.length)[0];
 }
 
-export async function readTable(
-  file: string,
-  text: OpenText,
-  writtenAtMs: number,
-  scan: Scan,
-): Promise<void> {
-  const layout = readTableLayout(text.head, writtenAtMs);
+export async function readTable(input: FileInput, text: OpenText, scan: Scan): Promise<void> {
+  const { file } = input;
+  const layout = readTableLayout(text.head, input);
   if (layout === undefined) throw new Error('it has no time column');
-  const { delimiter, columns, time } = layout;
+  const { delimiter, columns, time, headers, from } = layout;
   if (hasBound(scan.window) && time.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
 
-  const names = { table: tableOfFile(file), columns, unmask: scan.unmask };
+  const names = { table: tableOfFile(file), unmask: scan.unmask };
   const parsed: { readonly cells: readonly string[]; readonly line: number }[] = [];
 
   async function addParsed(): Promise<void> {
     const batch = parsed.splice(0);
-    const { rows } = await maskRows(
-      names,
-      batch.map(({ cells }) => cells),
-    );
+    let rows: readonly (readonly string[])[] = batch.map(({ cells }) => cells);
+    for (const header of headers) ({ rows } = await maskRows({ ...names, columns: header }, rows));
     for (const [at, row] of rows.entries())
       scan.collector.add({ ...describeRow(columns, row, time), file, line: batch[at]!.line });
   }
@@ -67,7 +84,7 @@ export async function readTable(
   const parser = parse({
     ...leniency,
     delimiter,
-    from: 2,
+    from,
     encoding: 'latin1',
     max_record_size: 2 ** 20,
     on_record(row: string[], { lines }) {

@@ -1,6 +1,7 @@
 /** Collects the records that contain whole identifiers. */
 import {
   failureMark,
+  hasPart,
   hasWhole,
   isInWindow,
   rareHitsMax,
@@ -17,13 +18,15 @@ const keptCharsMax = 16 * 2 ** 20;
 
 interface Hits extends Span {
   readonly identifier: string;
+  /** The identifier is only a part of a name in these entries. */
+  readonly isPart: boolean;
   entries: Entry[];
   readonly kinds: Set<string>;
   readonly failures: Set<string>;
   count: number;
 }
 
-const rankOf = ({ entries }: Hits) => (entries[0]!.defines === undefined ? 1 : 0);
+const rankOf = ({ entries, isPart }: Hits) => Number(entries[0]!.defines === undefined) + Number(isPart);
 
 /** The window binds logs. A row or a commit outside it counts if its table has no hit inside, because causes come earlier. */
 export function collectLookup(identifiers: readonly string[], window: TimeWindow): Collector {
@@ -32,10 +35,11 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
   const firsts = new Set<Entry>();
   let keptChars = 0;
 
-  function keep(groups: Map<string, Hits>, identifier: string, entry: Entry): void {
-    const key = JSON.stringify([identifier, entry.file, entry.table]);
+  function keep(groups: Map<string, Hits>, identifier: string, entry: Entry, isPart: boolean): void {
+    const key = JSON.stringify([identifier, entry.file, entry.table, isPart]);
     const hits: Hits = groups.get(key) ?? {
       identifier,
+      isPart,
       entries: [],
       kinds: new Set(),
       failures: new Set(),
@@ -67,6 +71,7 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
 
   const collector: Collector = {
     needles: identifiers,
+    isLookup: true,
     bytesMax: Infinity,
     pastBytes: 0,
     begin(_, isBeforeWindow) {
@@ -77,8 +82,11 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
       const isInside = entry.at === undefined || isInWindow(entry.at, window);
       if (!isInside && entry.isLog) return;
       const lower = entry.text.toLowerCase();
-      for (const identifier of entry.defines === undefined ? collector.needles! : [entry.defines])
-        if (hasWhole(lower, identifier)) keep(isInside ? inside : outside, identifier, entry);
+      for (const identifier of entry.defines === undefined ? collector.needles! : [entry.defines]) {
+        const isWhole = hasWhole(lower, identifier);
+        if (isWhole || hasPart(lower, identifier))
+          keep(isInside ? inside : outside, identifier, entry, !isWhole);
+      }
     },
     finish: () =>
       [...new Map([...outside, ...inside]).values()]

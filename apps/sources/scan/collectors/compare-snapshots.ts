@@ -1,8 +1,16 @@
 /** Compares a command's output that describes a state, as `kubectl describe` does, with its earlier outputs. */
 
-import { failureMark, type Gap, isInWindow, type TimeWindow } from '../../../../protocol/sources/index.ts';
+import { countOf } from '../../../../protocol/count-of.ts';
+import {
+  failureMark,
+  type Gap,
+  isInWindow,
+  type SourceRecord,
+  type TimeWindow,
+} from '../../../../protocol/sources/index.ts';
 import type { Found } from '../scan-inputs.ts';
 import { findingsMax } from './collect-changes.ts';
+import { countChanges, type Edit, listEdits, splitState, timestamp } from './compare-state-values.ts';
 
 export interface Snapshot {
   readonly at: number;
@@ -10,11 +18,19 @@ export interface Snapshot {
 }
 
 /** The earlier snapshots that show which lines are stable. */
-const pastCount = 3;
+export const pastCount = 3;
 // The numbers were chosen on the tuning cases of `bench incidents`. An edited setting is more often a cause than an error is.
-const scores = { changed: 16, failure: 14, added: 9, removed: 8, unstable: 3 } as const;
+const scores = {
+  changed: 16,
+  failure: 14,
+  added: 9,
+  removed: 8,
+  unstable: 3,
+  value: 10,
+  drift: 0.5,
+} as const;
+const driftLinesMax = 5;
 
-const timestamp = /(?:\w{3}, )?\d\d? \w{3} \d{4}|\d{4}-\d\d-\d\dT?|\d\d:\d\d:\d\d\S*/g;
 const setting = /^\d{1,5}(?:[KMGT]i?B?)?$/;
 
 /** A line without its times, ages and generated names. Short integers stay, because they are ports, limits and counts. */
@@ -27,23 +43,17 @@ const firstWordOf = (state: string) => state.split(' ', 1)[0]!;
 
 /** The lines of a snapshot, by what remains of them in a comparison. */
 export function listStateLines({ text }: Pick<Snapshot, 'text'>) {
-  const lines = text
-    .split('\n')
-    .map((line, at) => ({ text: line.trim().replaceAll(/\s+/g, ' '), line: at + 1 }));
-  const byState = new Map(lines.map((one) => [toStateLine(one.text), one]));
+  const byState = new Map(splitState(text).map((one) => [toStateLine(one.text), one]));
   byState.delete('');
   return byState;
 }
 
 /** `snapshots` are in the order of time. */
 export function compareSnapshots(file: string, snapshots: readonly Snapshot[], window: TimeWindow): Found {
-  const past = snapshots
-    .filter(({ at }) => at < (window.since ?? -Infinity))
-    .slice(-pastCount)
-    .map(listStateLines);
+  const before = snapshots.filter(({ at }) => at < (window.since ?? -Infinity)).slice(-pastCount);
   const inside = snapshots.filter(({ at }) => isInWindow(at, window));
   const gaps: Gap[] = [];
-  if (past.length === 0) {
+  if (before.length === 0) {
     const [first] = inside.splice(0, 1);
     const base = first === undefined ? 'nothing was compared' : 'it was compared with the first one inside';
     gaps.push({
@@ -51,9 +61,10 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
       text: `${file}: there is no snapshot from before the window, so ${base}.`,
     });
     if (first === undefined) return { records: [], read: [], gaps };
-    past.push(listStateLines(first));
+    before.push(first);
   }
 
+  const past = before.map(listStateLines);
   const isStable = (state: string) => past.every((lines) => lines.has(state));
   const labelOf = (state: string) => state.split(/[ -]/, 2).join(' ').replace(/ \d+$/, '');
   const unstable = new Set(
@@ -94,9 +105,65 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
     for (const [state, { text }] of [...byFirstWord.values()].flat())
       found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
   }
-  return {
-    records: [...found.values()].sort((a, b) => b.score! - a.score!).slice(0, findingsMax),
-    read: [{ name: file }],
-    gaps,
-  };
+
+  const values = listValueChanges(before, inside, [...found.values()]).map((one) => ({
+    ...one,
+    file,
+    isLog: true,
+  }));
+  const records = [...found.values(), ...values].sort((a, b) => b.score! - a.score!);
+  const rest = records.splice(findingsMax);
+  if (rest.length > 0)
+    gaps.push({
+      severity: 'assumed',
+      text: `${file}: it shows the first ${findingsMax} of ${findingsMax + rest.length} changes.`,
+    });
+  return { records, read: [{ name: file }], gaps };
+}
+
+/** The changes that `found` lacks, such as those of versions, addresses and amounts. */
+function listValueChanges(
+  before: readonly Snapshot[],
+  inside: readonly Snapshot[],
+  found: readonly SourceRecord[],
+): SourceRecord[] {
+  const states = [...before, ...inside].map(({ text }) => splitState(text));
+  const steps = states.slice(1).map((lines, at) => listEdits(states[at]!, lines));
+  // With a short past, the window itself must show what always changes.
+  const ownCount = before.length < pastCount ? 1 : 0;
+  const lessons = ownCount > 0 ? steps : steps.slice(0, pastCount - 1);
+  const count = countChanges(lessons);
+  const shown = new Set(found.flatMap(({ text }) => text.split('\nwas: ')));
+  const show = ({ now, old }: Edit) => (now && old ? `${now.text}\nwas: ${old.text}` : (now ?? old)!.text);
+  const records: SourceRecord[] = [];
+  let drift: SourceRecord | undefined;
+
+  for (const [position, { at }] of inside.entries()) {
+    const edits = steps[before.length - 1 + position]!.filter(
+      ({ now, old }) => !shown.has((now ?? old)!.text),
+    );
+    const { always = [], other = [] } = Object.groupBy(edits, (edit) =>
+      count(edit) >= Math.max(2, 0.8 * lessons.length) ? 'always' : 'other',
+    );
+    for (const edit of other) {
+      const { now, old } = edit;
+      const isSteady =
+        now &&
+        old &&
+        count(edit) <= ownCount &&
+        now.text.replaceAll(timestamp, '') !== old.text.replaceAll(timestamp, '');
+      const change = `${old ? (now ? 'Changed' : 'Vanished') : 'New'} line`;
+      records.push({
+        text: show(edit),
+        line: now?.line,
+        at,
+        change,
+        score: isSteady ? scores.value : 2 * scores.drift,
+      });
+    }
+    if (always.length === 0) continue;
+    const change = `Drift: values that always change, in ${countOf(always.length, 'line')}`;
+    drift = { text: always.slice(0, driftLinesMax).map(show).join('\n'), at, change, score: scores.drift };
+  }
+  return drift === undefined ? records : [...records, drift];
 }

@@ -1,0 +1,65 @@
+/** Finds every value that differs between two outputs of a command, and learns which of them always differ. */
+
+export interface StateLine {
+  readonly text: string;
+  readonly line: number;
+}
+
+/** A line that was edited, added or removed. */
+export interface Edit {
+  readonly now?: StateLine | undefined;
+  readonly old?: StateLine | undefined;
+  /** Names each changed value by its line's words and its position, so that it is recognised in other outputs. */
+  readonly values: readonly string[];
+}
+
+export const timestamp = /(?:\w{3}, )?\d\d? \w{3} \d{4}|\d{4}-\d\d-\d\dT?|\d\d:\d\d:\d\d\S*/g;
+
+export const splitState = (text: string): StateLine[] =>
+  text
+    .split('\n')
+    .map((line, at) => ({ text: line.trim().replaceAll(/\s+/g, ' '), line: at + 1 }))
+    .filter((one) => one.text !== '');
+
+const toWords = ({ text }: StateLine) =>
+  text.replaceAll(timestamp, (time) => time.replaceAll(/[ ,]/g, '')).split(/[ ,;="]+/);
+const toShape = (line: StateLine) =>
+  toWords(line)
+    .map((word) => (/\d/.test(word) ? '#' : word))
+    .join(' ');
+
+/** Lines that differ only in words with digits are paired in their order. */
+export function listEdits(before: readonly StateLine[], after: readonly StateLine[]): Edit[] {
+  const removed = Map.groupBy(subtract(before, after).reverse(), toShape);
+  const edits = subtract(after, before).map((now): Edit => {
+    const shape = toShape(now);
+    const old = removed.get(shape)?.pop();
+    if (old === undefined) return { now, values: [shape] };
+    const oldWords = toWords(old);
+    return {
+      now,
+      old,
+      values: toWords(now).flatMap((word, at) => (word === oldWords[at] ? [] : `${at} ${shape}`)),
+    };
+  });
+  return [
+    ...edits,
+    ...[...removed].flatMap(([shape, lines]) => lines.map((old) => ({ old, values: [shape] }))),
+  ];
+}
+
+/** Returns in how many of the `steps` the steadiest value of an edit has changed. */
+export function countChanges(steps: readonly (readonly Edit[])[]): (edit: Edit) => number {
+  const changed = steps.map((edits) => new Set(edits.flatMap(({ values }) => values)));
+  return ({ values }) =>
+    values.reduce(
+      (least, value) => Math.min(least, changed.filter((one) => one.has(value)).length),
+      steps.length,
+    );
+}
+
+/** Equal lines count as often as they occur. */
+function subtract(lines: readonly StateLine[], others: readonly StateLine[]): StateLine[] {
+  const unmatched = Map.groupBy(others, ({ text }) => text);
+  return lines.filter(({ text }) => unmatched.get(text)?.pop() === undefined);
+}

@@ -1,0 +1,142 @@
+/** `ampmesh add postgres://…`. */
+
+import { hash } from 'node:crypto';
+import { userInfo } from 'node:os';
+import { resolve } from 'node:path';
+import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { databaseNameOf } from '../../apps/sources/kinds/postgres/postgres-share.ts';
+import { readCatalogue } from '../../apps/sources/kinds/postgres/read-catalogue.ts';
+import type { Server } from '../../apps/sources/kinds/postgres/session.ts';
+import { reasonOf } from '../../client/internal.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
+import { openPart } from '../../server/service/part-kinds.ts';
+import { readPassword } from '../../server/service/parts/postgres-part.ts';
+import { hasService } from '../../server/service/service-client.ts';
+import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
+import { readDailyFlag } from '../access/rule-flags.ts';
+import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
+import { note } from '../screen.ts';
+import { listGiven, refuseFlag } from './add-server.ts';
+import { saveVariables } from './save-variables.ts';
+
+type PostgresFlags = FolderFlags & {
+  readonly tables?: string;
+  readonly key?: string;
+  readonly daily?: string;
+};
+
+const ownFlags = [
+  'tables',
+  'key',
+  'name',
+  'with',
+  'readers',
+  'hosted',
+  'unmask',
+  'include',
+  'daily',
+  'force',
+  'json',
+];
+const trialMs = 15_000;
+
+/** Connects once, so that a mistake is reported at once. Adding it again keeps the options that are not given. */
+export async function addPostgres(target: string, flags: PostgresFlags): Promise<PartStatus> {
+  refuseFlag(
+    listGiven(flags).find((flag) => !ownFlags.includes(flag)),
+    'a database',
+  );
+  const { url, password: typed } = splitPassword(target);
+  const parts = hasService() ? readServiceState().parts : {};
+  const name =
+    flags.name ??
+    Object.keys(parts).find((one) => parts[one]!.postgres === url) ??
+    toPartName(databaseNameOf(url));
+  const earlier = parts[name]?.postgres === url ? parts[name] : undefined;
+
+  const ownVariable = `POSTGRES_PASSWORD_${hash('sha256', url).slice(0, 8).toUpperCase()}`;
+  if (typed) process.env[ownVariable] = typed;
+  const key = flags.key?.replace(/(?<=^file:).*/, (path) => resolve(path));
+  const place = key ?? (typed ? `env:${ownVariable}` : (earlier?.password as string | undefined));
+  const variable = /^env:(\w+)$/.exec(place ?? '')?.[1];
+  const saved = variable && readServiceVariables()[variable];
+  if (saved) process.env[variable] ??= saved;
+
+  const server = { url, password: await readPassword(place) };
+  const wanted =
+    flags.tables?.split(',').map((one) => one.trim()) ?? (earlier?.tables as string[] | undefined);
+  const tables = await chooseTables(server, wanted ?? []);
+  const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
+  const given = {
+    password: place,
+    tables,
+    with: audience,
+    readers,
+    hosted,
+    unmask,
+    include,
+    daily: readDailyFlag(flags.daily),
+  };
+  const entry = {
+    ...(earlier ?? { postgres: url, include: ['queries'] }),
+    ...JSON.parse(JSON.stringify(given)),
+  };
+  await openPart(entry);
+
+  if (variable !== undefined) await saveVariables([variable]);
+  if (parts[name] === earlier)
+    changeAudienceFile(folderOfAgent(`${name}-0`), { audience, readers, allowsHosted: hosted });
+  const added = await addPart(name, entry);
+  note(`Shared tables: ${tables.join(', ')}.`);
+  return added;
+}
+
+/** The readers get no environment, so the URL must name the user. */
+function splitPassword(target: string): Server {
+  const url = URL.parse(target);
+  if (url === null || /%(?![\da-f]{2})/i.test(target) || url.hash !== '')
+    throw new AmpError(
+      'AMP-1502',
+      'Write the database as postgres://USER@HOST:PORT/NAME, and put its password into PGPASSWORD.',
+    );
+
+  const { PGPASSWORD, PGUSER = userInfo().username, PGHOST, PGPORT, PGSSLMODE } = process.env;
+  const password = decodeURIComponent(url.password) || url.searchParams.get('password') || PGPASSWORD;
+  url.password = '';
+  url.searchParams.delete('password');
+  const defaults = {
+    user: !url.username && PGUSER,
+    host: !url.host && PGHOST,
+    port: !url.port && PGPORT,
+    sslmode: PGSSLMODE,
+  };
+  for (const [field, value] of Object.entries(defaults))
+    if (value && !url.searchParams.has(field)) url.searchParams.set(field, value);
+  return { url: url.href, password };
+}
+
+/** `all` means those of today, so that a later table is not shared unasked. */
+async function chooseTables(server: Server, wanted: readonly string[]): Promise<readonly string[]> {
+  const relations = await readCatalogue(server, Date.now() + trialMs).catch((error: Error) => {
+    const todo = 'Check the URL with psql. Give a password in PGPASSWORD, or with --key.';
+    throw new AmpError(
+      'AMP-1502',
+      `${server.url} was not added: ${reasonOf(error.cause ?? error)}`,
+      {},
+      undefined,
+      todo,
+    );
+  });
+  const names = relations.map(({ name }) => name);
+  const chosen = wanted.join() === 'all' ? names : wanted.map((name) => name.replace(/^public\./, ''));
+  const unknown = chosen.filter((name) => !names.includes(name));
+  if (chosen.length > 0 && unknown.length === 0) return chosen;
+
+  const problem =
+    unknown.length > 0
+      ? `It has no readable table ${unknown.join(', ')}.`
+      : 'Choose tables or views with --tables NAMES, or --tables all.';
+  throw new AmpError('AMP-1502', `${problem} Its user may read: ${names.join(', ') || 'nothing'}.`);
+}

@@ -1,0 +1,65 @@
+/** A PostgreSQL server of Debian's package, in a temporary folder and on loopback. */
+import { execFileSync } from 'node:child_process';
+import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
+
+const [initdb] = globSync('/usr/lib/postgresql/*/bin/initdb');
+/** The server refuses to run as root. */
+const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
+
+export const hasPostgres = initdb !== undefined;
+
+export async function startPostgres() {
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-pg-'));
+  const [port] = await findFreePorts(1);
+  const password = 'Made/Up 7@Value';
+  const run = (program: string, ...words: string[]) =>
+    execFileSync(join(dirname(initdb!), program), words, {
+      ...user,
+      cwd: folder,
+      env: {},
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+  const psql = (sql: string) =>
+    run('psql', '-XAtq', '-h', folder, '-p', `${port}`, '-U', 'app', 'postgres', '-c', sql)
+      .split('\n')
+      .filter(Boolean);
+
+  chmodSync(folder, 0o777);
+  run(
+    'initdb',
+    '-N',
+    '-D',
+    'data',
+    '-U',
+    'app',
+    '-E',
+    'UTF8',
+    '--auth-local=trust',
+    '--auth-host=scram-sha-256',
+  );
+  run(
+    'pg_ctl',
+    'start',
+    '-D',
+    'data',
+    '-l',
+    'log',
+    '-o',
+    `-F -h 127.0.0.1 -p ${port} -k ${folder} -c log_statement=all -c timezone=Asia/Tokyo`,
+  );
+  psql(`ALTER ROLE app PASSWORD '${password}'`);
+
+  return {
+    server: { url: `postgres://app@127.0.0.1:${port}/postgres`, password },
+    psql,
+    readLog: () => readFileSync(join(folder, 'log'), 'utf8'),
+    stop(): void {
+      run('pg_ctl', 'stop', '-D', 'data', '-m', 'immediate');
+      rmSync(folder, { recursive: true });
+    },
+  };
+}
