@@ -17,6 +17,7 @@ import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approv
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
+import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
 import { runVirtually, type VirtualWorld } from './virtual-world.ts';
 
@@ -29,6 +30,8 @@ export interface TestMeshInit {
   readonly roundTripMs?: number;
   /** Answers `self.llm`. */
   readonly llm?: StartAgentsInit['llm'];
+  /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
+  readonly sources?: StartAgentsInit['sources'];
   /** The test fails if it takes more virtual time. @default 600,000 */
   readonly timeLimitMs?: number;
 }
@@ -44,7 +47,9 @@ export interface TestMesh {
     node: number,
     ...agents: Agents
   ): Promise<Started<Agents>>;
-  /** Crashes a node. Its agents move to the next one. */
+  /** Starts replicas that share one identity, as `ampmesh deploy` does. */
+  deploy(agent: AgentDefinition, init?: TestDeployInit): Promise<TestDeployment>;
+  /** Crashes a node. Its replicas end with it, and its other agents move to the next node. */
   kill(node: number): Promise<void>;
   /** Starts a killed node from its disk. */
   restart(node: number): Promise<void>;
@@ -61,6 +66,8 @@ export interface TestMesh {
   readonly logs: readonly string[];
   /** Every message and action so far, with its virtual time. */
   readonly timeline: readonly string[];
+  /** The key that owns the states of the agents, for `startAgents` and as the `owner` of their queues. */
+  stateKey(): Promise<AgentKey>;
   /** For `connectAgent`. */
   readonly addresses: readonly NodeAddress[];
 }
@@ -87,6 +94,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     nodes: count,
     seed: z.int().min(0).optional(),
     llm: aFunction.optional(),
+    sources: z.record(z.string(), aFunction).optional(),
     timeLimitMs: count,
     roundTripMs: count,
   });
@@ -102,7 +110,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
   return runVirtually({ nodes, seed, timeLimitMs, link }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
-    const value = await test(await openMesh(virtual, llm, running, calls));
+    const value = await test(await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls));
     await calls.finish();
     // The last claims and traces reach their handlers, which may fail.
     await sleep(settleMs);
@@ -114,7 +122,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 
 async function openMesh(
   { world, crash, abort }: VirtualWorld,
-  llm: TestMeshInit['llm'],
+  scripts: Pick<StartAgentsInit, 'llm' | 'sources'>,
   running: Map<string, RunningAgent>,
   { step, track, throwLostError }: CallTracker,
 ): Promise<TestMesh> {
@@ -128,16 +136,32 @@ async function openMesh(
   let startedCount = 0;
   let stateKey: Promise<AgentKey> | undefined;
 
-  async function start(agents: readonly AgentDefinition[], chooseNode: () => number) {
-    const twice = agents.find((one) => running.get(one?.name)?.signal.aborted === false);
-    if (twice !== undefined) fail(`An agent named ${twice.name} is already running.`);
+  const hosted = new Map<RunningAgent, number>();
+
+  function checkNames(agents: readonly AgentDefinition[]): void {
+    const twice = [...running.values()].find(
+      ({ name, signal }) => !signal.aborted && agents.some((one) => one?.name === name),
+    );
+    if (twice !== undefined)
+      fail(`An agent named ${twice.name} is already running. For replicas, use \`deploy\` once.`);
+  }
+
+  /** @param asReplica the options that make it an instance */
+  async function start(
+    agents: readonly AgentDefinition[],
+    chooseNode: () => number,
+    asReplica?: StartAgentsInit,
+  ) {
+    if (asReplica === undefined) checkNames(agents);
     if (agents.some((one) => hasState(one ?? {}))) stateKey ??= createAgentKey();
     const started = await startAgents(agents, {
+      ...asReplica,
       stateKey: await stateKey,
-      llm,
+      ...scripts,
       track,
       async connect(name) {
         const first = chooseNode();
+        if (asReplica !== undefined) return { key: await createAgentKey(), nodes: [addresses[first]!] };
         keys.set(name, keys.get(name) ?? (await createAgentKey()));
         return { key: keys.get(name)!, nodes: [...addresses.slice(first), ...addresses.slice(0, first)] };
       },
@@ -153,8 +177,35 @@ async function openMesh(
       },
       onError: (_, error) => abort(error),
     });
-    for (const agent of started) running.set(agent.name, agent);
+    for (const agent of started) running.set(agent.did, agent);
     return started as never;
+  }
+
+  async function deploy(agent: AgentDefinition, init: TestDeployInit): Promise<TestDeployment> {
+    checkOptions('deploy', init, {
+      replicas: z.union([z.int().min(1).max(100), z.array(z.int()).min(1)]).optional(),
+    });
+    checkNames([agent]);
+    const isRunning = (node: number) => placeOf(node).peer !== undefined;
+    const up = [...addresses.keys()].filter(isRunning);
+    const { replicas = up } = init;
+    const nodes =
+      typeof replicas === 'number'
+        ? Array.from({ length: replicas }, (_, at) => up[at % up.length]!)
+        : replicas;
+    if (!nodes.every(isRunning)) fail('`deploy` takes only nodes that are running.');
+
+    async function startReplica(version: AgentDefinition, node: number, own: StartAgentsInit) {
+      const [replica]: [RunningAgent] = await start([version], () => node, own);
+      hosted.set(replica, node);
+      return replica;
+    }
+    return deployReplicas({ mesh: user.agent.mesh, isRunning, start: startReplica, step }, agent, nodes);
+  }
+
+  function kill(node: number): void {
+    crash(placeOf(node).index);
+    for (const [replica, own] of hosted) if (own === node) replica.agent.close();
   }
 
   /** Changes the network, and lets the nodes notice. */
@@ -210,7 +261,9 @@ async function openMesh(
         'startOn',
         start(agents, () => placeOf(node).index),
       ),
-    kill: (node) => change('kill', () => crash(placeOf(node).index)),
+    stateKey: () => (stateKey ??= createAgentKey()),
+    deploy: (agent, init = {}) => step('deploy', deploy(agent, init)),
+    kill: (node) => change('kill', () => kill(node)),
     restart: (node) =>
       change('restart', () =>
         placeOf(node).peer === undefined ? world.boot(node) : fail(`Node ${node} is running.`),

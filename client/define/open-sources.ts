@@ -2,14 +2,33 @@
 import { environmentOf } from '../../protocol/environment.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
 import { type Agent, postToSources } from '../connection/index.ts';
+import { fail } from './options.ts';
 import { repeatIfNodeLost } from './reconnect.ts';
 
+/** Answers instead of the node, which has no sources in a test or a simulation. */
+export type ScriptedSources = {
+  readonly [Name in keyof Sources]?: (...given: Parameters<Sources[Name]>) => unknown;
+};
+
 /** `readSignal` returns the signal of the running handler. */
-export function openSources(agent: Agent, readSignal: () => AbortSignal): Sources {
+export function openSources(
+  agent: Agent,
+  readSignal: () => AbortSignal,
+  scripted?: ScriptedSources,
+): Sources {
   const environment = environmentOf(agent.name);
   const send =
     (name: keyof Sources) =>
-    <Result>(request: object = {}) => {
+    async <Result>(request: object = {}) => {
+      if (scripted !== undefined) {
+        const answer =
+          scripted[name] ??
+          fail(
+            `Simulated nodes have no sources. In testMesh, script them with the option \`sources: { ${name} }\`.`,
+          );
+        return answer(request as never) as Result;
+      }
+
       const path = environment === '' ? name : `${name}?environment=${environment}`;
       const signal = readSignal();
       return repeatIfNodeLost(agent, signal, () => postToSources<Result>(agent, path, request, signal));

@@ -23,14 +23,16 @@ from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
-from .journal import read_journal
-from .keys import read_agent_key
+from .journal import StepRequest, read_journal
+from .keys import Key, read_agent_key
 from .limiter import Limiter, freeing_place
 from .llm import call_llm, call_llm_until_answered
+from .lost_voters import hold_rounds
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
 from .querying import Sources, post_to_sources
 from .queues import Queue, QueuedTask
+from .recording import recorded
 from .running import call
 from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
@@ -42,8 +44,17 @@ from .streaming import Listeners
 from .tasks import Task, Tasks
 from .texts import without_none
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
-from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
-from .wire import AmpError, Content, Message, as_text, log, now_ms, remember
+from .votes import (
+    CastBallots,
+    Decision,
+    Rule,
+    answer_ballot,
+    answer_invitation,
+    decide,
+    is_vote_invitation,
+    summarize_vote,
+)
+from .wire import AmpError, Content, Message, as_text, log, new_id, now_ms, remember
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -91,12 +102,15 @@ class Agent(Handlers, Steps):
         """Set by the host of a replica. It announces the proof that the agent is an instance."""
         self.name, self._description, self._failover = name, description, failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
+        self._key: Key | None = None
+        """Set for a replica in a test."""
         self._script: Callable[[str], str] | None = None
         self._threshold, self._at_once = threshold, at_once
         self._skills: list[Capability] = []
         self._seen: dict[str, None] = {}
         self._queue_workers: list[tuple[str, Callable[[QueuedTask], Any]]] = []
         self._asking: list[str] = []
+        self._ballots = CastBallots()
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
     def skill(
@@ -247,7 +261,8 @@ class Agent(Handlers, Steps):
         first = [] if self._certify else capabilities
         mesh_name = qualify("agent", self.name)
         join = {"type": "join", "name": mesh_name, "capabilities": first, "threshold": 0}
-        connection = Connection(self._find, join, self._hear, read_agent_key(mesh_name) if self._failover else None)
+        key = self._key or (read_agent_key(mesh_name) if self._failover else None)
+        connection = Connection(self._find, join, self._hear, key)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
         for one in self._typed:
@@ -300,6 +315,7 @@ class Agent(Handlers, Steps):
     def traces(self) -> Traces:
         return Traces(self._connection)
 
+    @recorded("find", lambda peers: ", ".join(one.name for one in peers))
     async def find(self, description: str, *, count: int | None = None) -> list[Peer]:
         """Find other agents by meaning, the best first: exactly `count`, or else all that match.
 
@@ -338,15 +354,16 @@ class Agent(Handlers, Steps):
         _ = self._connection
         return self._caller
 
+    @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 seconds, or more for a crowd."""
         return await collect_offers(self._connection, text, wait)
 
     async def form_coalition(self, goal: str, parts: Mapping[str, Part], *, timeout: float = 60) -> Coalition:
         """Have other agents bid for the parts and do them in parallel. Raises `AmpError` unless all are done."""
-        async with freeing_place():
-            return await form_coalition(self._connection, goal, parts, timeout)
+        return await form_coalition(self._connection, goal, parts, timeout)
 
+    @recorded("publish")
     async def publish(self, topic: Topic[In], message: In) -> None:
         if not isinstance(topic, Topic):
             raise misuse("`publish` takes a Topic.")
@@ -362,8 +379,10 @@ class Agent(Handlers, Steps):
 
         if (journal := read_journal()) is None:
             return await ask()
-        return str(await journal.run("an LLM", without_none({"prompt": prompt, "system": system, "model": model}), ask))
+        input = without_none({"prompt": prompt, "system": system, "model": model})
+        return str(await journal.run(StepRequest("an LLM", input, {"kind": "llm", "name": model or ""}), ask))
 
+    @recorded("decide", summarize_vote)
     async def decide(
         self,
         question: str,
@@ -386,11 +405,17 @@ class Agent(Handlers, Steps):
         if not voters:
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
         peers = [await resolve(self._connection, voter) for voter in voters]
-        names = dict({one.identity or one.did: (one.did, one.name) for one in peers}.values())
-        if self.did in names and "on_ballot" not in self._handlers:
+        distinct = list({one.identity or one.did: one for one in peers}.values())
+        if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
+        vote = new_id() if any(one.identity for one in distinct) else None
+
+        async def hold(chosen: list[Peer]) -> Decision:
+            names = {one.did: one.name for one in chosen}
+            return await decide(self._connection, question, options, names, rule, timeout, who is None, vote)
+
         async with freeing_place():
-            return await decide(self._connection, question, options, names, rule, timeout, who is None)
+            return await hold_rounds(self._connection, distinct, hold)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
         """A plain function that asks the mesh, to pass as a tool to an LLM framework. `budget` applies to each call."""
@@ -406,6 +431,7 @@ class Agent(Handlers, Steps):
 
         return ask_mesh
 
+    @recorded("ask", lambda answer: answer.text)
     async def ask(
         self,
         content: Content,
@@ -448,6 +474,7 @@ class Agent(Handlers, Steps):
         finally:
             self._asking.remove(as_text(content))
 
+    @recorded("search", lambda found: f"{len(found.passages)} passages")
     async def search(
         self,
         text: str,
@@ -476,10 +503,12 @@ class Agent(Handlers, Steps):
         """Lists, reads and queries the shared files."""
         return Documents(self._joined.node if self._joined else self._find()[0])
 
+    @recorded("discover")
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
         """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
         return (await discover(self._connection, [skill], limit, similarity))[0]
 
+    @recorded("send")
     async def send(self, type: str, **fields: Any) -> str:
         """Send any agent message of docs/reference/protocol.md. Returns its id once the node has it on disk."""
         return await self._connection.send(type=type, **fields)
@@ -554,10 +583,11 @@ class Agent(Handlers, Steps):
                 if not (self._tasks.is_working() and message["query"] in self._asking):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
+                self._ballots.note_invitation(message)
                 refusal = None if voter else "it has no `on_ballot` handler"
                 spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:
-                spawn(answer_ballot(self._connection, message, voter))
+                spawn(answer_ballot(self._connection, message, self._ballots.once(space, voter)))
             case "invite" if space not in self._seats and (
                 skill := self._bidder.offered.get(message.get("thread", ""))
             ):
