@@ -96,6 +96,8 @@ test('a window includes the minute that it ends with, and a wrong time is refuse
     since: at(0),
     until: at(360) - 1,
   });
+  const nowMs = new Date(2026, 2, 9, 0, 10).getTime();
+  expect(readWindow({ since: '23:50' }, nowMs).since).toBe(nowMs - 1_200_000);
   for (const since of ['yesterday', '2026-02-30', '25:00', '30', ''])
     expect(() => readWindow({ since }, at(0))).toThrow(expect.objectContaining({ code: 'AMP-1502' }));
 });

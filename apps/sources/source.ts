@@ -66,11 +66,14 @@ export interface TableHints extends TimeWindow, MaskInit {
   readonly deadlineAtMs: number;
 }
 
+/** With `columns`, it concerns only a query that uses one of them. */
+export type TableGap = Gap & { readonly columns?: readonly string[] };
+
 export interface OpenTable {
   /** `read` may correct the types. A column becomes `VARCHAR` if a value does not fit its type. */
   readonly columns: readonly Column[];
   /** The column to which a time window applies. `read` returns Unix ms. */
   readonly time?: { readonly position: number; read(cell: string): number | undefined } | undefined;
   /** Nothing must be held open until this is called, because a catalogue reads no rows. */
-  read(report: (gap: Gap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
+  read(report: (gap: TableGap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
 }

@@ -28,13 +28,19 @@ export function readWindow(
   given: { readonly [Name in Bound]?: string | undefined },
   nowMs: number,
 ): TimeWindow {
-  const since = given.since === undefined ? undefined : readBound('since', given.since.trim(), nowMs, nowMs);
+  const since = given.since === undefined ? undefined : readSince(given.since.trim(), nowMs);
   const until =
     given.until === undefined ? undefined : readBound('until', given.until.trim(), nowMs, since ?? nowMs);
   if (since !== undefined && until !== undefined && since > until)
     throw new AmpError('AMP-1502', `"since" (${showTime(since)}) is after "until" (${showTime(until)}).`);
 
   return { ...(since !== undefined && { since }), ...(until !== undefined && { until }) };
+}
+
+/** Typed at 00:10, `23:50` means yesterday. */
+function readSince(text: string, nowMs: number): number {
+  const today = readBound('since', text, nowMs, nowMs);
+  return today > nowMs ? readBound('since', text, nowMs, new Date(nowMs).setHours(-12)) : today;
 }
 
 /** A time of day without a date is on the day of `dayMs`. */

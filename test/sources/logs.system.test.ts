@@ -92,7 +92,7 @@ test("a container's long messages and stack traces stay whole, across chunks and
   ];
   const folder = makeFolder({
     'a.log': long.repeat(400) + docker('ord-70004\n'),
-    'b.log': [...trace, 'password=Ket'].map(cri).join(''),
+    'b.log': [...trace, `${'x '.repeat(600)}\n`, 'password=Ket'].map(cri).join(''),
   });
   const share = openLocalShare(folder, ['logs']);
 

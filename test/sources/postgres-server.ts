@@ -55,6 +55,7 @@ export async function startPostgres() {
 
   return {
     server: { url: `postgres://app@127.0.0.1:${port}/postgres`, password },
+    pid: Number.parseInt(readFileSync(join(folder, 'data/postmaster.pid'), 'utf8'), 10),
     psql,
     readLog: () => readFileSync(join(folder, 'log'), 'utf8'),
     stop(): void {

@@ -73,6 +73,11 @@ test('a generated history gives what git log and git blame give, also after a fu
       (await share.query(`SELECT DISTINCT hash[:12] FROM diffs WHERE text LIKE '%${id};' ORDER BY 1`)).rows,
     ).toEqual(hashes);
   }
+  git('tag', 'v1');
+  git('tag', '-m', 'Release', 'v2');
+  expect((await share.query('SELECT tags, parent_hashes FROM commits WHERE tags NOTNULL')).rows).toEqual(
+    git('log', '-1', '--format=v1 v2|%P'),
+  );
   const [frame] = await share.lookUp('/srv/app/src/b.py:1');
   expect(frame!.text).toContain(git('blame', '-l', 'src/b.py')[0]!.slice(0, 12));
   expect((await share.query('SELECT count(DISTINCT hash) FROM diffs', { until: 1e12 + 2_000 })).rows).toEqual(

@@ -96,10 +96,11 @@ export function openFolderRecords(
 
   /** The history is read only for an operation that may use it. */
   async function listAll(request: OperationRequest, { path, deadlineAtMs }: ShareScope) {
-    const isForHistory =
-      request.kind === 'query' ? /commit|diffs/i.test(request.sql) : request.kind !== 'follow';
-    const history = await histories.read({ deadlineAtMs }, (file) =>
-      request.kind === 'open' ? file === request.file : isForHistory && matchesFilter({ file }, { path }),
+    const sql = request.kind === 'query' ? request.sql : undefined;
+    const history = await histories.read({ sql, deadlineAtMs }, (file) =>
+      request.kind === 'open'
+        ? file === request.file
+        : request.kind !== 'follow' && matchesFilter({ file }, { path }),
     );
     const listing = current.list(request.path);
     const inputs = listing.inputs.filter(({ kind }) => request.kind !== 'follow' || kind === 'log');

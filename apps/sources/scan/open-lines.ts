@@ -43,6 +43,7 @@ export async function withLines<Result>(
 
   try {
     const format = lines!.kind === 'text' ? undefined : chooseLogFormat(text, input);
+    const isContainer = format !== undefined && isContainerLog(text.head);
     // Lines without times may be a table, whose header says which cells are secret.
     const header = format === undefined ? text.head.slice(0, text.head.indexOf('\n') + 1) : '';
 
@@ -50,10 +51,7 @@ export async function withLines<Result>(
       const earlier = before.subarray(format && position === before.length ? 0 : before.indexOf(newline) + 1);
       const lead = before.length === 0 ? '' : header + decodeLines(earlier);
       // A follower may have stopped between the pieces of a message.
-      const whole =
-        format && isContainerLog(text.head)
-          ? decodeLines(Buffer.concat([earlier, bytes]))
-          : lead + decodeLines(bytes);
+      const whole = isContainer ? decodeLines(Buffer.concat([earlier, bytes])) : lead + decodeLines(bytes);
       const masked = await (format ? maskCredentials(whole, init) : maskFile(input.file, whole, init));
       return masked.split('\n').slice(lead.split('\n').length - 1, bytes.at(-1) === newline ? -1 : undefined);
     }

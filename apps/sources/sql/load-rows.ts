@@ -3,7 +3,6 @@ import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type Column,
-  type Gap,
   hasBound,
   joinWindows,
   quoteName,
@@ -12,7 +11,7 @@ import {
 import { credentialMask } from '../../host/release/credentials.ts';
 import { maskRows } from '../../host/release/mask-rows.ts';
 import type { NamedTable } from '../scan/list-tables.ts';
-import type { OpenTable } from '../source.ts';
+import type { OpenTable, TableGap } from '../source.ts';
 import { selectCsv, toCsv } from './database.ts';
 import {
   checkDeadline,
@@ -27,7 +26,7 @@ interface TableFacts extends TimeWindow {
   readonly columns: readonly Column[];
   readonly timeColumn: string | undefined;
   readonly maskedColumns: readonly string[];
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly TableGap[];
 }
 
 /** The temporary copy of one table. */
@@ -60,7 +59,8 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   }
 
   const masked = facts.maskedColumns.filter(names.usesColumn);
-  gaps.push(...facts.gaps.map((gap) => ({ ...gap, text: `${name}: ${gap.text}` })));
+  for (const { severity, text, columns } of facts.gaps)
+    if (columns?.some(names.usesColumn) ?? true) gaps.push({ severity, text: `${name}: ${text}` });
   if (masked.length > 0)
     gaps.push({
       severity: 'masked',
@@ -92,7 +92,7 @@ async function writeCopy(
   const { time } = open;
   const columns = open.columns.map(({ name }) => name);
   const masked = new Set<string>();
-  const gaps: Gap[] = [];
+  const gaps: TableGap[] = [];
   let times: TimeWindow = {};
   let chars = 0;
   writeFileSync(copy, '');

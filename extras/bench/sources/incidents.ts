@@ -130,7 +130,8 @@ function rankByDiff({ owners }: Incident) {
           .join(' '),
       ),
     );
-    return new Set(states.pop()).difference(new Set(states.flat())).size;
+    const earlier = new Set(states.slice(0, -1).flat());
+    return new Set(states.at(-1)?.filter((line) => !earlier.has(line))).size;
   }
   return owners
     .map((owner) => ({ name: owner.name, count: countNew(owner) }))

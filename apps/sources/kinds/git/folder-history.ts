@@ -8,7 +8,7 @@ import type { MaskInit } from '../../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
 import type { GitInput } from './git-input.ts';
 import { readArrivals } from './read-arrivals.ts';
-import { type Commit, commitsMax, type Head, readHead, readHistory } from './read-history.ts';
+import { type Commit, commitsMax, type Head, readHead, readHistory, readTags } from './read-history.ts';
 import { judgePaths, listPaths, selectShared, type Verdict } from './select-shared.ts';
 import { createWordIndex } from './word-index.ts';
 
@@ -24,6 +24,8 @@ export interface FolderHistoryInit extends SendingShare, MaskInit {
 export interface HistoryRequest {
   /** Those of a lookup. */
   readonly identifiers?: readonly string[] | undefined;
+  /** That of a query. */
+  readonly sql?: string | undefined;
   readonly deadlineAtMs: number;
 }
 
@@ -72,8 +74,11 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
 
   async function read(
     listed: ReadonlySet<string>,
-    { identifiers, deadlineAtMs }: HistoryRequest,
+    { identifiers, sql, deadlineAtMs }: HistoryRequest,
   ): Promise<GitInput> {
+    // Another query needs only the names of the tables.
+    if (sql !== undefined && !/commit|diffs/i.test(sql)) return { ...empty, gaps: [] };
+
     // Requests that arrive together share one process.
     nextHead ??= readHead(repository).finally(() => {
       nextHead = undefined;
@@ -90,6 +95,7 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries]));
     const shared = selectShared(history.commits, leftOut);
     const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
+    if (sql !== undefined) return { ...input, tags: await readTags(repository) };
     if (identifiers === undefined) return input;
 
     if (index?.key !== rules) index = { key: rules, find: createWordIndex() };

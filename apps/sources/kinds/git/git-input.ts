@@ -18,9 +18,12 @@ export interface GitInput extends SourceInput {
   readonly moves: readonly Move[];
   readonly gaps: readonly Gap[];
   readonly commitsNotice?: string | undefined;
+  readonly messagesNotice?: string | undefined;
   readonly filesNotice?: string | undefined;
   /** Why nothing was read. */
   readonly problem?: string;
+  /** For a query: the tags of each commit that has any. */
+  readonly tags?: Readonly<Record<string, string>>;
   /** For a lookup. */
   readonly candidates?: Candidates;
   /** For a lookup: the committed files that the share serves now. */

@@ -21,7 +21,8 @@ const toIso = (ms: number) => new Date(ms).toJSON();
 const startRow = ({ hash, author, at }: Commit) => [hash, author, toIso(at)];
 
 export function listHistoryTables(input: GitInput): Table[] {
-  const { commits, prefix, commitsNotice, filesNotice } = input;
+  const { commits, prefix, commitsNotice, messagesNotice, filesNotice, tags } = input;
+  const version = digest('sha256', JSON.stringify([input.head, input.rules, commits[0]?.arrivedAt, tags]));
 
   function toTable(
     name: string,
@@ -32,7 +33,7 @@ export function listHistoryTables(input: GitInput): Table[] {
     return {
       name,
       isStandard: true,
-      version: `${input.head} ${input.rules} ${commits[0]?.arrivedAt}`,
+      version,
       open: (hints) => ({
         columns: ['hash', 'author', 'time', ...columns].map((one) => ({
           name: one,
@@ -43,6 +44,8 @@ export function listHistoryTables(input: GitInput): Table[] {
           const where = prefix && `in ${prefix}, `;
           for (const gap of input.gaps) report({ ...gap, text: where + gap.text });
           if (notice !== undefined) report({ severity: 'masked', text: where + notice });
+          if (name === 'commits' && messagesNotice !== undefined)
+            report({ severity: 'masked', text: where + messagesNotice, columns: ['subject', 'body'] });
           return read(hints);
         },
       }),
@@ -51,7 +54,13 @@ export function listHistoryTables(input: GitInput): Table[] {
 
   function toCommitRow(commit: Commit): Row {
     const [subject = '', ...body] = commit.message.split(/\r?\n\r?\n/);
-    const details = [String(commit.parents.length), toIso(commit.arrivedAt), prefix.slice(0, -1) || '.'];
+    const details = [
+      tags?.[commit.hash] ?? null,
+      String(commit.parents.length),
+      commit.parents.join(' '),
+      toIso(commit.arrivedAt),
+      prefix.slice(0, -1) || '.',
+    ];
     return [...startRow(commit), subject.replaceAll(/\s*\n/g, ' '), body.join('\n\n'), ...details];
   }
 
@@ -76,8 +85,11 @@ export function listHistoryTables(input: GitInput): Table[] {
   );
 
   return [
-    toTable('commits', ['subject', 'body', 'parents', 'arrived', 'repository'], commitsNotice, () =>
-      split(commits.map(toCommitRow), batchRows),
+    toTable(
+      'commits',
+      ['subject', 'body', 'tags', 'parents', 'parent_hashes', 'arrived', 'repository'],
+      commitsNotice,
+      () => split(commits.map(toCommitRow), batchRows),
     ),
     toTable('commit_files', ['file', 'status', 'old_file'], filesNotice, () =>
       split(commits.flatMap(toFileRows), batchRows),

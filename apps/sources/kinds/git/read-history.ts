@@ -109,3 +109,18 @@ async function readCommits(repository: Repository, head: Head, hashes: readonly 
   }
   return commits;
 }
+
+/** The names of each commit's tags, separated by spaces. */
+export async function readTags(repository: Repository): Promise<Record<string, string>> {
+  const text = await runGit(repository, [
+    'for-each-ref',
+    '--format=%(refname:strip=2) %(objectname) %(*objectname)',
+    'refs/tags',
+  ]);
+  const tags: Record<string, string> = {};
+  for (const [, name, own = '', annotated] of text.matchAll(/^(\S+) (\w+) (\w*)$/gm)) {
+    const hash = annotated || own;
+    tags[hash] = `${tags[hash] ?? ''} ${name}`.trim();
+  }
+  return tags;
+}

@@ -57,12 +57,15 @@ export function selectShared(all: readonly Commit[], leftOut: ReadonlyMap<string
     commits,
     commitsNotice: describeLeftOut([
       all.length > commits.length && `${countOf(all.length - commits.length, 'commit')} to excluded files`,
+    ]),
+    messagesNotice: describeLeftOut([
       messageCount > 0 && `the message of ${countOf(messageCount, 'commit')} to files that are not shared`,
     ]),
     filesNotice: describeLeftOut([
       hidden.length > 0 && countOf(hidden.length, 'hidden file'),
       withheld.length > 0 && 'excluded files',
-      deleted.length > 0 && `${countOf(deleted.length, 'deleted file')} (see --include deleted)`,
+      deleted.length > 0 &&
+        `${countOf(deleted.length, 'deleted file')}, which its owner can share with --include deleted`,
     ]),
   };
 }

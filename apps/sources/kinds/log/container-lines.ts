@@ -3,7 +3,7 @@
  * message are joined in the line of the last one, and the others become empty, so that line numbers stay valid.
  */
 
-const wrapped = /^(?:\{"log":"|\d{4}-\S{15,31} std(?:out|err) [PF](?: |$))/;
+const wrapped = /^\n*(?:\{"log":"|\d{4}-\S{15,31} std(?:out|err) [PF](?: |$))/;
 const criLine = /^(\S+) (stdout|stderr) ([PF])(?: |$)(.*)/s;
 const partialMark = / std(?:out|err) P |","stream":"(?<![^\\]\\n","stream":")/;
 /** Each line of a stack trace has a time of its own. */

@@ -51,7 +51,7 @@ export function chooseTimeFormat(
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
 
   // Any number in `31/12/26` may be the year. The latest reading that is not in the future is the likeliest.
-  const isShort = (one: RegExp) => one.exec(timed[0]!)?.groups!.isShort !== undefined;
+  const isShort = (one: RegExp) => one.exec(timed[0]!)?.groups?.isShort !== undefined;
   const readings = ranked
     .filter((one) => isShort(ranked[0]!.format) && one.timed.length === timed.length && isShort(one.format))
     .map((one) => ({ ...one, at: readWith(one.format, timed[0]!)! }))
