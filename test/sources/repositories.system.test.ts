@@ -73,6 +73,11 @@ test('a generated history gives what git log and git blame give, also after a fu
       (await share.query(`SELECT DISTINCT hash[:12] FROM diffs WHERE text LIKE '%${id};' ORDER BY 1`)).rows,
     ).toEqual(hashes);
   }
+  const [newest] = await share.lookUp('src/b.py');
+  expect(newest).toMatchObject({
+    count: git('rev-list', 'HEAD', 'src/b.py').length,
+    place: expect.stringContaining(git('log', '-1', '--format=%h', 'src/b.py')[0]!),
+  });
   git('tag', 'v1');
   git('tag', '-m', 'Release', 'v2');
   expect((await share.query('SELECT tags, parent_hashes FROM commits WHERE tags NOTNULL')).rows).toEqual(

@@ -15,6 +15,8 @@ export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'a
   readonly labels?: string | undefined;
   /** In a lookup, it is what this identifier names, and so ranks above the records that mention it. */
   readonly defines?: string;
+  /** In a lookup, it is a sample of this many entries, of which the others were not read. */
+  readonly sampledCount?: number | undefined;
   /** It is a change in itself, as a commit is. */
   readonly isChange?: boolean | undefined;
 }

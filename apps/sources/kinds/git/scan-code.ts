@@ -14,6 +14,8 @@ import { runGit } from './run-git.ts';
 
 const codeFile = /\.(?:[cm]?[jt]sx?|py|go|rs|rb|php|java|kt|scala|swift|cs|[ch](?:pp)?|cc|exs?|lua|pl|sh)$/;
 const codeName = /^[A-Za-z_]\w{2,}(?:\.\w+)*$/;
+/** Among many clues, a plain word is seldom meant as a name in code. */
+const compoundName = /[a-z][A-Z]|[_.]/;
 const keywords =
   'def|defp|class|function\\*?|func(?: \\([^)]*\\))?|fn|fun|sub|struct|enum|interface|trait|type|define';
 const definitionLines = 6;
@@ -26,7 +28,7 @@ export async function scanCode(input: GitInput, scan: Scan): Promise<void> {
   for (const identifier of identifiers) await addFrame(input, identifier, scan);
   await addDefinitions(
     input,
-    identifiers.filter((one) => codeName.test(one)),
+    identifiers.filter((one) => codeName.test(one) && (identifiers.length === 1 || compoundName.test(one))),
     scan,
   );
 }

@@ -1,6 +1,5 @@
 /** Chooses the commits that a lookup, a match, a comparison or a citation needs, and reads only their diffs. */
-import { countOf } from '../../../../protocol/count-of.ts';
-import { hasWhole, isInWindow, rareHitsMax } from '../../../../protocol/sources/index.ts';
+import { hasWhole, isIdentifier, isInWindow, rareHitsMax } from '../../../../protocol/sources/index.ts';
 import type { Scan } from '../../scan/scan.ts';
 import { readEntries, toEntry } from './commit-entries.ts';
 import type { GitInput } from './git-input.ts';
@@ -9,7 +8,12 @@ import type { Candidates } from './word-index.ts';
 
 /** In a match, older commits have only their messages and file names. */
 const withLinesMax = 100;
-const batchCommits = 100;
+/** A common clue gets only its count and its newest commits, because reading a commit costs most. */
+const sampleCounts = { alone: 10, amongMany: 1 } as const;
+/** Among many clues, a word is common sooner than an identifier. */
+const rareWordHitsMax = 8;
+/** The word index counts only these exactly. */
+const oneWord = /^[\p{L}\d_.@/-]+$/u;
 
 const isInside = ({ at, arrivedAt }: Commit, { window }: Scan) =>
   isInWindow(at, window) || isInWindow(arrivedAt, window);
@@ -48,46 +52,64 @@ async function scanWindow(input: GitInput, scan: Scan): Promise<void> {
   }
 
   if (older.length > 0 && collector.needles !== undefined)
-    scan.notify(
-      `${file}: words were matched in all messages, and in the lines of the newest ${withLinesMax} commits. A lookup reads all lines.`,
-    );
+    scan.notify(`Words were not matched in the diffs of commits before the newest ${withLinesMax}.`);
 }
 
 async function lookUp(input: GitInput, { byHash, unreadCount }: Candidates, scan: Scan): Promise<void> {
   const { collector, notify } = scan;
   const identifiers = collector.needles ?? [];
-  const counts = new Map(identifiers.map((one) => [one, 0]));
-  const isRare = (identifier: string) => counts.get(identifier)! <= rareHitsMax;
-  if (unreadCount > 0)
-    notify(
-      `${input.file}: the lines of ${countOf(unreadCount, 'older commit')} were not searched in time. Ask again.`,
-      'cut',
-    );
+  if (unreadCount > 0) notify('The diffs of older commits were not searched in time. Ask again.', 'cut');
+  const searches = listSearches(input, byHash, scan);
 
-  let pending = input.commits
-    .flatMap((commit) => {
-      const lower = toEntry(input, commit, scan).text.toLowerCase();
-      const named = identifiers.filter((one) => lower.includes(one.toLowerCase()) && hasWhole(lower, one));
-      const possible = [...named, ...(byHash.get(commit.hash) ?? [])];
-      return possible.length === 0 ? [] : { commit, possible };
-    })
-    .sort((a, b) => Number(isInside(b.commit, scan)) - Number(isInside(a.commit, scan)));
+  for (;;) {
+    const turns = searches.map((one) => one.pending.splice(0, one.wantedCount - one.foundCount));
+    const batch = [...new Set(turns.flat())];
+    if (batch.length === 0) break;
+    const entries = await readEntries(input, batch, scan, identifiers);
 
-  for (; pending.length > 0; pending = pending.filter(({ possible }) => possible.some(isRare))) {
-    const batch = pending.splice(0, batchCommits).map(({ commit }) => commit);
-    for (const entry of await readEntries(input, batch, scan, identifiers)) {
-      const found = identifiers.filter((one) => isRare(one) && hasWhole(entry.text, one));
-      for (const one of found) counts.set(one, counts.get(one)! + 1);
-      collector.needles = found;
-      collector.add(entry);
+    for (const [at, search] of searches.entries()) {
+      const found = turns[at]!.map((commit) => entries[batch.indexOf(commit)]!).filter(({ text }) =>
+        hasWhole(text, search.identifier),
+      );
+      search.foundCount += found.length;
+      collector.needles = [search.identifier];
+      for (const entry of found) collector.add({ ...entry, sampledCount: search.sampledCount });
     }
     collector.needles = identifiers;
   }
 
-  const common = identifiers.filter((one) => !isRare(one));
-  if (common.length > 0)
-    notify(
-      `${input.file}: counting stopped at the newest ${rareHitsMax + 1} commits with ${common.join(', ')}. A query counts all.`,
+  if (searches.some(({ foundCount }) => foundCount > rareHitsMax))
+    notify(`Counting commits stopped at ${rareHitsMax + 1}.`);
+  else if (input.filesNotice !== undefined && searches.every(({ foundCount }) => foundCount === 0))
+    notify('The history of files that are not shared was not searched.', 'masked');
+}
+
+/** For each identifier, the commits that may have it. Those in the window come first. */
+function listSearches(input: GitInput, byHash: Candidates['byHash'], scan: Scan) {
+  const identifiers = scan.collector.needles ?? [];
+  const texts = input.commits.map((commit) => toEntry(input, commit, scan).text.toLowerCase());
+
+  return identifiers.map((identifier) => {
+    const lower = identifier.toLowerCase();
+    const all = input.commits.filter(
+      ({ hash }, at) =>
+        byHash.get(hash)?.includes(identifier) || (texts[at]!.includes(lower) && hasWhole(texts[at]!, lower)),
     );
-  if (input.filesNotice !== undefined) notify(`${input.file}: ${input.filesNotice}`, 'masked');
+    const { inside = [], outside = [] } = Object.groupBy(all, (commit) =>
+      isInside(commit, scan) ? 'inside' : 'outside',
+    );
+    const count = inside.length || outside.length;
+    const isAlone = identifiers.length === 1;
+    const isCommon =
+      oneWord.test(identifier) &&
+      count > (isAlone || isIdentifier(identifier) ? rareHitsMax : rareWordHitsMax);
+    const shownCount = isAlone ? sampleCounts.alone : sampleCounts.amongMany;
+    return {
+      identifier,
+      pending: [...inside, ...outside],
+      foundCount: 0,
+      wantedCount: isCommon ? shownCount : Math.min(count, rareHitsMax + 1),
+      sampledCount: isCommon ? count : undefined,
+    };
+  });
 }

@@ -36,7 +36,7 @@ export function createWordIndex() {
 
     function check(hash: string, words: string): void {
       const found = wanted.filter(({ parts }) =>
-        parts.every((one) => words.includes(one) && hasWhole(words, one)),
+        parts.every((one) => words.includes(one) && (words.includes(` ${one} `) || hasWhole(words, one))),
       );
       if (found.length > 0)
         byHash.set(

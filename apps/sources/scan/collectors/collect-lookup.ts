@@ -99,8 +99,8 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
               ...toRecord(entry),
               place,
               identifier,
-              count,
-              ...(count > 1 && count < countedMax && { firstAt, lastAt }),
+              count: entry.sampledCount ?? count,
+              ...(count > 1 && !entry.sampledCount && count < countedMax && { firstAt, lastAt }),
             };
           }),
         ),

@@ -10,7 +10,14 @@ import {
 } from '../../../../protocol/sources/index.ts';
 import type { Found } from '../scan-inputs.ts';
 import { findingsMax } from './collect-changes.ts';
-import { countChanges, type Edit, listEdits, splitState, timestamp } from './compare-state-values.ts';
+import {
+  countChanges,
+  type Edit,
+  listEdits,
+  type StateLine,
+  splitState,
+  timestamp,
+} from './compare-state-values.ts';
 
 export interface Snapshot {
   readonly at: number;
@@ -27,7 +34,7 @@ const scores = {
   removed: 8,
   unstable: 3,
   value: 10,
-  drift: 0.5,
+  drift: 0.05,
 } as const;
 const driftLinesMax = 5;
 
@@ -135,6 +142,9 @@ function listValueChanges(
   const count = countChanges(lessons);
   const shown = new Set(found.flatMap(({ text }) => text.split('\nwas: ')));
   const show = ({ now, old }: Edit) => (now && old ? `${now.text}\nwas: ${old.text}` : (now ?? old)!.text);
+  const withoutTimes = ({ text }: StateLine) => text.replaceAll(timestamp, '');
+  const isSteady = (edit: Edit) =>
+    edit.now && edit.old && count(edit) <= ownCount && withoutTimes(edit.now) !== withoutTimes(edit.old);
   const records: SourceRecord[] = [];
   let drift: SourceRecord | undefined;
 
@@ -145,20 +155,17 @@ function listValueChanges(
     const { always = [], other = [] } = Object.groupBy(edits, (edit) =>
       count(edit) >= Math.max(2, 0.8 * lessons.length) ? 'always' : 'other',
     );
+    // Where much changes anyway, as when pods are replaced, one more value says little.
+    const score = scores.value / (1 + other.filter((edit) => !isSteady(edit)).length);
     for (const edit of other) {
       const { now, old } = edit;
-      const isSteady =
-        now &&
-        old &&
-        count(edit) <= ownCount &&
-        now.text.replaceAll(timestamp, '') !== old.text.replaceAll(timestamp, '');
       const change = `${old ? (now ? 'Changed' : 'Vanished') : 'New'} line`;
       records.push({
         text: show(edit),
         line: now?.line,
         at,
         change,
-        score: isSteady ? scores.value : 2 * scores.drift,
+        score: Math.max(isSteady(edit) ? score : 0, 2 * scores.drift),
       });
     }
     if (always.length === 0) continue;
