@@ -6,6 +6,7 @@
 import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
 import type { MaskInit } from '../host/release/credentials.ts';
 import type { OpenText } from './kinds/log/open-text.ts';
+import type { TimeSettings } from './kinds/log/timestamps.ts';
 import type { Scan } from './scan/scan.ts';
 
 /** One thing to read, such as a file. It is plain data, because it is sent to the thread or process that reads it. */
@@ -16,6 +17,8 @@ export interface SourceInput {
   /** Set for a file. Its lines are then cached, and followed by their position. */
   readonly path?: string;
   readonly modifiedAtMs?: number;
+  /** What its owner has stated about its times. */
+  readonly times?: TimeSettings | undefined;
 }
 
 export interface FileInput<Kind extends string = string> extends SourceInput {
@@ -63,11 +66,14 @@ export interface TableHints extends TimeWindow, MaskInit {
   readonly deadlineAtMs: number;
 }
 
+/** With `columns`, it concerns only a query that uses one of them. */
+export type TableGap = Gap & { readonly columns?: readonly string[] };
+
 export interface OpenTable {
   /** `read` may correct the types. A column becomes `VARCHAR` if a value does not fit its type. */
   readonly columns: readonly Column[];
   /** The column to which a time window applies. `read` returns Unix ms. */
   readonly time?: { readonly position: number; read(cell: string): number | undefined } | undefined;
   /** Nothing must be held open until this is called, because a catalogue reads no rows. */
-  read(report: (gap: Gap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
+  read(report: (gap: TableGap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
 }
