@@ -259,5 +259,7 @@ function verifiedTextOf(source: Evidence): string {
     labelOf(source),
     unverified.reduce((rest, claim) => rest.replaceAll(claim, ' '), text),
     opening,
+    // An answer may name the period of its query, but no other value that the LLM has written there.
+    ...(source.sourceQuery?.match(/\d{4}-\d\d-\d\d(?:[T ][\d:]{5,8})?/g) ?? []),
   ].join('\n');
 }
