@@ -86,6 +86,7 @@ test.each([
   '09/03/26 08:00:05Z ready',
   'Start-Date: 2026-03-09  08:00:05Z',
   'Mar 09, 2026 8:00:05 AM UTC shop.Main run',
+  'api.log.2026-03-09_13:53:08 2026-03-09 08:00:05Z ready',
   '3/9/2026 8:00:05 AM +00:00 ready',
 ])('the time of %s is read', (line) => {
   expect(chooseTimeFormat([line], at(9))?.read(line)).toBe(at(5));

@@ -13,6 +13,8 @@ import { judgePaths, listPaths, selectShared, type Verdict } from './select-shar
 import { createWordIndex } from './word-index.ts';
 
 export const historyName = 'git history';
+/** One lookup reads new diffs for this share of its time, so that it still has time to answer. */
+const indexingShare = 0.6;
 
 export interface FolderHistoryInit extends SendingShare, MaskInit {
   readonly folder: string;
@@ -99,7 +101,8 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     if (identifiers === undefined) return input;
 
     if (index?.key !== rules) index = { key: rules, find: createWordIndex() };
-    const candidates = await index.find({ ...repository, deadlineAtMs }, shared.commits, identifiers);
+    const turn = { ...repository, deadlineAtMs: Date.now() + indexingShare * (deadlineAtMs - Date.now()) };
+    const candidates = await index.find(turn, shared.commits, identifiers);
     return { ...input, candidates, files: [...paths.keys()].filter((file) => listed.has(prefix + file)) };
   }
 

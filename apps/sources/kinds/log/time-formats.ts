@@ -44,7 +44,7 @@ const digits = String.raw`(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)`;
 
 /** These are also recognised in a file that has another format. */
 export const clearFormats = [
-  String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:[T_-]| - |"?[ \t]{1,8}"?)${time}`,
+  String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:T| - |"?[ \t]{1,8}"?)${time}`,
   // Access logs, Redis and Tomcat
   String.raw`(?<day>\d\d?)[-/ ]${monthName}[-/ ](?<year>\d{4})[: ]${time}`,
   String.raw`^.{0,16}?(?<![\w.-])(?<epoch>[12]\d{9})\.?(?<fraction>\d{0,9})(?![\w-])`,
@@ -69,6 +69,8 @@ export const formats = [
   // Android, and the log of Kubernetes' components
   String.raw`^[[IWEF]?(?<month>\d\d)[-.]?(?<day>\d\d) ${time}`,
   String.raw`[ (](?<epoch>[12]\d{9})(?:\.(?<fraction>\d+))?[ :]`,
+  // svlogd. The name of a rotated file may have this form too.
+  String.raw`^(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)[_-]${time}`,
   // daemontools, runit and s6
   String.raw`^@40000000(?<tai>[\da-f]{16}) `,
 ].map((source) => new RegExp(source));
