@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
+import { checkedSchema } from '../../protocol/job/brief.ts';
 import { labelsFile, resultsFile } from '../../protocol/job/labels.ts';
 import { conversationSchema, type Turn } from '../../protocol/job/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
@@ -31,6 +32,7 @@ const jobSchema = z.object({
   space: z.string(),
   intent: z.string(),
   answer: z.string(),
+  notRemembered: z.string().nullish(),
   conversation: conversationSchema.default([]),
   privateOwners: privateOwnersSchema.optional(),
   attached: z.array(z.string()).default([]),
@@ -42,6 +44,7 @@ const jobSchema = z.object({
       sources: z.array(sourceSchema),
       bids: z.array(bidSchema).default([]),
       facts: z.array(factSchema).optional(),
+      checked: checkedSchema.optional(),
       unfollowed: z.array(z.object({ text: z.string(), reason: z.string() })).optional(),
       failedLeads: z.array(failedLeadSchema).optional(),
       coalition: z.array(z.object({ doneBy: z.string().optional() })).optional(),

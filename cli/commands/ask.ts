@@ -376,8 +376,10 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(aside.length === 0
       ? []
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
-    ...(result.end === 'needs-input'
-      ? ['Reply with: ampmesh ask --continue "…"']
+    ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
+    // An answer from sources is never cached, which `why` explains.
+    ...(result.end === 'needs-input' || (result.view.team?.checked?.hasRecords && !result.remembered)
+      ? []
       : describeRemembered(result)),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,

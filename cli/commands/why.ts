@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { describeChecked } from '../../apps/jobs/answer/index.ts';
 import { printableLine } from '../../client/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
@@ -154,16 +155,18 @@ export function addWhyCommand(program: Command): void {
 }
 
 function explainChoice({ out, json: isJson }: WhyFlags): void {
-  const { job, intent, team } = readEarlierJob(out);
-  const { leads = [], bids = [], facts = [], unfollowed = [], failedLeads = [] } = team ?? {};
-  if (isJson === true) return print(json({ job, leads, bids, facts, unfollowed, failedLeads }));
+  const { job, intent, team, notRemembered } = readEarlierJob(out);
+  const { leads = [], bids = [], facts = [], unfollowed = [], failedLeads = [], checked } = team ?? {};
+  if (isJson === true) return print(json({ job, leads, bids, facts, unfollowed, failedLeads, checked }));
   const chain = [
     ...describeFacts(facts),
     ...unfollowed.map(({ text, reason }) => printableLine(`Not done: ${text} (${reason})`)),
+    ...describeChecked(checked).map((line) => printableLine(line, 4_000)),
   ];
   if (chain.length > 0) print(printableLine(intent, 200), ...chain, '');
   if (team) print(...describeChoice(team));
   else print(`No LLM agent took part. For the messages that led to the answer: ampmesh why ${job}`);
+  if (notRemembered) print(printableLine(`Cache: ${notRemembered}.`, 700));
 }
 
 async function showWhy(id: string | undefined, flags: WhyFlags): Promise<void> {

@@ -154,13 +154,17 @@ export const gapSchema = z.object({
 });
 export type Gap = z.infer<typeof gapSchema>;
 
-const checkedSchema = z.object({
+export const checkedSchema = z.object({
   /** The names of the sources that answered. */
   answered: lines,
   /** One sentence for each source or holder that was offline or late, or that failed. */
   unanswered: lines,
   /** What the sources assumed, or did not read. */
   notices: lines,
+  /** Those of the notices that mean missing data. Release 0.7.0 does not tell them apart. */
+  gaps: lines.optional(),
+  /** Set if a source has logs, rows or commits, which a query can count. */
+  hasRecords: z.boolean().optional(),
   /** The clues that were not followed, or that led to a holder that gave nothing. */
   dropped: lines,
   /** The time window, in words. */

@@ -1,4 +1,5 @@
 /** A job's evidence and coverage in words, for an answer that no LLM has written and below one that it has. */
+import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
@@ -7,6 +8,8 @@ import { quotePassage } from '../../documents/client/index.ts';
 
 export const evidenceHeading =
   'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
+
+const shownMax = { items: 6, names: 8, gaps: 3 } as const;
 
 const cite = ({ by, place }: Evidence) => (place === undefined ? by : `${by}: ${place}`);
 
@@ -19,7 +22,10 @@ export function describeEvidence({
   readonly facts?: readonly PooledFact[] | undefined;
 }): readonly string[] {
   const others = passages.filter(({ text }) => !facts.some((fact) => fact.text === text));
+  const rest = facts.length === 0 ? [] : others.splice(Math.max(1, shownMax.items - facts.length));
   const quoted = others.map((passage) => quotePassage(passage.text, cite(passage)));
+  if (rest.length > 0)
+    quoted.push(`Not shown: ${countOf(rest.length, 'weaker passage')}. See \`ampmesh search\`.`);
   if (facts.length === 0) return quoted;
 
   const listBelow = (from: number | undefined): PooledFact[] =>
@@ -50,4 +56,38 @@ export function describeChecked(checked: Checked | undefined): readonly string[]
     ...notices,
     ...(dropped.length > 0 ? [`Not followed further: ${dropped.join('; ')}.`] : []),
   ];
+}
+
+/** The few lines below an answer: what lacks data, who answered, and where the rest is. */
+export function summariseChecked(checked: Checked | undefined): readonly string[] {
+  if (checked === undefined) return [];
+  const { answered, unanswered, notices, gaps = notices, dropped, window } = checked;
+  const shown = gaps.slice(0, shownMax.gaps);
+  const names = answered.slice(0, shownMax.names).join(', ');
+  const further = answered.length > shownMax.names ? ' and others' : '';
+
+  const routineCount = notices.filter((line) => !gaps.includes(line)).length;
+  const rest = [
+    gaps.length > shown.length && `${countOf(gaps.length - shown.length, 'more gap')} in the data`,
+    routineCount > 0 && countOf(routineCount, 'notice'),
+    dropped.length > 0 && 'the clues that were not followed',
+  ].filter(Boolean);
+
+  return [
+    ...unanswered,
+    ...shown,
+    ...(names === '' ? [] : [`Checked${window === undefined ? '' : ` ${window}`}: ${names}${further}.`]),
+    ...(rest.length === 0 ? [] : [`"ampmesh why" and the job’s page show ${rest.join(', and ')}.`]),
+  ];
+}
+
+/** What to do next, if no LLM has read the records. */
+export function adviseOnRecords(
+  checked: Checked | undefined,
+  facts: readonly Evidence[] = [],
+): readonly string[] {
+  if (checked?.hasRecords !== true) return [];
+  const needsWindow = checked.window === undefined && !facts.some(({ isRecord }) => isRecord);
+  const since = needsWindow ? ' To see what changed in the logs, ask with `--since 1h`.' : '';
+  return [`Nothing was computed. To count, sum or rank records, use \`ampmesh query\`.${since}`];
 }

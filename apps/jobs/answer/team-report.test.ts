@@ -33,3 +33,15 @@ test('a passage is escaped only where it could be markup', () => {
     '> Rent\n> Order #12 of snake_case is 3 * 4 < 13.\n> !\\[x\\](http://a/b) \\<img>\n\nSource: a: my_file.md',
   );
 });
+
+test('missing data comes first below an answer, and routine notices are only counted', () => {
+  const notices = ['a: assumed UTC', 'a: cut short', 'a: masked'];
+  const checked = { answered: ['a'], unanswered: ['b is offline'], notices, dropped: [] };
+  expect(describeUnusedPassages({ checked: { ...checked, gaps: ['a: cut short'] } })).toEqual([
+    'b is offline',
+    'a: cut short',
+    'Checked: a.',
+    expect.stringMatching(/ampmesh why.*2 notices/),
+  ]);
+  expect(describeUnusedPassages({ checked })).toEqual(expect.arrayContaining(notices));
+});

@@ -5,7 +5,7 @@ import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { mergeLimits, notFound } from '../../documents/client/index.ts';
-import { describeChecked, describeEvidence, evidenceHeading } from './describe-evidence.ts';
+import { describeEvidence, evidenceHeading, summariseChecked } from './describe-evidence.ts';
 import { readableText } from './readable.ts';
 
 export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
@@ -212,7 +212,7 @@ export function describeUnusedPassages(
 }
 
 function listChecked({ checked }: Pick<TeamView, 'checked'>, shown: readonly string[]): readonly string[] {
-  return describeChecked(checked)
+  return summariseChecked(checked)
     .filter((line) => !shown.includes(line))
     .map((line) => oneLine(line, 2_000).replaceAll(/[\\[\]<*`]/g, '\\$&'));
 }

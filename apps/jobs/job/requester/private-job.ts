@@ -24,7 +24,7 @@ import {
 } from '../../../../protocol/privacy/index.ts';
 import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
 import { askToAdmit, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
-import { describeEvidence } from '../../answer/index.ts';
+import { adviseOnRecords, describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
@@ -240,6 +240,7 @@ export async function answerWithPassages(
     await postEvidence(space, pooled, checked);
     const content = [
       ...quoted,
+      ...adviseOnRecords(checked, pooled),
       ...notes
         .filter((note) => !checked?.unanswered.includes(note))
         .map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&')),

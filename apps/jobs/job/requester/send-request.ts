@@ -9,7 +9,7 @@ import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { privateMark } from '../../../../protocol/privacy/index.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
-import { describeChecked } from '../../answer/index.ts';
+import { adviseOnRecords, describeChecked } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
@@ -103,7 +103,11 @@ export async function nobodyOffered(
           `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
         ]
       : []),
-    ...new Set([...searchNotes.filter((note) => note !== notFound), ...describeChecked(checked)]),
+    ...new Set([
+      ...searchNotes.filter((note) => note !== notFound),
+      ...describeChecked(checked && { ...checked, notices: checked.gaps ?? checked.notices }),
+    ]),
+    ...adviseOnRecords(checked),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
   const unread =

@@ -83,7 +83,7 @@ export async function followSources(
   }));
 
   function describe(shown: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined {
-    const { answered, unanswered, notices } = sources.describe(inJob);
+    const { answered, unanswered, notices, gaps = [], hasRecords } = sources.describe(inJob);
     const isTimed = hasBound(sources.window);
     const hasFollowed = shown.some(({ link, by }) => link !== undefined || by === graphName);
     if (!hasFollowed && !sources.hasRecords && !isTimed && unanswered.length === 0) return undefined;
@@ -97,6 +97,8 @@ export async function followSources(
       answered,
       unanswered,
       notices: [...notices, ...limitLines(ofRecords.notices), ...untimed],
+      gaps: [...untimed, ...gaps],
+      hasRecords,
       dropped: limitLines(dropped, droppedShownMax),
       ...(isTimed && { window: describeWindow(sources.window) }),
     };

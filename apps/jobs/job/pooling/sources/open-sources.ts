@@ -5,7 +5,7 @@ import { reasonOf } from '../../../../../client/internal.ts';
 import { oneLine } from '../../../../../protocol/fence.ts';
 import type { Checked } from '../../../../../protocol/job/brief.ts';
 import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
-import type { SourceRequest, TimeWindow } from '../../../../../protocol/sources/index.ts';
+import { lacksData, type SourceRequest, type TimeWindow } from '../../../../../protocol/sources/index.ts';
 import type { SearchResult } from '../../../../documents/client/index.ts';
 import { openAnnouncementSource } from '../../../../sources/client/announcement-source.ts';
 import { openGraphSource } from '../../../../sources/client/graph-source.ts';
@@ -37,6 +37,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
 
   const privateOwners = new Map<string, PrivateOwner>();
   const answers = new Map<string, { readonly owner: string | undefined; readonly notices: Set<string> }>();
+  const gaps = new Set<string>();
   const unanswered = new Map(listed.unanswered.map(({ name, reason }) => [name, reason]));
 
   function noteUnannounced(error: unknown): [] {
@@ -76,7 +77,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     const announced =
       isForAll && only === undefined ? announcements?.lookUp(request).catch(noteUnannounced) : undefined;
     const replies = (await Promise.all([...asked, announced])).flat().filter((reply) => reply !== undefined);
-    for (const { name, owner, privateOwner, notices } of replies) {
+    for (const { name, owner, privateOwner, notices, coverage } of replies) {
+      const lacking = coverage?.gaps.filter(lacksData).map(({ text }) => text) ?? notices;
+      for (const notice of lacking) gaps.add(toLine(name, notice));
       answers.set(name, { owner, notices: new Set([...(answers.get(name)?.notices ?? []), ...notices]) });
       if (privateOwner !== undefined) notePrivate(privateOwner);
     }
@@ -113,10 +116,10 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     listPrivateOwners: (facts: readonly { readonly owner?: string | undefined }[]) =>
       [...privateOwners.values()].filter((one) => facts.some(({ owner }) => owner === one.agent)),
     /** A private owner's notices name its files, so they are shown only if it is among `inJob`. */
-    describe(inJob: readonly PrivateOwner[]): Pick<Checked, 'answered' | 'unanswered' | 'notices'> {
+    describe(inJob: readonly PrivateOwner[]): Omit<Checked, 'dropped'> {
       const notices = [...answers].flatMap(([name, answer]) => {
         const isShown = !isPrivate(answer) || inJob.some((one) => one.agent === answer.owner);
-        return isShown ? [...answer.notices].map((notice) => oneLine(`${name}: ${notice}`, 500)) : [];
+        return isShown ? [...answer.notices].map((notice) => toLine(name, notice)) : [];
       });
       const failures = [...unanswered].map(
         ([name, reason]) => `${name} was not searched: ${oneLine(reason, 200).replace(/\.$/, '')}.`,
@@ -125,10 +128,14 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
         answered: limitLines([...answers.keys()].sort()),
         unanswered: limitLines(failures),
         notices: limitLines(notices),
+        gaps: limitLines(notices.filter((line) => gaps.has(line))),
+        hasRecords: withRecords.length > 0,
       };
     },
   };
 }
+
+const toLine = (name: string, notice: string) => oneLine(`${name}: ${notice}`, 500);
 
 /** The first lines, and one that counts the rest. */
 export function limitLines(lines: readonly string[], countMax = listedMax): string[] {
