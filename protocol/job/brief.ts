@@ -167,6 +167,8 @@ export const checkedSchema = z.object({
   hasRecords: z.boolean().optional(),
   /** The clues that were not followed, or that led to a holder that gave nothing. */
   dropped: lines,
+  /** Set if no text covers the question. No match has its `words`. With `isUnknown`, these are its identifiers. */
+  shortfall: z.object({ words: lines, isUnknown: z.boolean() }).optional(),
   /** The time window, in words. */
   window: line.optional(),
 });

@@ -28,6 +28,8 @@ export const sourceRequestSchema = z.object({
   text: z.string().max(2_000).optional(),
   /** For `lookup`. Each matches only as a whole token, in any case. */
   identifiers: z.array(z.string().min(2).max(200)).max(identifiersMax).optional(),
+  /** For `lookup` in a folder: only its documents are wanted. Release 0.7.0 ignores it. */
+  skipsRecords: z.boolean().optional(),
   since: time.optional(),
   until: time.optional(),
 });

@@ -20,13 +20,15 @@ const searchMs = 3_000;
 
 export async function answerSourceRequest(source: DocumentSource, request: SourceRequest, limit: number) {
   const { identifiers = [] } = request;
-  const records = await source.records?.(request);
+  const records = request.skipsRecords ? undefined : await source.records?.(request);
   const found = await Promise.all(
     identifiers.map(async (identifier) => {
       const candidates = source.lookUp?.(identifier) ?? (await source.search(identifier));
       // A table with a time column is also a document.
       const isRecord = (file: string) =>
-        records?.records.some((record) => record.file === file && record.identifier === identifier);
+        request.skipsRecords
+          ? /\.(?:log|jsonl|ndjson|[ct]sv)$/i.test(file)
+          : records?.records.some((record) => record.file === file && record.identifier === identifier);
       return candidates.filter(({ text, file }) => hasWhole(text, identifier) && !isRecord(file));
     }),
   );

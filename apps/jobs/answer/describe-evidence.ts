@@ -5,28 +5,35 @@ import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import { isIdentifier } from '../../../protocol/sources/index.ts';
 import { quotePassage } from '../../documents/client/index.ts';
+import { cutToMatch } from './cut-to-match.ts';
 
 export const evidenceHeading =
   'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
 
-const shownMax = { items: 6, names: 8, gaps: 3 } as const;
+const shownMax = { items: 6, nearest: 3, names: 8, gaps: 3 } as const;
 
 const cite = ({ by, place }: Evidence) => (place === undefined ? by : `${by}: ${place}`);
 
-/** Markdown paragraphs. Each fact follows the one that led to it, and the other passages come last. */
-export function describeEvidence({
-  passages = [],
-  facts = [],
-}: {
+interface Found {
   readonly passages?: readonly Evidence[] | undefined;
   readonly facts?: readonly PooledFact[] | undefined;
-}): readonly string[] {
+  readonly checked?: Checked | undefined;
+}
+
+/** Markdown paragraphs. Each fact follows the one that led to it, and the other passages come last. */
+export function describeEvidence(found: Found, question = ''): readonly string[] {
+  const { passages = [], facts = [], checked } = found;
+  const cut = (one: PooledFact) =>
+    checked?.hasRecords && checked.window === undefined ? cutToMatch(one, question) : one.text;
   const others = passages.filter(({ text }) => !facts.some((fact) => fact.text === text));
-  const rest = facts.length === 0 ? [] : others.splice(Math.max(1, shownMax.items - facts.length));
-  const quoted = others.map((passage) => quotePassage(passage.text, cite(passage)));
-  if (rest.length > 0)
-    quoted.push(`Not shown: ${countOf(rest.length, 'weaker passage')}. See \`ampmesh search\`.`);
-  if (facts.length === 0) return quoted;
+  const shown = others.filter((one, at) => at < countOthers(found) || one.isLikelyChange);
+  const quoted = shown.map((passage) => quotePassage(cut(passage), cite(passage)));
+  if (others.length > shown.length)
+    quoted.push(
+      `Not shown: ${countOf(others.length - shown.length, 'weaker passage')}. See \`ampmesh search\`.`,
+    );
+  const admission = question === '' ? [] : describeShortfall(checked);
+  if (facts.length === 0) return [...admission, ...quoted];
 
   const listBelow = (from: number | undefined): PooledFact[] =>
     facts.flatMap((fact, at) => (fact.clue === from ? [fact, ...listBelow(at)] : []));
@@ -34,14 +41,28 @@ export function describeEvidence({
     const { link, clue = -1 } = fact;
     const word = link === undefined ? 'a note' : isIdentifier(link) ? link : `“${link}”`;
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
-    return quotePassage(fact.text, oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
+    return quotePassage(cut(fact), oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
   });
   return [
+    ...admission,
     evidenceHeading,
     ...chain,
-    ...(quoted.length > 0 ? ['Other passages that match the question:'] : []),
+    ...(shown.length > 0 ? ['Other passages that match the question:'] : []),
     ...quoted,
   ];
+}
+
+/** Beside records, the facts already have the passages that cover the question. */
+function countOthers({ facts = [], checked }: Found): number {
+  if (!checked?.hasRecords) return facts.length === 0 ? Infinity : Math.max(1, shownMax.items - facts.length);
+  return checked.shortfall?.isUnknown === false ? shownMax.nearest - facts.length : 0;
+}
+
+export function describeShortfall(checked: Checked | undefined): readonly string[] {
+  if (checked?.shortfall === undefined) return [];
+  const { words, isUnknown } = checked.shortfall;
+  const lack = `${isUnknown ? 'Nothing that was read' : 'No match'} mentions ${words.join(', ')}.`;
+  return [`No source covers the whole question.${words.length === 0 ? '' : ` ${lack}`}`];
 }
 
 /** Plain sentences. */

@@ -9,7 +9,12 @@ export {
   type JobFacts,
   listTurns,
 } from './compose-answer.ts';
-export { adviseOnRecords, describeChecked, describeEvidence } from './describe-evidence.ts';
+export {
+  adviseOnRecords,
+  describeChecked,
+  describeEvidence,
+  describeShortfall,
+} from './describe-evidence.ts';
 export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';

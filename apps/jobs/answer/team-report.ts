@@ -205,7 +205,7 @@ export function describeUnusedPassages(
   team: Pick<TeamView, 'passages' | 'facts' | 'checked'> = {},
   body = '',
 ): readonly string[] {
-  const quoted = body.startsWith(evidenceHeading) ? [] : describeEvidence(team);
+  const quoted = body.split('\n\n', 2).includes(evidenceHeading) ? [] : describeEvidence(team);
   const isPassages = quoted.length > 0 && !team.facts?.length;
   const opening = isPassages ? ['No LLM wrote an answer. These passages match the question:'] : [];
   return [...opening, ...quoted, ...listChecked(team, [])];

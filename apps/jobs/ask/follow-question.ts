@@ -5,12 +5,13 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { isAudienceLabel } from '../../../protocol/privacy/index.ts';
 import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
-import { type AskInit, followSources, graphName, openSources, searchText } from '../job/index.ts';
+import { followSources } from '../../sources/follow/follow-sources.ts';
+import { openSources } from '../../sources/follow/open-sources.ts';
+import { type AskInit, graphName, searchText } from '../job/index.ts';
 import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
 
 /** A passage with this score covers nearly all of the question. */
 export const answeredScore = 0.75;
-const weakPassagesMax = 3;
 const knownSchema = z
   .array(z.object({ id: z.string().max(500), text: z.string(), status: z.string().max(32) }))
   .catch([]);
@@ -33,8 +34,9 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const used = searches.flatMap((search) => search.used);
   const nearest = first.result.passages
     .filter(({ score, agent: owner }) => score >= weakScoreMin && (among?.includes(owner) ?? true))
-    .slice(0, weakPassagesMax);
-  const passages = (used.length > 0 ? used : nearest).filter(({ via }) => via === undefined).map(toBriefed);
+    .filter((one) => one.via === undefined && !used.some(({ text }) => text === one.text))
+    .map(toBriefed);
+  const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
   const claims = knownSchema
     .parse(init.context?.known ?? [])
     .map(({ id, text, status }) => ({ by: graphName, place: `${status} ${id}`, text }));
@@ -45,9 +47,9 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
   return followSources(sources, searchText(init), {
     passages,
+    nearest: used.length === 0 || sources.hasRecords ? nearest : [],
     claims: used.length > 0 ? claims : [...claims, ...(await sources.listAnnouncements())],
     linked,
     isAnswered: (found[0]?.score ?? 0) >= answeredScore,
-    isWeak: used.length === 0,
   });
 }

@@ -4,6 +4,15 @@
  */
 export type { JobOffer } from '../../../protocol/job/offer.ts';
 export { graphName } from '../../sources/client/graph-source.ts';
+export {
+  hasFurtherName,
+  listNewTerms,
+  listTerms,
+  readNote,
+  scoreNote,
+  strongMatch,
+  type Terms,
+} from '../../sources/follow/match-clue.ts';
 export { createDraftWriter, type DraftAddress, mailDraft } from './draft-writer.ts';
 export type { OpenWork, VolunteerInit } from './experts/attention.ts';
 export type { Expert, ExpertInit, Situation } from './experts/expert-types.ts';
@@ -24,18 +33,7 @@ export { takesDirectJobs } from './member/serve-direct.ts';
 export { type StopServing, serveJobs } from './member/serve-jobs.ts';
 export { watchAsker } from './member/watch-asker.ts';
 export { scoreMin as matchScoreMin } from './pooling/follow-clues.ts';
-export {
-  hasFurtherName,
-  listNewTerms,
-  listTerms,
-  readNote,
-  scoreNote,
-  strongMatch,
-  type Terms,
-} from './pooling/match-clue.ts';
 export { poolAmong } from './pooling/pool-facts.ts';
-export { followSources } from './pooling/sources/follow-sources.ts';
-export { openSources } from './pooling/sources/open-sources.ts';
 export {
   type AskInit,
   askDeadlineMs,

@@ -8,8 +8,8 @@ import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/environment.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
+import { strongMatch } from '../../sources/follow/match-clue.ts';
 import type { Offer } from './member/member-types.ts';
-import { strongMatch } from './pooling/match-clue.ts';
 import { type AskInit, countNeededBids, searchText } from './requester/ask-types.ts';
 
 const shortlistMark = 'amp/shortlist';

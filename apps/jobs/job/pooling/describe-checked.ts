@@ -3,9 +3,9 @@ import type { Agent, AttachedAgent } from '../../../../client/connection/index.t
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Checked } from '../../../../protocol/job/brief.ts';
 import { documentsCapability } from '../../../../protocol/own-marks.ts';
+import { limitLines } from '../../../sources/follow/open-sources.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { followClues } from './follow-clues.ts';
-import { limitLines } from './sources/open-sources.ts';
 
 const listAgeMsMax = 500;
 const linesMax = 8;

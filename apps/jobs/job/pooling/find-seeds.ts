@@ -1,9 +1,9 @@
 /** The first clues for the holders: what the sources gave, the passages of the search, and those of earlier findings. */
 import type { PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import type { Followed } from '../../../sources/follow/follow-sources.ts';
+import { listFurtherNames, type Terms } from '../../../sources/follow/match-clue.ts';
 import { type ClueComponents, type Holder, type Seed, scoreMin } from './follow-clues.ts';
-import { listFurtherNames, type Terms } from './match-clue.ts';
-import type { Followed } from './sources/follow-sources.ts';
 
 const [foundMax, recalledMax] = [2, 3];
 
@@ -30,7 +30,7 @@ export async function findSeeds<One extends Holder>(
   function toClue(fact: PooledFact): PooledFact {
     const names = fact.isRecord ? [] : listFurtherNames(fact.text, question);
     const clues = (followed?.search.listClues(fact) ?? [])
-      .filter(({ isName }) => !isName || facts.includes(fact))
+      .filter(({ kind }) => kind === 'identifier' || facts.includes(fact))
       .map(({ text }) => text);
     return { ...fact, text: fact.isAside ? '' : [...new Set([...names, ...clues])].join(', ') };
   }

@@ -6,7 +6,7 @@
 import type { Did } from '../../../../protocol/brand.ts';
 import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
 import type { Pooling } from '../../../../protocol/job/pooling.ts';
-import { strongMatch } from './match-clue.ts';
+import { strongMatch } from '../../../sources/follow/match-clue.ts';
 
 export interface Holder {
   readonly agent: Did;
@@ -26,14 +26,6 @@ export interface ClueComponents<One extends Holder> {
   onRecruited?(holder: One, clue: PooledFact | undefined): void;
   onRound?: ((pooling: Pooling) => void) | undefined;
 }
-
-/** The components of a run among sources alone. */
-export const withoutHolders = {
-  holders: [],
-  match: async () => [],
-  ask: async () => [],
-  countAffordable: () => 0,
-} satisfies Omit<ClueComponents<Holder>, 'search'>;
 
 /** A first clue, like the question. It has `scores`, one for each holder, if the sources have already been asked about it. */
 export interface Seed<One> {

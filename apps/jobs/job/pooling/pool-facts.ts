@@ -22,6 +22,8 @@ import {
 } from '../../../../protocol/job/pooling.ts';
 import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import type { Followed } from '../../../sources/follow/follow-sources.ts';
+import { listTerms } from '../../../sources/follow/match-clue.ts';
 import { type AskInit, earlierRequests } from '../requester/ask-types.ts';
 import { createJobBudget } from '../requester/job-budget.ts';
 import type { Pooled, Run } from '../requester/run.ts';
@@ -30,9 +32,7 @@ import { findRemainder, type Spending } from '../spending.ts';
 import { describeHolders, mergeChecked } from './describe-checked.ts';
 import { findSeeds, isRecruiting } from './find-seeds.ts';
 import { followClues, type Holder, type Recruit, type Seed, scoreMin } from './follow-clues.ts';
-import { listTerms } from './match-clue.ts';
 import { createClueSearch } from './search-clue.ts';
-import type { Followed } from './sources/follow-sources.ts';
 
 /** A note that has this share of the question's words answers it, unless it has a lead. */
 const coveredMin = 0.75;

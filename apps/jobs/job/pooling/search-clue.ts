@@ -1,11 +1,11 @@
 /** Follows pooled facts into the sources. What a private source has on them makes the job private. */
 import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
 import { mergeOwners, type PrivateOwner } from '../../../../protocol/privacy/index.ts';
+import type { Followed } from '../../../sources/follow/follow-sources.ts';
+import type { Terms } from '../../../sources/follow/match-clue.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { Retrieved } from '../requester/choose-team.ts';
-import type { Terms } from './match-clue.ts';
-import type { Followed } from './sources/follow-sources.ts';
-import { searchWords } from './sources/search-words.ts';
+import { searchWords } from './search-words.ts';
 
 export type PrivateFinds = Required<Pick<Retrieved, 'privateOwners' | 'privateScores'>>;
 

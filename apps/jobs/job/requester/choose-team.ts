@@ -18,7 +18,7 @@ import {
 import { chooseOffers, type JobOffer } from '../../../../protocol/job/offer.ts';
 import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
 import { notFound, partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
-import type { Followed } from '../pooling/sources/follow-sources.ts';
+import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { type AskInit, countNeededBids } from './ask-types.ts';
 import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
 

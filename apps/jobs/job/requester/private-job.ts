@@ -236,7 +236,7 @@ export async function answerWithPassages(
   try {
     init.onSpace?.(space);
     show(space, true);
-    const quoted = describeEvidence({ passages: direct, facts: pooled });
+    const quoted = describeEvidence({ passages: direct, facts: pooled, checked }, init.query);
     await postEvidence(space, pooled, checked);
     const content = [
       ...quoted,

@@ -9,7 +9,7 @@ import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { privateMark } from '../../../../protocol/privacy/index.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
-import { adviseOnRecords, describeChecked } from '../../answer/index.ts';
+import { adviseOnRecords, describeChecked, describeShortfall } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
@@ -97,6 +97,7 @@ export async function nobodyOffered(
   const hasOwners =
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
+    ...describeShortfall(checked),
     ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
     ...(match && files.length === 0 && needs === undefined
       ? [

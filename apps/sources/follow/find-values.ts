@@ -2,8 +2,8 @@
  * Tells a value in a record, such as a user's name, from a word of its fixed wording. A value is a whole field, or other
  * records have something else in its place.
  */
-import { indexOfWhole, type SourceRecord } from '../../../../../protocol/sources/index.ts';
-import type { SourceAnswer } from '../../../../sources/client/index.ts';
+import { indexOfWhole, type SourceRecord } from '../../../protocol/sources/index.ts';
+import type { SourceAnswer } from '../client/index.ts';
 import type { JobSources } from './open-sources.ts';
 
 /** The wording before a value is at least this many times as frequent as the value. */

@@ -1,21 +1,21 @@
 /** One job's access to all sources. It remembers who answered, who did not, and which owners are private. */
 
-import type { Agent } from '../../../../../client/connection/index.ts';
-import { reasonOf } from '../../../../../client/internal.ts';
-import { oneLine } from '../../../../../protocol/fence.ts';
-import type { Checked } from '../../../../../protocol/job/brief.ts';
-import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
-import { lacksData, type SourceRequest, type TimeWindow } from '../../../../../protocol/sources/index.ts';
-import type { SearchResult } from '../../../../documents/client/index.ts';
-import { openAnnouncementSource } from '../../../../sources/client/announcement-source.ts';
-import { openGraphSource } from '../../../../sources/client/graph-source.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Checked } from '../../../protocol/job/brief.ts';
+import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import { lacksData, type SourceRequest, type TimeWindow } from '../../../protocol/sources/index.ts';
+import type { SearchResult } from '../../documents/client/index.ts';
+import { openAnnouncementSource } from '../client/announcement-source.ts';
+import { openGraphSource } from '../client/graph-source.ts';
 import {
   askSource,
   listSources,
   type Source,
   type SourceAccess,
   type SourceAnswer,
-} from '../../../../sources/client/index.ts';
+} from '../client/index.ts';
 
 export type JobSources = Awaited<ReturnType<typeof openSources>>;
 
@@ -100,6 +100,16 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     isEmpty: listed.sources.length === 0,
     hasRecords: withRecords.length > 0,
     ask,
+    /** Looks words up in the documents of the open folders, without reading their records. */
+    async askOpenDocuments(identifiers: string[]): Promise<SourceAnswer[]> {
+      const open = [...reachable].filter((source) => 'agent' in source && !source.isRestricted);
+      const replies = await Promise.all(
+        open.map((source) => askOne(source, { kind: 'lookup', identifiers, skipsRecords: true })),
+      );
+      return replies.flatMap((reply) =>
+        reply === undefined || reply.privateOwner !== undefined ? [] : reply,
+      );
+    },
     listAnnouncements: async () => (await announcements?.list().catch(noteUnannounced)) ?? [],
     isPrivate,
     /** Every search whose passages become facts must pass through here first. */

@@ -1,7 +1,7 @@
 /** How strongly a note is connected with a clue, which is a question or a fact. It needs no LLM and no index. */
-import { findIdentifiers } from '../../../../protocol/sources/index.ts';
-import { weightOf } from '../../../../protocol/text/common-words.ts';
-import { stem } from '../../../../protocol/text/stem.ts';
+import { findIdentifiers } from '../../../protocol/sources/index.ts';
+import { weightOf } from '../../../protocol/text/common-words.ts';
+import { stem } from '../../../protocol/text/stem.ts';
 
 /** A text's words and pairs of neighbouring words, each with its weight. */
 export type Terms = ReadonlyMap<string, number>;

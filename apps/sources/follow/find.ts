@@ -1,15 +1,15 @@
 /** What a source has given, before it becomes a fact: one passage, or the chosen records of one file. */
-import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
+import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import {
   failureMark,
   findIdentifiers,
   type SourceRecord,
   toTemplate,
-} from '../../../../../protocol/sources/index.ts';
-import { tableName } from '../../../../documents/client/index.ts';
-import { citeRecords, type SourceAnswer } from '../../../../sources/client/index.ts';
-import { listTerms, scoreNote, type Terms } from '../match-clue.ts';
-import { type Clue, focusOn, listClues, listWords, noteCharsMax } from './list-clues.ts';
+} from '../../../protocol/sources/index.ts';
+import { tableName } from '../../documents/client/index.ts';
+import { citeRecords, type SourceAnswer } from '../client/index.ts';
+import { type Clue, focusOn, isCommit, listClues, listPhrases, listValues, subjectOf } from './list-clues.ts';
+import { listFurtherNames, listTerms, scoreNote, type Terms } from './match-clue.ts';
 
 export interface Find {
   readonly fact: PooledFact;
@@ -21,14 +21,17 @@ export interface Find {
   readonly isLog?: boolean | undefined;
 }
 
-const shownMax = { records: 10, chars: 2_400 } as const;
+const shownMax = { records: 10, alike: 3, chars: 2_400 } as const;
 
 export function findInPassage(fact: PooledFact, question: Terms): Find {
   const isTable = tableName.test(fact.file ?? '');
   const part = focusOn(fact.text, fact.link, question, isTable);
-  const isNote = fact.text.length <= noteCharsMax || (fact.link !== undefined && part.length <= noteCharsMax);
-  const clues = listClues(part, isTable ? 'row' : isNote ? 'note' : 'prose');
-  if (isNote && !isTable) clues.push(...listWords(part, fact.link));
+  const clues = listClues(part, isTable ? 'row' : 'passage');
+  // An agent's note leads to sources by the same names as to other holders.
+  if (fact.holder !== undefined)
+    for (const text of listFurtherNames(part, question))
+      if (/^\D{3,64}$/.test(text)) clues.push({ text, kind: 'value' });
+  if (!isTable) clues.push(...listPhrases(part, question));
   return { fact, clues, parts: [fact.text], focus: isTable ? 1 / part.split('\n').length : 1 };
 }
 
@@ -50,6 +53,8 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   const chosen: typeof rated = [];
   for (let chars = 0; rated.length > 0 && chosen.length < shownMax.records; ) {
     const next = rated.sort((a, b) => rate(b) - rate(a)).shift()!;
+    const alike = chosen.filter(({ template }) => template === next.template);
+    if (next.record.isLog && !next.record.change && alike.length >= shownMax.alike) continue;
     chars += next.record.text.length;
     if (chars > shownMax.chars && chosen.length > 0) break;
     chosen.push(next);
@@ -61,12 +66,33 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   const kindCount = records[0]!.isLog ? new Set(chosen.map(({ template }) => template)).size : 1;
   return {
     fact: citeRecords(answer, shown, count),
-    clues: chosen.flatMap(({ record }) => listClues(record.text, record.isLog ? 'log' : 'row')),
+    clues: chosen.flatMap(({ record }) => listOwnClues(record, records, question)),
     parts: shown.map(({ text }) => text),
     focus: Math.sqrt(kindCount / shown.length),
     isLog: records[0]!.isLog,
   };
 }
+
+/** Of many records of one kind, only what they share leads on. Code and the lines of a commit lead nowhere. */
+function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], question: Terms): Clue[] {
+  const { text, isLog, place, identifier = '' } = record;
+  if (place === 'definition' || (/:\d+$/.test(identifier) && text.startsWith(identifier))) return [];
+  if (isCommit(text)) return listClues(subjectOf(text), 'record');
+
+  const clues = listClues(text, isLog ? 'log' : 'record');
+  if (!isLog && listValues(text).length === 0) clues.push(...listPhrases(text, question));
+  const alike = isLog ? all.filter((one) => foldRecord(one) === foldRecord(record)) : all;
+  if (alike.length <= shownMax.alike || record.change !== undefined) return clues;
+  // The last one stands for the others, if they are failures.
+  if (record === all.at(-1) && failureMark.test(text)) return clues;
+  return clues.filter((clue) => alike.every((one) => one.text.includes(clue.text)));
+}
+
+/** Records with the same result count once. */
+export const foldRecord = ({ text, isLog }: SourceRecord) => (isLog ? toTemplate(text) : text);
+
+/** Each request may show other lines of a commit. */
+export const keyOf = (text: string) => (isCommit(text) ? subjectOf(text) : text);
 
 export const isSameFile = (a: Evidence, b: Pick<Evidence, 'by' | 'file'>) =>
   a.by === b.by && a.file === b.file;

@@ -1,16 +1,14 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
 
-import type { Checked } from '../../../../../protocol/job/brief.ts';
-import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
-import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
-import { describeWindow, hasBound, hasWhole, isIdentifier } from '../../../../../protocol/sources/index.ts';
-import { graphName } from '../../../../sources/client/graph-source.ts';
-import { followClues, withoutHolders } from '../follow-clues.ts';
-import { isSameFile } from './find.ts';
-import { listPassageStarts, listRecordStarts, type Start } from './find-starts.ts';
+import type { Checked } from '../../../protocol/job/brief.ts';
+import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
+import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import { describeWindow, hasBound, hasWhole } from '../../../protocol/sources/index.ts';
+import { graphName } from '../client/graph-source.ts';
+import { type FirstTexts, findStarts, type Start } from './find-starts.ts';
+import { createSourceSearch, type SourceSearch } from './follow-step.ts';
 import type { Clue } from './list-clues.ts';
 import { type JobSources, limitLines } from './open-sources.ts';
-import { createSourceSearch, type SourceSearch } from './search-sources.ts';
 
 export interface Followed {
   readonly facts: readonly PooledFact[];
@@ -22,21 +20,15 @@ export interface Followed {
   describe(facts: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined;
 }
 
-export interface FirstPassages {
-  /** The best matches of the question. */
-  readonly passages: readonly Evidence[];
-  /** None of them matches well. */
-  readonly isWeak: boolean;
+export interface FirstPassages extends FirstTexts {
   /** The best has nearly all of the question, so a short number in it is the answer, and no clue. */
   readonly isAnswered: boolean;
   /** The texts that the search found through names, if it has asked every owner for them. */
   readonly linked?: readonly string[] | undefined;
-  /** The claims of the knowledge graph that are near the question. */
-  readonly claims: readonly Evidence[];
 }
 
 /** The other places stay free for the agents' notes. */
-const factsMax = 19;
+const factsMax = { followed: 8, total: 19 } as const;
 const droppedShownMax = 6;
 
 export async function followSources(
@@ -45,36 +37,26 @@ export async function followSources(
   first: FirstPassages,
 ): Promise<Followed> {
   const search = createSourceSearch(sources, question);
-  const ofRecords = await listRecordStarts(sources, question);
-  // A small log is also a document, whose passages mix many records.
-  const passages = first.passages.filter(
-    (one) => !ofRecords.starts.some(({ find }) => isSameFile(find.fact, one)),
-  );
-  const ofPassages = listPassageStarts(passages, question, first.isWeak);
-  const ofClaims = listPassageStarts(first.claims, question, true);
-  // Documents ignore the window, so records come first in one.
-  const all =
-    first.isWeak || hasBound(sources.window)
-      ? [...ofRecords.starts, ...ofPassages, ...ofClaims]
-      : [...ofPassages, ...ofRecords.starts, ...ofClaims];
-  const starts = all
-    .filter(({ find }, at) => all.findIndex((one) => one.find.fact.text === find.fact.text) === at)
-    .slice(0, factsMax);
+  const { starts: all, notices: omitted, shortfall } = await findStarts(sources, question, first);
+  const starts = all.slice(0, factsMax.total);
   for (const { find, strength } of starts) {
     // A plain lookup should not ask the same folders for the same names twice.
-    const isSettled = ({ text, isName }: Clue) =>
-      isName &&
-      (first.isAnswered || /^\p{Lu}/u.test(text)) &&
+    const isSettled = ({ text, kind }: Clue) =>
+      (kind === 'phrase' || (first.isAnswered && kind !== 'identifier' && !/[./]/.test(text))) &&
       first.linked?.every((one) => one === find.fact.text || !hasWhole(one, text));
     const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
     search.addSeed({ ...find, clues }, strength);
   }
 
-  const { facts: found } = await followClues(
-    { ...withoutHolders, search: (facts, from) => search.step(facts, from, factsMax - facts.length) },
-    starts.map(({ find }) => ({ fact: find.fact })),
-  );
-  const { kept, main } = judgeBranches(found, starts, sources);
+  const found = starts.map(({ find }) => find.fact);
+  const countMax = Math.min(factsMax.total, found.length + factsMax.followed);
+  for (let from = 0; from < found.length; ) {
+    const next = await search.step(found, from, countMax - found.length);
+    from = found.length;
+    found.push(...next);
+  }
+
+  const { kept, main } = discardGuesses(found, starts, sources, search);
   search.finish(found, kept);
   const facts = kept.map((fact) => ({
     ...fact,
@@ -96,34 +78,52 @@ export async function followSources(
     return {
       answered,
       unanswered,
-      notices: [...notices, ...limitLines(ofRecords.notices), ...untimed],
+      notices: [...notices, ...limitLines(omitted), ...untimed],
       gaps: [...untimed, ...gaps],
       hasRecords,
       dropped: limitLines(dropped, droppedShownMax),
+      ...(sources.hasRecords &&
+        shortfall && {
+          shortfall: {
+            ...shortfall,
+            words: limitLines(
+              shortfall.words.filter((word) => !shown.some(({ text }) => hasWhole(text, word))),
+            ),
+          },
+        }),
       ...(isTimed && { window: describeWindow(sources.window) }),
     };
   }
 
-  const weakPassages = first.isWeak ? ofPassages.map(({ find }) => find.fact) : [];
+  const weakPassages =
+    first.passages.length > 0
+      ? []
+      : starts.map(({ find }) => find.fact).filter((fact) => first.nearest.includes(fact));
   return { facts, weakPassages, sources, search, describe };
 }
 
 /**
- * Documents share many names by chance. So a branch counts if it has a record or an identifier. A longer chain of names
- * is kept as an aside, which a small LLM does not get, and which never makes a job private.
+ * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
+ * or links three sources, is kept as an aside, which a small LLM does not get, and which never makes a job private.
  */
-function judgeBranches(facts: readonly PooledFact[], starts: readonly Start[], sources: JobSources) {
+function discardGuesses(
+  facts: readonly PooledFact[],
+  starts: readonly Start[],
+  sources: JobSources,
+  search: SourceSearch,
+) {
   const pathTo = (fact: PooledFact): PooledFact[] =>
     fact.clue === undefined ? [fact] : [...pathTo(facts[fact.clue]!), fact];
   const isSure = (fact: PooledFact) =>
     fact.link === undefined
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
-      : isIdentifier(fact.link) || fact.isRecord === true;
+      : !search.isGuess(fact);
 
   const paths = facts.map(pathTo);
-  const main = new Set(paths.filter((path) => path.some(isSure)).flat());
+  const main = new Set(paths.filter((path) => isSure(path.at(-1)!)).flat());
   const asides = paths
-    .filter((path) => new Set(path.map(({ by }) => by)).size > 2 && !path.some(sources.isPrivate))
+    .filter((path) => main.has(path.at(-2)!) || new Set(path.map(({ by }) => by)).size > 2)
+    .filter((path) => path.every((fact) => main.has(fact) || !sources.isPrivate(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };
 }

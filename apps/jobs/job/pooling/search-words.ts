@@ -1,8 +1,14 @@
 /** Follows an agent's note into the shared folders by its words, because a note may lack identifiers and capitals. */
-import type { PooledFact } from '../../../../../protocol/job/messages.ts';
-import { listPrivateOwners, searchDocuments, toBriefed } from '../../../../documents/client/index.ts';
-import { listNewTerms, readNote, scoreNote, strongMatch, type Terms } from '../match-clue.ts';
-import type { JobSources } from './open-sources.ts';
+import type { PooledFact } from '../../../../protocol/job/messages.ts';
+import { listPrivateOwners, searchDocuments, toBriefed } from '../../../documents/client/index.ts';
+import {
+  listNewTerms,
+  readNote,
+  scoreNote,
+  strongMatch,
+  type Terms,
+} from '../../../sources/follow/match-clue.ts';
+import type { JobSources } from '../../../sources/follow/open-sources.ts';
 
 /** Returns the best open and the best private passage, and the private owners that have a relevant answer. */
 export async function searchWords(sources: JobSources, { text }: PooledFact, question: Terms) {

@@ -1,0 +1,230 @@
+/** Where following begins: the passages, records, claims and changes that the question itself finds. */
+
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import {
+  findIdentifiers,
+  hasBound,
+  hasWhole,
+  rareHitsMax,
+  type SourceRecord,
+} from '../../../protocol/sources/index.ts';
+import { graphName } from '../client/graph-source.ts';
+import { groupRecords, rankChanges, type SourceAnswer } from '../client/index.ts';
+import { type Find, findInPassage, findInRecords, foldRecord, isSameFile, keyOf } from './find.ts';
+import { listClues, shapeOf } from './list-clues.ts';
+import { listTerms } from './match-clue.ts';
+import type { JobSources } from './open-sources.ts';
+import { weighQuestion } from './weigh-question.ts';
+
+export interface Start {
+  readonly find: Find;
+  readonly strength: number;
+  /** It counts only if it leads to something: it matches weakly, or the team has it anyway. */
+  readonly isTentative: boolean;
+}
+
+export interface FirstTexts {
+  /** The passages that the search has chosen for the team, the best first. */
+  readonly passages: readonly Evidence[];
+  /** The weaker results of that search. */
+  readonly nearest: readonly Evidence[];
+  /** The claims of the knowledge graph that are near the question. */
+  readonly claims: readonly Evidence[];
+}
+
+interface Candidate {
+  readonly text: string;
+  readonly owner?: string | undefined;
+  readonly passage?: Evidence;
+  readonly record?: SourceRecord;
+  read(): Find;
+}
+
+const startsMax = { matches: 3, exact: 5, changes: 9 } as const;
+/** The share of the question that a text needs to be tried, to be quoted, and to count as an answer. */
+const coverMin = { tried: 0.15, quoted: 0.4, answer: 0.6 } as const;
+const shareOfBestMin = 0.8;
+const unmatchedMax = 4;
+/** By an owner's rank. The cause often follows several of its effects. */
+const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
+const exampleCharsMax = 500;
+const changeStrength = 0.4;
+
+export async function findStarts(sources: JobSources, question: string, first: FirstTexts) {
+  const [{ candidates, weights, codes }, changes] = await Promise.all([
+    gatherCandidates(sources, question, first),
+    sources.window.since === undefined ? [] : sources.ask({ kind: 'changes' }),
+  ]);
+  const wanted = findIdentifiers(question);
+  const isExact = (text: string) => wanted.some((one) => hasWhole(text, one));
+  const isAboutAnother = (text: string) =>
+    !isExact(text) &&
+    findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
+
+  function rate({ text, record }: Candidate): number {
+    const cover = weights.cover(text);
+    const isDefinition = record?.place === 'definition' && codes.includes(record.identifier ?? '');
+    if (isExact(text) || isDefinition) return shareOfBestMin + (1 - shareOfBestMin) * cover;
+    // A text that shares only words with the question is a look-alike of those that have its identifier.
+    if (wanted.length > 0) return record !== undefined || isAboutAnother(text) ? 0 : cover * coverMin.answer;
+    return cover;
+  }
+  const ranked = candidates
+    .map((one) => ({ ...one, cover: rate(one) }))
+    .filter(({ cover, record }) => cover >= coverMin[record ? 'quoted' : 'tried'])
+    .sort((a, b) => b.cover - a.cover);
+
+  // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
+  const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
+  const leagues = Map.groupBy(ranked, (one) => `${sources.isPrivate(one)} ${isTimed(one)}`);
+  const bestOpen = ranked.find((one) => !sources.isPrivate(one))?.cover ?? 0;
+  const further: Find[] = [];
+  const chosen = [...leagues.values()].flatMap((league) => {
+    const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
+    const near = league.filter(({ cover }) => cover >= shareOfBestMin * best);
+    const distinct = withoutRepeats(
+      near.map((one) => ({ ...one, find: one.read(), strength: one.cover / best })),
+    );
+    further.push(
+      ...distinct.splice(startsMax[wanted.length > 0 ? 'exact' : 'matches']).map(({ find }) => find),
+    );
+    return distinct;
+  });
+
+  const isGiven = ({ passage }: Candidate) => passage !== undefined && first.passages.includes(passage);
+  const isVisible = (one: Candidate) => !sources.isPrivate(one) || isGiven(one);
+  const isUnknown =
+    wanted.length > 0 &&
+    ![...candidates.filter(isVisible), ...chosen.filter(({ record }) => record)].some(({ text }) =>
+      isExact(text),
+    );
+  function isSure(one: (typeof chosen)[number]): boolean {
+    if (one.passage === undefined) return true;
+    if (!sources.hasRecords || isUnknown || first.claims.includes(one.passage)) return false;
+    return isVisible(one) && one.cover >= coverMin.quoted;
+  }
+
+  const changed = listChanges(changes).map(({ answer, records }) =>
+    findInRecords(answer, records, listTerms(question)),
+  );
+  further.push(...changed.splice(startsMax.changes));
+  const toStart = (one: (typeof chosen)[number]) => ({
+    find: one.find,
+    strength: one.strength,
+    isTentative: !isSure(one),
+  });
+  const starts: Start[] = [
+    ...chosen.filter(isTimed).map(toStart),
+    ...changed.map((find) => ({ find, strength: changeStrength, isTentative: false })),
+    ...chosen.filter((one) => !isTimed(one)).map(toStart),
+  ];
+
+  // The search also matches by meaning, so its best passage may have few of the words.
+  const [byMeaning] = first.passages;
+  const isCovered = changed.length > 0 || chosen.some((one) => isSure(one) && one.cover >= coverMin.answer);
+  if (!isCovered && byMeaning !== undefined && !isAboutAnother(byMeaning.text))
+    starts.push({
+      find: findInPassage(byMeaning, listTerms(question)),
+      strength: shareOfBestMin,
+      isTentative: true,
+    });
+
+  const names = new Set(
+    further.filter(({ fact }) => fact.isRecord && !sources.isPrivate(fact)).map(({ fact }) => fact.by),
+  );
+  return {
+    starts: starts.filter(
+      ({ find }, at) => starts.findIndex((one) => one.find.fact.text === find.fact.text) === at,
+    ),
+    notices: names.size === 0 ? [] : [`Weaker evidence is not shown from ${[...names].join(', ')}.`],
+    shortfall: isCovered
+      ? undefined
+      : { isUnknown, words: (isUnknown ? wanted : weights.unmatched).slice(0, unmatchedMax) },
+  };
+}
+
+async function gatherCandidates(sources: JobSources, question: string, first: FirstTexts) {
+  const terms = listTerms(question);
+  const lookUp = async (identifiers: string[]) =>
+    identifiers.length === 0 ? [] : sources.ask({ kind: 'lookup', identifiers }, undefined, true);
+  const toCandidates = (answers: readonly SourceAnswer[]) =>
+    answers.flatMap((answer) =>
+      groupRecords(answer.records).map((records): Candidate => {
+        const record = records[0]!;
+        const table = /^table ([^,]+)/.exec(record.place ?? '')?.[1] ?? '';
+        return {
+          text: `${table} ${record.text}`,
+          owner: answer.owner,
+          record,
+          read: () => findInRecords(answer, records, terms),
+        };
+      }),
+    );
+
+  // The knowledge graph may know an identifier too.
+  const codes = listClues(question, 'record')
+    .filter(({ kind }) => sources.hasRecords || kind === 'identifier')
+    .map(({ text }) => text);
+  const answers = await Promise.all([lookUp(codes), sources.ask({ kind: 'match', text: question })]);
+  const candidates: Candidate[] = [
+    ...toCandidates(answers.flat()),
+    ...[...first.passages, ...first.nearest, ...first.claims].map((passage) => ({
+      text: passage.text,
+      owner: passage.owner,
+      passage,
+      read: () => findInPassage(passage, terms),
+    })),
+  ];
+
+  const listOpen = () => candidates.filter((one) => !sources.isPrivate(one));
+  function weigh() {
+    const folded = new Map(listOpen().map(({ text, record }) => [record ? foldRecord(record) : text, text]));
+    return weighQuestion(question, [...folded.values()]);
+  }
+
+  // Some sources answer only lookups, and a word that nothing has matched may be a name in one.
+  const { cover, unmatched } = weigh();
+  if (
+    sources.hasRecords &&
+    findIdentifiers(question).length === 0 &&
+    listOpen().every(({ text }) => cover(text) < coverMin.answer)
+  ) {
+    const words = (question.match(/[\p{L}\p{M}]{3,64}/gu) ?? []).filter((word) =>
+      unmatched.includes(word.toLowerCase()),
+    );
+    const named = (await lookUp(words.slice(0, unmatchedMax))).filter(({ name }) => name !== graphName);
+    candidates.push(...toCandidates(named).filter(({ record }) => (record!.count ?? 1) <= rareHitsMax));
+  }
+  return { candidates, weights: weigh(), codes };
+}
+
+function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]): One[] {
+  const seen = new Set<string>();
+  return all.filter(({ find: { fact, parts } }) => {
+    // A small log is also a document, whose passages mix many records.
+    if (!fact.isRecord && all.some(({ find }) => find.fact.isRecord && isSameFile(find.fact, fact)))
+      return false;
+    const { size } = seen;
+    for (const part of parts) seen.add(keyOf(part));
+    return seen.size > size;
+  });
+}
+
+/** The best findings of each owner, by file. */
+function listChanges(answers: readonly SourceAnswer[]) {
+  return rankChanges(answers).flatMap((answer, rank) => {
+    const best = answer.records
+      .slice(0, findingsEach.leading[rank] ?? findingsEach.further)
+      .map((record) => ({ ...record, change: record.change ?? 'Changed', text: shorten(record.text) }));
+    return [...Map.groupBy(best, ({ file }) => file).values()].map((records) => ({ answer, records }));
+  });
+}
+
+function shorten(text: string): string {
+  return text.length <= exampleCharsMax
+    ? text
+    : `${text
+        .slice(0, exampleCharsMax)
+        .replace(/[\w-]{1,40}$/, '')
+        .toWellFormed()} …`;
+}

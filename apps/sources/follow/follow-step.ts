@@ -1,0 +1,320 @@
+/**
+ * One step of following clues through the sources: it looks up the clues of new facts everywhere, and returns the most
+ * promising results. The others wait for a later step.
+ */
+
+import type { PooledFact } from '../../../protocol/job/messages.ts';
+import { hasWhole, identifiersMax, toTemplate } from '../../../protocol/sources/index.ts';
+import { toBriefed } from '../../documents/client/index.ts';
+import { narrowToRows, type SourceAnswer } from '../client/index.ts';
+import { type Find, findInPassage, findInRecords, isSameFile, keyOf } from './find.ts';
+import { findValues } from './find-values.ts';
+import {
+  countHits,
+  filesMax,
+  hasValue,
+  hitsMax,
+  isRepeatedCell,
+  listHits,
+  selectRecords,
+} from './judge-clue.ts';
+import { type Clue, listClues, noteCharsMax } from './list-clues.ts';
+import { listTerms } from './match-clue.ts';
+import type { JobSources } from './open-sources.ts';
+
+/** Facts that one step adds. Few, so that a long chain fits before its side branches do. */
+const stepFactsMax = 3;
+const stepsMax = 8;
+const guessesMax = 2;
+/** A result inherits its fact's strength, times these factors. */
+const factors = {
+  step: 0.95,
+  identifier: 1,
+  compound: 0.8,
+  value: 0.7,
+  phrase: 0.7,
+  guess: 0.5,
+  sameFile: 0.4,
+  knownFile: 0.6,
+} as const;
+const strengthMin = 0.12;
+
+interface Lead extends Clue {
+  /** The position of the fact that has it. */
+  readonly from: number;
+  readonly strength: number;
+}
+
+interface CountedLead extends Lead {
+  readonly hits: ReturnType<typeof countHits>;
+  readonly isValue: boolean;
+}
+
+interface Candidate {
+  readonly lead: Lead;
+  readonly origin: Pick<PooledFact, 'by' | 'file'>;
+  readonly strength: number;
+  /** It shares only wording with its fact, which may be chance. */
+  readonly isGuess: boolean;
+  /** Leaves out what has become known meanwhile. */
+  read(): Find | undefined;
+}
+
+export type SourceSearch = ReturnType<typeof createSourceSearch>;
+
+export function createSourceSearch(sources: JobSources, questionText: string) {
+  const question = listTerms(questionText);
+  const known = new Map<string, Find & { readonly strength: number }>();
+  const followed = new Set<string>();
+  /** Why a clue led nowhere, by the text of its fact. */
+  const dropped: { readonly fact: string; readonly clue: string; readonly reason: string }[] = [];
+  let shown = new Set<string>();
+  let waiting: Candidate[] = [];
+  let stepCount = 0;
+  const guesses = new Set<string>();
+  /** Only the first run discards the guesses that lead nowhere. */
+  let mayGuess = true;
+
+  function recall(fact: PooledFact) {
+    if (!known.has(fact.text)) known.set(fact.text, { ...findInPassage(fact, question), strength: 1 });
+    return known.get(fact.text)!;
+  }
+
+  function drop(facts: readonly PooledFact[], { from, text, kind }: Lead, reason: string): void {
+    // Most names are ordinary words, and nobody expects them to lead anywhere.
+    if (kind === 'identifier' || kind === 'compound')
+      dropped.push({ fact: facts[from]!.text, clue: text, reason });
+  }
+
+  function listLeads(
+    facts: readonly PooledFact[],
+    first: number,
+    isWanted: (clue: Clue, from: number) => boolean,
+  ): Lead[] {
+    const all = facts.flatMap((fact, from) => {
+      if (from < first) return [];
+      const { clues, strength, focus } = recall(fact);
+      return clues
+        .filter((clue) => isWanted(clue, from))
+        .map((clue) => ({
+          ...clue,
+          from,
+          strength: strength * focus * factors[clue.kind],
+        }));
+    });
+
+    const leads: Lead[] = [];
+    for (const lead of all.sort((a, b) => b.strength - a.strength)) {
+      const word = lead.text.toLowerCase();
+      const key = sources.isPrivate(facts[lead.from]!) ? `${facts[lead.from]!.owner} ${word}` : word;
+      if (followed.has(word) || followed.has(key) || hasWhole(questionText, word)) continue;
+      if (leads.length < identifiersMax && lead.strength >= strengthMin && stepCount <= stepsMax) {
+        followed.add(key);
+        leads.push(lead);
+      } else drop(facts, lead, 'beyond the limits of one job');
+    }
+    return leads;
+  }
+
+  /** The clues of a private fact go only to its own owner. */
+  async function lookUp(facts: readonly PooledFact[], leads: readonly Lead[]): Promise<Candidate[]> {
+    const byOwner = Map.groupBy(leads, ({ from }) =>
+      sources.isPrivate(facts[from]!) ? facts[from]!.owner : undefined,
+    );
+    const found = [...byOwner].map(async ([owner, all]) => {
+      const own = owner === undefined ? await dropCommon(facts, all) : all;
+      if (own.length === 0) return [];
+      const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
+      if (owner !== undefined)
+        for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
+
+      // What a private source has must not decide what an open job shows, not even as a count.
+      const open = answers.filter((answer) => answer.owner === owner || !sources.isPrivate(answer));
+      const words = own.filter(
+        ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
+      );
+      const values = await findValues(
+        sources,
+        words.map(({ text }) => text),
+        open,
+      );
+      return own
+        .filter((lead) => !isRepeatedCell(lead, recall(facts[lead.from]!), open))
+        .flatMap((lead) => {
+          const openHits = countHits(open, lead.text);
+          if (openHits.passages > hitsMax[lead.kind]) drop(facts, lead, 'too common in the documents');
+          return answers.flatMap((answer) => {
+            const hits = open.includes(answer) ? openHits : countHits([...open, answer], lead.text);
+            const judged = { ...lead, hits, isValue: values.has(lead.text) };
+            return [...listPassages(facts, judged, answer), ...listRecords(facts, judged, answer)];
+          });
+        });
+    });
+    return (await Promise.all(found)).flat();
+  }
+
+  /** The indexes of the open documents count a word at once, whereas logs and histories must be read for it. */
+  async function dropCommon(facts: readonly PooledFact[], leads: readonly Lead[]): Promise<readonly Lead[]> {
+    const identifiers = leads.filter(({ kind }) => kind !== 'identifier').map(({ text }) => text);
+    if (!sources.hasRecords || identifiers.length === 0) return leads;
+
+    const answers = await sources.askOpenDocuments(identifiers);
+    const common = leads.filter(({ text }) => countHits(answers, text).passages > filesMax);
+    for (const lead of common) drop(facts, lead, 'too common in the documents');
+    return leads.filter((lead) => !common.includes(lead));
+  }
+
+  function listPassages(facts: readonly PooledFact[], lead: CountedLead, answer: SourceAnswer): Candidate[] {
+    const { text: link, kind, hits } = lead;
+    const count = kind === 'identifier' ? hits.passages : hits.texts;
+    if (count > hitsMax[kind]) return [];
+
+    return answer.passages
+      .filter((passage) => passage.link === link)
+      .map((passage) => {
+        const fact = { ...narrowToRows(toBriefed(passage), link), link };
+        const isKnown = () =>
+          shown.has(fact.text) || shown.has(passage.text) || facts[lead.from]!.text.includes(fact.text);
+        const read = () => (isKnown() ? undefined : findInPassage(fact, question));
+        const isCell =
+          fact.isRecord && listClues(fact.text.split('\n').at(-1)!, 'row').some(({ text }) => text === link);
+        const isGuess = kind !== 'identifier' && !/[./]/.test(link) && !isCell;
+        return { lead, origin: fact, strength: weigh(lead, count), isGuess, read };
+      });
+  }
+
+  function listRecords(facts: readonly PooledFact[], lead: CountedLead, answer: SourceAnswer): Candidate[] {
+    const parent = recall(facts[lead.from]!);
+    const templates = new Set(parent.parts.map(toTemplate));
+
+    return listHits(answer, lead.text).flatMap((all) => {
+      const { file, isLog, count = all.length } = all[0]!;
+      const origin = { by: answer.name, file };
+      // Rows that share a status, and commits that share a word, are not related.
+      if (lead.kind !== 'identifier' && isSameFile(parent.fact, origin)) return [];
+      const records = selectRecords(lead, parent, all, lead.hits);
+      if (records.length === 0) {
+        if (!sources.isPrivate(answer) || answer.owner === parent.fact.owner)
+          drop(facts, lead, `too common in ${answer.name}`);
+        return [];
+      }
+
+      // Lines of the same kind in the same log are about other requests that share a host or a user.
+      const isSibling = (text: string) =>
+        isSameFile(parent.fact, origin) && count > 2 && templates.has(toTemplate(text));
+      function read(): Find | undefined {
+        const fresh = records.filter(({ text }) => !shown.has(keyOf(text)) && !isSibling(text));
+        return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
+      }
+      const isValue = (isLog && lead.isValue) || records.some((one) => hasValue(one, lead.text));
+      return {
+        lead,
+        origin,
+        strength: weigh(lead, count),
+        isGuess: lead.kind === 'phrase' && !isValue,
+        read,
+      };
+    });
+  }
+
+  /** For each fact: the records that have one of its phrases as a value, or else the texts that share the most words. */
+  function choosePhrases(candidates: readonly Candidate[]): Candidate[] {
+    const fresh = candidates.flatMap((one) => {
+      const fact = one.read()?.fact;
+      return fact === undefined ? [] : { ...one, fact };
+    });
+    const groups = Map.groupBy(fresh, ({ lead, fact }) => `${lead.from} ${sources.isPrivate(fact)}`);
+
+    return [...groups.values()].flatMap((own) => {
+      const sure = own.filter(({ isGuess }) => !isGuess);
+      if (sure.length > 0 || !mayGuess) return sure;
+      return [...Map.groupBy(own, ({ fact }) => fact.text).values()]
+        .map((same) => ({
+          ...same.at(-1)!,
+          words: new Set(same.flatMap(({ lead }) => lead.text.split(' '))).size,
+        }))
+        .filter(({ words, fact }) => words > 1 || fact.text.length <= noteCharsMax)
+        .sort((a, b) => b.words - a.words || b.strength - a.strength)
+        .filter(({ words }, at, [best]) => at < guessesMax && words === best!.words);
+    });
+  }
+
+  function takeBest(facts: readonly PooledFact[], countMax: number): PooledFact[] {
+    const taken: PooledFact[] = [];
+    while (taken.length < countMax) {
+      const rated = waiting.flatMap((candidate) => {
+        const find = candidate.read();
+        if (find === undefined) return [];
+        const { lead, origin } = candidate;
+        const isKnownFile = [...facts, ...taken].some((fact) => isSameFile(fact, origin));
+        const factor = isSameFile(facts[lead.from]!, origin)
+          ? factors.sameFile
+          : isKnownFile
+            ? factors.knownFile
+            : 1;
+        const strength = candidate.strength * factor * (candidate.isGuess ? factors.guess : 1);
+        return { candidate, find, strength };
+      });
+      const [best] = rated.sort((a, b) => b.strength - a.strength);
+      if (best === undefined || best.strength < strengthMin) break;
+
+      const { candidate, find, strength } = best;
+      waiting = rated.slice(1).map((one) => one.candidate);
+      known.set(find.fact.text, { ...find, strength });
+      for (const part of find.parts) shown.add(keyOf(part));
+      if (candidate.isGuess) guesses.add(find.fact.text);
+      taken.push({ ...find.fact, link: candidate.lead.text, clue: candidate.lead.from });
+    }
+    return taken;
+  }
+
+  return {
+    /** Registers a fact that the question itself has found. */
+    addSeed: (find: Find, strength: number) => void known.set(find.fact.text, { ...find, strength }),
+    listClues: (fact: PooledFact) => recall(fact).clues.filter(({ kind }) => kind !== 'phrase'),
+    isGuess: ({ text }: PooledFact) => guesses.has(text),
+
+    /** Follows the facts from position `first` on, and returns at most `room` new ones. */
+    async step(facts: readonly PooledFact[], first: number, room: number): Promise<readonly PooledFact[]> {
+      if (first < facts.length) stepCount = room > 0 ? stepCount + 1 : Infinity;
+      shown = new Set(facts.flatMap((fact) => recall(fact).parts.map(keyOf)));
+      const exact = await lookUp(
+        facts,
+        listLeads(facts, first, ({ kind }) => kind !== 'phrase'),
+      );
+
+      const leading = new Set(exact.filter((one) => !one.isGuess && one.read()).map(({ lead }) => lead.from));
+      const phrases = listLeads(facts, first, ({ kind }, from) => kind === 'phrase' && !leading.has(from));
+      const alike = mayGuess || sources.hasRecords ? await lookUp(facts, phrases) : [];
+      waiting.push(...exact, ...choosePhrases(alike));
+      return takeBest(facts, Math.min(room, stepFactsMax));
+    },
+
+    /** Ends a run of steps over `facts`. A later run starts from `kept`, and may follow any other clue again. */
+    finish(facts: readonly PooledFact[], kept = facts): void {
+      for (const { lead, read } of waiting) {
+        const find = read();
+        if (find !== undefined && !sources.isPrivate(find.fact))
+          drop(facts, lead, 'beyond the limits of one job');
+      }
+      waiting = [];
+      stepCount = 0;
+      mayGuess = false;
+      for (const { link } of facts.filter((fact) => !kept.includes(fact)))
+        followed.delete(link?.toLowerCase() ?? '');
+    },
+
+    /** The clues of these facts that were not followed to the end, by reason. */
+    listDropped(facts: readonly PooledFact[]): ReadonlyMap<string, readonly string[]> {
+      const own = dropped.filter((one) => facts.some(({ text }) => text === one.fact));
+      const byReason = Map.groupBy(own, ({ reason }) => reason);
+      return new Map(
+        [...byReason].map(([reason, all]) => [reason, [...new Set(all.map(({ clue }) => clue))]]),
+      );
+    },
+  };
+}
+
+/** The rarest clue leads furthest. */
+const weigh = ({ strength }: Lead, hitCount: number) =>
+  (strength * factors.step) / (1 + 0.1 * Math.log(Math.max(1, hitCount)));

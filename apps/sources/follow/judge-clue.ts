@@ -1,0 +1,63 @@
+/** Decides which hits of a clue are worth following. Only rarity counts, because a cause rarely resembles the question. */
+import { hasWhole, rareHitsMax, type SourceRecord } from '../../../protocol/sources/index.ts';
+import { groupRecords, type SourceAnswer } from '../client/index.ts';
+import { type Find, foldRecord, isSameFile } from './find.ts';
+import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
+
+/** The text that has the clue counts too. */
+export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as const;
+export const filesMax = 4;
+
+export const listHits = ({ records }: SourceAnswer, clue: string) =>
+  groupRecords(records.filter(({ identifier }) => identifier === clue));
+
+/** A log's template counts once, and so do equal records and files on several hosts. */
+export function countHits(answers: readonly SourceAnswer[], clue: string) {
+  const groups = answers.flatMap((answer) => listHits(answer, clue));
+  const passages = answers.reduce((sum, { passageCounts }) => sum + (passageCounts.get(clue) ?? 0), 0);
+  const unsent = groups.map(({ 0: first, length }) => (first!.isLog ? 0 : (first!.count ?? length) - length));
+  return {
+    passages,
+    texts: passages + new Set(groups.flat().map(foldRecord)).size + Math.max(0, ...unsent),
+    files: passages + new Set(groups.map(([first]) => first!.file)).size,
+  };
+}
+
+export const hasValue = ({ text }: SourceRecord, value: string) =>
+  !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
+
+/** A cell that other rows of its table have too, such as a status, does not identify its row. */
+export function isRepeatedCell(
+  { text, kind }: Clue,
+  parent: Find,
+  answers: readonly SourceAnswer[],
+): boolean {
+  if (kind !== 'value' || parent.isLog) return false;
+  return answers.some((answer) =>
+    listHits(answer, text)
+      .filter(([first]) => isSameFile(parent.fact, { by: answer.name, file: first!.file }))
+      .some(([first]) => (first!.count ?? 1) > parent.parts.length),
+  );
+}
+
+/** Returns those records of one file to which the clue leads. `isValue` says that a phrase has proved to be one. */
+export function selectRecords(
+  { text, kind, isValue }: Clue & { readonly isValue: boolean },
+  parent: Find,
+  records: readonly SourceRecord[],
+  hits: ReturnType<typeof countHits>,
+): readonly SourceRecord[] {
+  const { isLog, count = records.length } = records[0]!;
+  // A person who writes down an identifier or a value means it, so a sample of its lines is shown.
+  const isMeant = !parent.isLog && (isLog || !parent.fact.isRecord);
+  if (count > rareHitsMax && !isMeant) return [];
+
+  const isWord = kind === 'phrase' || kind === 'value';
+  const named = records.filter((one) => !isCommit(one.text) || hasWhole(subjectOf(one.text), text));
+  if (hits.texts <= hitsMax[kind]) return isWord ? named : records;
+
+  // One request may write many kinds of line, in many logs.
+  if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;
+  if (hits.files > filesMax) return [];
+  return records.filter((one) => hasValue(one, text) || (isLog && (isValue || kind !== 'phrase')));
+}

@@ -1,0 +1,142 @@
+/** The words of a fact that can lead to another source. */
+import { findIdentifiers, hasWhole, isIdentifier } from '../../../protocol/sources/index.ts';
+import { weightOf } from '../../../protocol/text/common-words.ts';
+import { stem } from '../../../protocol/text/stem.ts';
+import { hyphenated, listTerms, scoreNote, shortNumber, splitSentences, type Terms } from './match-clue.ts';
+
+export interface Clue {
+  readonly text: string;
+  /** A `compound` is a host, a path or a name such as `a-b`. A `value` is a whole field or cell, or a short number. */
+  readonly kind: 'identifier' | 'compound' | 'value' | 'phrase';
+}
+
+/** A passage up to this length is about one thing. */
+export const noteCharsMax = 500;
+const cluesMax = { record: 12, frames: 3 } as const;
+/** A passage with more identifiers is about many things, and leads nowhere. */
+const passageIdentifiersMax = 4;
+const nameCharsMax = 64;
+const phraseWordsMax = 3;
+
+const field = /(?:\w=|": ?(?="))(?:"([^"\n]*)"|'([^'\n]*)'|([^\s,;&"']+))/g;
+/** A host, a file, a package or a name in code. */
+const codeName = /(?<![\w.@-])[a-z][\w-]{1,62}(?:\.[a-z][\w-]{1,62}){1,8}(?![\w@-])/gi;
+const mixedCase = /(?<![\w.-])[A-Za-z]{0,30}(?:[a-z][A-Z]|[A-Za-z]_[A-Za-z])[A-Za-z_]{1,40}(?![\w=-]|":)/g;
+const absolutePath = /(?<![\w/:.])(?:\/[\w-]{1,40}(?:\.\w{1,12})?){2,8}/g;
+const frame =
+  /(?<![\w./\\@-])([\w./\\@-]{1,180}\.(?:[cm]?[jt]sx?|py|go|rs|rb|php|java|kt|scala|cs|c|cc|cpp|exs?))(?::|", line |:line | on line )(\d{1,6})\b/g;
+const libraryPath = /node_modules|(?:site|dist)-packages|\/lib\/python|\/(?:vendor|gems|pkg\/mod)\//;
+const itemsMin = 3;
+/** Every machine has these addresses. */
+const ownAddress = /^(?:127\.0\.0\.1|0\.0\.0\.0)$/;
+
+export const isCommit = (text: string) => /^commit [\da-f]{7,}: /i.test(text);
+export const subjectOf = (text: string) => text.split('\n', 1)[0]!;
+
+/** The values of `key=value` pairs, and the texts in JSON. */
+export const listValues = (text: string) =>
+  [...text.matchAll(field)].map(([, double, single, bare]) => double ?? single ?? bare!);
+
+/** The clues of a record, of a table's row, or of the matching part of a passage. The surest come first. */
+export function listClues(text: string, origin: 'log' | 'record' | 'row' | 'passage'): Clue[] {
+  const identifiers = findIdentifiers(text)
+    .filter((one) => !ownAddress.test(one))
+    .sort((a, b) => b.length - a.length);
+  const frames = listFrames(text);
+  // The other names in a stack trace are those of its callers.
+  const compounds = listCompounds(frames.length > 0 ? subjectOf(text) : text, origin === 'log');
+  const cells = origin === 'row' ? text.split(/[,;\t|\n"]/).map((cell) => cell.trim()) : listValues(text);
+  const values = [...cells.filter(isName), ...(origin === 'log' ? [] : (text.match(shortNumber) ?? []))];
+
+  const as = (kind: Clue['kind'], texts: readonly string[]) => texts.map((one) => ({ text: one, kind }));
+  if (origin === 'passage' && isLeaf(text))
+    return as('identifier', [...frames, ...(identifiers.length > passageIdentifiersMax ? [] : identifiers)]);
+
+  // A bare number in a log may be a size or a time.
+  const amounts = identifiers.filter((one) => origin === 'log' && /^\d{6,13}$/.test(one));
+  return [
+    ...as('identifier', [...frames, ...identifiers.filter((one) => !amounts.includes(one))]),
+    ...as('compound', compounds),
+    ...as('value', [...new Set([...values, ...amounts])]),
+  ].slice(0, cluesMax.record);
+}
+
+const isLeaf = (text: string) =>
+  findIdentifiers(text).length + listCompounds(text, false).length > passageIdentifiersMax;
+
+function isName(value: string): boolean {
+  if (value.length > nameCharsMax || !/^\p{L}.{2}/u.test(value)) return false;
+  return weightOf(value.toLowerCase()) === 1 && findIdentifiers(value).length === 0;
+}
+
+/** The innermost frames of a stack trace as `FILE:LINE`, which a repository answers with that line and its commit. */
+function listFrames(text: string): readonly string[] {
+  const frames = [...text.matchAll(frame)]
+    .map(([, path, line]) => `${path}:${line}`)
+    .filter((one) => !libraryPath.test(one));
+  // Python prints the innermost frame last.
+  return [...new Set(text.includes('", line ') ? frames.reverse() : frames)].slice(0, cluesMax.frames);
+}
+
+/** A path also stands for its first two folders. A log names its own classes in every line. */
+function listCompounds(text: string, isLog: boolean): readonly string[] {
+  const paths = (text.match(absolutePath) ?? []).flatMap((path) => [path, path.split('/', 3).join('/')]);
+  const names = [codeName, hyphenated, ...(isLog ? [] : [mixedCase])].flatMap(
+    (form) => text.match(form) ?? [],
+  );
+  return [...new Set([...paths, ...names])].filter(
+    (one) => one.length <= 2 * nameCharsMax && !isIdentifier(one),
+  );
+}
+
+/** A short text's uncommon words, and then its longer phrases without stop words. Each has a word that the question lacks. */
+export function listPhrases(text: string, question: Terms): Clue[] {
+  if (text.length > noteCharsMax || isLeaf(text)) return [];
+  const tokens =
+    text.replaceAll(/^#+ .*$/gm, '').match(/[\p{L}\p{M}\d]+(?:[-_./@]+[\p{L}\d]+)*|[^ ]/gu) ?? [];
+  const isWord = (token: string) => /^[\p{L}\p{M}]{2,20}$/u.test(token) && weightOf(token.toLowerCase()) > 0;
+  const isNew = (word: string) => !question.has(stem(word.toLowerCase()));
+
+  const phrases = new Set<string>();
+  for (let size = 1; size <= phraseWordsMax; size += 1)
+    for (let at = 0; at + size <= tokens.length; at += 1) {
+      const words = tokens.slice(at, at + size);
+      if (words.every(isWord) && words.some(isNew) && isName(words.join(' '))) phrases.add(words.join(' '));
+    }
+  return [...phrases].map((one) => ({ text: one, kind: 'phrase' }));
+}
+
+/**
+ * The part of a passage that concerns the link, or else the question: the best rows or items of a list, or the best
+ * paragraphs. The other parts would lead to unrelated records.
+ */
+export function focusOn(text: string, link: string | undefined, question: Terms, isTable: boolean): string {
+  const lineCount = text.split('\n').filter((line) => /^[^#]/.test(line)).length;
+  const parts = text.split(isTable ? '\n' : /\n\s*\n|\n(?=\s*(?:[-*•|]|\d+[.)]) )/);
+  const isMixed = isTable || hasLookAlikes(text, lineCount) || isListOfSentences(parts);
+  if (!isMixed && text.length <= noteCharsMax) return text;
+
+  const units = parts.flatMap((part) => (hasLookAlikes(part, lineCount) ? splitSentences(part) : part));
+  if (link !== undefined) return units.filter((unit) => hasWhole(unit, link)).join('\n');
+
+  const scores = units.map((unit) => scoreNote([listTerms(unit)], question));
+  const best = Math.max(...scores);
+  const chosen = units.filter((_, at) => best > 0 && scores[at]! >= 0.8 * best).join('\n');
+  // A long ticket names its request in another paragraph than its complaint.
+  return isMixed || findIdentifiers(chosen).length > 0 || isLeaf(text) ? chosen : text;
+}
+
+/** Such items are about different things, unlike the fields of a form. */
+function isListOfSentences(parts: readonly string[]): boolean {
+  const items = parts.filter((part) => /^\s*[-*•] (?![^:\n]{1,24}:)/.test(part));
+  return items.length >= itemsMin;
+}
+
+/** Identifiers of one kind have the same shape. */
+export const shapeOf = (identifier: string) => identifier.replaceAll(/[\da-f]+/gi, '0');
+
+/** Whether a text lists several things of one kind, such as `R1`, `R2` and `R4`. */
+function hasLookAlikes(text: string, lineCount: number): boolean {
+  const shapes = findIdentifiers(text).map(shapeOf);
+  return lineCount > 1 && shapes.length - new Set(shapes).size >= 2;
+}
