@@ -378,7 +378,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
     // An answer from sources is never cached, which `why` explains.
-    ...(result.end === 'needs-input' || (result.view.team?.checked?.hasRecords && !result.remembered)
+    ...(result.end === 'needs-input' || (result.view.team?.checked?.hasRecords && !('remembered' in result))
       ? []
       : describeRemembered(result)),
     ...(result.end === 'incomplete' ? [verdict] : []),
