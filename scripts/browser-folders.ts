@@ -6,6 +6,7 @@ export const browserFolders = [
   'apps/patterns',
   'apps/documents/client',
   'apps/sources/client',
+  'apps/sources/follow',
   'apps/jobs',
   'apps/workflows',
   'apps/llm/agent',

@@ -44,6 +44,7 @@ const startsMax = { matches: 3, exact: 5, changes: 9 } as const;
 /** The share of the question that a text needs to be tried, to be quoted, and to count as an answer. */
 const coverMin = { tried: 0.15, quoted: 0.4, answer: 0.6 } as const;
 const shareOfBestMin = 0.8;
+const ticketPassagesMax = 3;
 const unmatchedMax = 4;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
@@ -161,6 +162,17 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
       }),
     );
 
+  /** A ticket may name its host in another passage than its complaint. */
+  function readPassage(passage: Evidence): Find {
+    const find = findInPassage(passage, terms);
+    const isShort = (passage.passageCount ?? Infinity) <= ticketPassagesMax;
+    if (!sources.hasRecords || !isShort || find.clues.some(({ kind }) => kind === 'identifier')) return find;
+    const further = [...first.passages, ...first.nearest]
+      .filter((one) => one !== passage && one.owner === passage.owner && isSameFile(one, passage))
+      .flatMap((one) => findInPassage(one, terms).clues.filter(({ kind }) => kind !== 'phrase'));
+    return { ...find, clues: [...find.clues, ...further] };
+  }
+
   // The knowledge graph may know an identifier too.
   const codes = listClues(question, 'record')
     .filter(({ kind }) => sources.hasRecords || kind === 'identifier')
@@ -172,7 +184,7 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
       text: passage.text,
       owner: passage.owner,
       passage,
-      read: () => findInPassage(passage, terms),
+      read: () => readPassage(passage),
     })),
   ];
 

@@ -58,6 +58,6 @@ export function selectRecords(
 
   // One request may write many kinds of line, in many logs.
   if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;
-  if (hits.files > filesMax) return [];
+  if (hits.files > filesMax || (kind === 'phrase' && !isLog && count > hitsMax.phrase)) return [];
   return records.filter((one) => hasValue(one, text) || (isLog && (isValue || kind !== 'phrase')));
 }
