@@ -15,6 +15,8 @@ import { openDelegate } from '../callers/delegate.ts';
 const readJson = promisify(express.json({ type: () => true, limit: 2 * queryLimits.totalBytesMax }));
 /** Each holds its body in memory. */
 const computingMax = 16;
+/** Further requests wait with their bodies unread. One question sends several to each source in code. */
+const waitingMax = 256;
 
 const mergeSchema = z.object({ sql: sqlSchema, tables: z.record(z.string(), z.array(rowsSchema).min(1)) });
 
@@ -34,12 +36,15 @@ export function openSourcesIntegration(callers: Callers): IntegrationHandler {
     isBusy: () => false,
   }));
   let computingCount = 0;
+  const waiting: (() => void)[] = [];
 
   async function compute(name: keyof typeof computations, read: () => Promise<unknown>, signal: AbortSignal) {
-    if (computingCount >= computingMax)
-      throw new AmpError('AMP-1431', 'This node is busy with other queries.');
-    computingCount += 1;
+    if (waiting.length >= waitingMax) throw new AmpError('AMP-1431', 'This node is busy with other queries.');
+    if (computingCount < computingMax) computingCount += 1;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+
     try {
+      signal.throwIfAborted();
       return await computations[name](await read(), signal);
     } catch (cause) {
       if (cause instanceof AmpError) throw cause;
@@ -52,7 +57,9 @@ export function openSourcesIntegration(callers: Callers): IntegrationHandler {
         cause,
       );
     } finally {
-      computingCount -= 1;
+      const next = waiting.shift();
+      if (next === undefined) computingCount -= 1;
+      else next();
     }
   }
 
