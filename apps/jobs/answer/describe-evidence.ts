@@ -1,26 +1,39 @@
 /** A job's evidence and coverage in words, for an answer that no LLM has written and below one that it has. */
+import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import { isIdentifier } from '../../../protocol/sources/index.ts';
 import { quotePassage } from '../../documents/client/index.ts';
+import { cutToMatch } from './cut-to-match.ts';
 
 export const evidenceHeading =
   'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
 
+const shownMax = { items: 6, nearest: 3, names: 8, gaps: 3 } as const;
+
 const cite = ({ by, place }: Evidence) => (place === undefined ? by : `${by}: ${place}`);
 
-/** Markdown paragraphs. Each fact follows the one that led to it, and the other passages come last. */
-export function describeEvidence({
-  passages = [],
-  facts = [],
-}: {
+interface Found {
   readonly passages?: readonly Evidence[] | undefined;
   readonly facts?: readonly PooledFact[] | undefined;
-}): readonly string[] {
+  readonly checked?: Checked | undefined;
+}
+
+/** Markdown paragraphs. Each fact follows the one that led to it, and the other passages come last. */
+export function describeEvidence(found: Found, question = ''): readonly string[] {
+  const { passages = [], facts = [], checked } = found;
+  const cut = (one: PooledFact) =>
+    checked?.hasRecords && checked.window === undefined ? cutToMatch(one, question) : one.text;
   const others = passages.filter(({ text }) => !facts.some((fact) => fact.text === text));
-  const quoted = others.map((passage) => quotePassage(passage.text, cite(passage)));
-  if (facts.length === 0) return quoted;
+  const shown = others.filter((one, at) => at < countOthers(found) || one.isLikelyChange);
+  const quoted = shown.map((passage) => quotePassage(cut(passage), cite(passage)));
+  if (others.length > shown.length)
+    quoted.push(
+      `Not shown: ${countOf(others.length - shown.length, 'weaker passage')}. See \`ampmesh search\`.`,
+    );
+  const admission = question === '' ? [] : describeShortfall(checked);
+  if (facts.length === 0) return [...admission, ...quoted];
 
   const listBelow = (from: number | undefined): PooledFact[] =>
     facts.flatMap((fact, at) => (fact.clue === from ? [fact, ...listBelow(at)] : []));
@@ -28,14 +41,28 @@ export function describeEvidence({
     const { link, clue = -1 } = fact;
     const word = link === undefined ? 'a note' : isIdentifier(link) ? link : `“${link}”`;
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
-    return quotePassage(fact.text, oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
+    return quotePassage(cut(fact), oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
   });
   return [
+    ...admission,
     evidenceHeading,
     ...chain,
-    ...(quoted.length > 0 ? ['Other passages that match the question:'] : []),
+    ...(shown.length > 0 ? ['Other passages that match the question:'] : []),
     ...quoted,
   ];
+}
+
+/** Beside records, the facts already have the passages that cover the question. */
+function countOthers({ facts = [], checked }: Found): number {
+  if (!checked?.hasRecords) return facts.length === 0 ? Infinity : Math.max(1, shownMax.items - facts.length);
+  return checked.shortfall?.isUnknown === false ? shownMax.nearest - facts.length : 0;
+}
+
+export function describeShortfall(checked: Checked | undefined): readonly string[] {
+  if (checked?.shortfall === undefined) return [];
+  const { words, isUnknown } = checked.shortfall;
+  const lack = `${isUnknown ? 'Nothing that was read' : 'No match'} mentions ${words.join(', ')}.`;
+  return [`No source covers the whole question.${words.length === 0 ? '' : ` ${lack}`}`];
 }
 
 /** Plain sentences. */
@@ -50,4 +77,38 @@ export function describeChecked(checked: Checked | undefined): readonly string[]
     ...notices,
     ...(dropped.length > 0 ? [`Not followed further: ${dropped.join('; ')}.`] : []),
   ];
+}
+
+/** The few lines below an answer: what lacks data, who answered, and where the rest is. */
+export function summariseChecked(checked: Checked | undefined): readonly string[] {
+  if (checked === undefined) return [];
+  const { answered, unanswered, notices, gaps = notices, dropped, window } = checked;
+  const shown = gaps.slice(0, shownMax.gaps);
+  const names = answered.slice(0, shownMax.names).join(', ');
+  const further = answered.length > shownMax.names ? ' and others' : '';
+
+  const routineCount = notices.filter((line) => !gaps.includes(line)).length;
+  const rest = [
+    gaps.length > shown.length && `${countOf(gaps.length - shown.length, 'more gap')} in the data`,
+    routineCount > 0 && countOf(routineCount, 'notice'),
+    dropped.length > 0 && 'the clues that were not followed',
+  ].filter(Boolean);
+
+  return [
+    ...unanswered,
+    ...shown,
+    ...(names === '' ? [] : [`Checked${window === undefined ? '' : ` ${window}`}: ${names}${further}.`]),
+    ...(rest.length === 0 ? [] : [`"ampmesh why" and the job’s page show ${rest.join(', and ')}.`]),
+  ];
+}
+
+/** What to do next, if no LLM has read the records. */
+export function adviseOnRecords(
+  checked: Checked | undefined,
+  facts: readonly Evidence[] = [],
+): readonly string[] {
+  if (checked?.hasRecords !== true) return [];
+  const needsWindow = checked.window === undefined && !facts.some(({ isRecord }) => isRecord);
+  const since = needsWindow ? ' To see what changed in the logs, ask with `--since 1h`.' : '';
+  return [`Nothing was computed. To count, sum or rank records, use \`ampmesh query\`.${since}`];
 }

@@ -9,7 +9,7 @@ import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { privateMark } from '../../../../protocol/privacy/index.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
-import { describeChecked } from '../../answer/index.ts';
+import { adviseOnRecords, describeChecked, describeShortfall } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
@@ -97,13 +97,18 @@ export async function nobodyOffered(
   const hasOwners =
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
+    ...describeShortfall(checked),
     ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
     ...(match && files.length === 0 && needs === undefined
       ? [
           `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
         ]
       : []),
-    ...new Set([...searchNotes.filter((note) => note !== notFound), ...describeChecked(checked)]),
+    ...new Set([
+      ...searchNotes.filter((note) => note !== notFound),
+      ...describeChecked(checked && { ...checked, notices: checked.gaps ?? checked.notices }),
+    ]),
+    ...adviseOnRecords(checked),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
   const unread =
