@@ -4,7 +4,7 @@ import type { FoundCredential } from './found-credential.ts';
 
 const assignment = new RegExp(
   [
-    '(?<name>pass(?:word|wd|phrase)(?:_?hash)?|[_.-]pass|pwd|secret|token|sess(?:ion)?[_-]?id|[?&]sig|[?&-]signature',
+    '(?<name>pass(?:word|wd|phrase)(?:_?hash)?|[_.?&-]pass|pwd|secret|token|sess(?:ion)?[_-]?id|[?&]sig|[?&-]signature',
     '|(?:api|access|account|private|secret|swarm|signing|encryption)[ _-]?key)',
     String.raw`(?<quote>\\?["'])?(?<sign>[ \t]{0,8}(?:=>|:=|=(?!=)|:(?!:))[ \t]{0,8})`,
     String.raw`(?:\\"(?<escaped>[^"\\\r\n]{1,4096})\\"|b?"(?<double>(?:[^"\\\r\n]|\\.){1,4096})"`,

@@ -4,6 +4,7 @@ import { tokenPrefix } from '../../../../protocol/token-record.ts';
 import { findAssignments } from './assignments.ts';
 import { placeholder } from './fields.ts';
 import type { FoundCredential } from './found-credential.ts';
+import { findInsertedValues } from './inserted-values.ts';
 import { findPrivateKeys } from './private-keys.ts';
 
 export interface Rule {
@@ -111,6 +112,33 @@ export const rules: readonly Rule[] = [
     ['pass', 'secret', 'key'],
     /<(?<field>\w{0,40}(?:password|secret|api_?key))>([^<\r\n]{1,200})<\/\k<field>>/dgi,
   ),
+  // The `env` list of a Kubernetes manifest.
+  {
+    ...format(
+      'assignment',
+      ['pass', 'token', 'secret', 'key'],
+      /name: ["']?(?<field>[\w.-]{0,80}(?:pass(?:word|wd)?|secret|token|(?:api|access|secret)_?key))["']?\r?\n[ \t]{1,80}value: ["']?(?![$<{|>])([^\r\n"']{1,4096})/dgi,
+    ),
+    spansLines: true,
+  },
+  // A name and its value as neighbours in a call or a list. Lists of names have no digit in the second place.
+  format(
+    'assignment',
+    ['pass', 'token', 'secret', 'key'],
+    /["']-{0,2}(?<field>[\w.-]{0,40}(?:pass(?:word|wd)|secret|token|api[_-]?key))["'], ?b?["'](?![-$<{[])(?=[^\s"']{0,80}\d)(?=[^\s"']{0,80}[a-z])([^\s"'\\]{8,200})["'] ?[,)\]]/dgi,
+  ),
+  format(
+    'assignment',
+    ['define('],
+    /define\( ?["'](?<field>\w{0,40}(?:PASS(?:WORD)?|SECRET|TOKEN|_KEY|_SALT))["'], {0,20}["']([^\r\n"']{1,200})/dg,
+  ),
+  // Go prints headers as `map[X-Api-Key:[…]]`.
+  format(
+    'assignment',
+    ['pass', 'token', 'secret', 'key'],
+    /[[ ](?<field>[\w-]{0,40}(?:password|secret|token|api[_-]?key)):\[(?!credential\])([^\s\]"']{4,4096})\]/dgi,
+  ),
+  { triggers: ['insert into'], find: findInsertedValues },
   {
     ...format('url-password', [], /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg),
     suspect: listUserEnds,
