@@ -31,7 +31,7 @@ const waitMs = 2_000;
 /** Long enough for a restart of this machine's node. */
 const reconnectMs = 120_000;
 const otherSources =
-  'Only logs, text files and commands were searched. "ampmesh query" reads tables and history, and a plain search other documents.';
+  'Only logs, text files and commands were searched. Use "ampmesh query" for tables and history, and a plain search for other documents.';
 
 export function searchLines(text: string, flags: LineFlags): Promise<void> {
   const filter = { [flags.regex ? 'pattern' : 'text']: text || undefined, ignoreCase: flags.ignoreCase };

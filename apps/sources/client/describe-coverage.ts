@@ -28,7 +28,7 @@ export function describeGapLines(gaps: MeshCoverage['gaps']): string[] {
     [describeSources(own), oneLine(text, 1_000)].filter(Boolean).join(': '),
   );
   const rest = lines.splice(gapLinesMax);
-  return rest.length === 0 ? lines : [...lines, `There are ${countOf(rest.length, 'more notice')}.`];
+  return rest.length === 0 ? lines : [...lines, `Not shown: ${countOf(rest.length, 'more notice')}.`];
 }
 
 export const describeMachines = ({ machines: { answered, total } }: MeshCoverage) =>

@@ -63,7 +63,9 @@ export async function selectSources(
 /** Nodes choose their own names, so two with the same name get the ends of their ids. */
 function nameAgents(agents: readonly AttachedAgent[]): Map<string, SourceName> {
   const names = new Map<string, SourceName>();
-  for (const [machine, own] of Map.groupBy(agents, (one) => one.machine)) {
+  // The record of an offline agent may lack the name.
+  const machines = new Map(agents.flatMap(({ node, machine }) => (machine ? [[node, machine]] : [])));
+  for (const [machine, own] of Map.groupBy(agents, (one) => machines.get(one.node))) {
     const isUnique = machine !== undefined && own.every(({ node }) => node === own[0]!.node);
     for (const { did, name, node } of own)
       names.set(did, {

@@ -64,7 +64,7 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   if (masked.length > 0)
     gaps.push({
       severity: 'masked',
-      text: `${name}: credentials in ${masked.join(', ')} are masked, and count as equal.`,
+      text: `${name}: credentials in ${masked.join(', ')} are masked, so SQL cannot tell them apart.`,
     });
   if (hasBound(order.request) && !table.isStandard) {
     const effect = facts.timeColumn

@@ -40,7 +40,7 @@ async function loadAll(context: QueryContext) {
   const byName = Map.groupBy(listed.tables, ({ name }) => name.toLowerCase());
   const hasLines = order.inputs.some((input) => kindOf(input).lines !== undefined);
   const allowed = listed.tables.filter(({ input }) => !lacksConsent(input, order)).map(({ name }) => name);
-  const absent = { isLoaded: false, tables: [...(hasLines ? ['lines'] : []), ...new Set(allowed)] };
+  const absent = { isLoaded: false, tables: [...(hasLines ? lineTables : []), ...new Set(allowed)] };
 
   const lacking = wanted.filter((name) => !byName.has(name));
   for (const name of lacking) refuseAmbiguous(name, listed.tables);

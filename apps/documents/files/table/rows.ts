@@ -18,6 +18,8 @@ export interface RowsInit {
   readonly notes: string[];
   /** Receives those of the sentences that concern values. */
   readonly warnings: string[];
+  /** Receives those warnings that name values which were not read. */
+  readonly omissions?: string[];
   /** The number of records before the first one. */
   readonly offset?: number;
   /** More records follow, so the last ones are no footnotes. */
@@ -36,7 +38,7 @@ export interface Rows {
 
 export function keepRows(records: readonly Row[], init: RowsInit): Rows {
   const { frame, width, notes, warnings, offset = 0, hidden, delimiter } = init;
-  const warn = (note: string) => [notes, warnings].map((list) => list.push(note));
+  const warn = (note: string) => [notes, warnings, init.omissions].map((list) => list?.push(note));
   const kept: Row[] = [];
   const numbers: number[] = [];
   const odd = { short: 0, long: 0, blank: 0, again: 0 };

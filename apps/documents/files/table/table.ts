@@ -142,6 +142,8 @@ export interface Layout {
   readonly notes: readonly string[];
   /** What may change a result: values that were left out, and guesses about rows. */
   readonly warnings: readonly string[];
+  /** Those warnings that name values which were not read. */
+  readonly omissions: readonly string[];
 }
 
 /** Finds the table among the records, and what its columns hold. Returns `undefined` if all cells are empty. */
@@ -161,8 +163,19 @@ export function layOutTable(read: Records): Layout | undefined {
     columnsMax: read.columnsMax ?? columnsMax,
   }).slice(0, narrowed?.kinds.length);
   if (names.length === 0) return undefined;
+  // So far, the warnings concern broken quoting and columns beyond the limit.
+  const omissions = [...warnings];
   warnings.push(...doubtFrame(records, frame, offset));
-  const all = keepRows(records, { frame, width: names.length, notes, warnings, hidden, offset, delimiter });
+  const all = keepRows(records, {
+    frame,
+    width: names.length,
+    notes,
+    warnings,
+    omissions,
+    hidden,
+    offset,
+    delimiter,
+  });
   const namedCount = delimiter === ',' && frame.first > frame.start ? records[frame.start]!.length : Infinity;
   const mayBeSplit = (record: readonly string[]) =>
     countFilled(record.slice(namedCount)) > 0 &&
@@ -239,6 +252,7 @@ export function layOutTable(read: Records): Layout | undefined {
     decimalMark: final.decimalMark,
     notes,
     warnings,
+    omissions,
   };
 }
 

@@ -31,6 +31,8 @@ export interface OpenTable {
   readonly notes: readonly string[];
   /** For the person who asked. */
   readonly warnings: readonly string[];
+  /** Those warnings that name values which were not read. */
+  readonly omissions: readonly string[];
 }
 
 /** A larger CSV file would take too much time and memory as a whole. */
@@ -88,10 +90,8 @@ export function chooseTable(found: readonly Records[], wanted: string | undefine
       : [];
   const mayBeCover = wanted === undefined && found.length > 1 && layout.columns.length === 1;
   const context = addRowContext(read, layout);
-  const warnings = [
-    ...describeHiddenTotals(layout),
-    ...context.warnings,
-    ...layout.warnings.map((warning) => warning.replace('; save each as a file', '')),
+  const dropAdvice = (warning: string) => warning.replace('; save each as a file', '');
+  const unreadParts = [
     ...(hiddenCount > 0
       ? [
           `${countOf(hiddenCount, 'row')} of ${hiddenCount + rows.records.length} left out: a filter or the author hides them. To include them, clear the filter or unhide the rows, and save the file.`,
@@ -105,6 +105,12 @@ export function chooseTable(found: readonly Records[], wanted: string | undefine
           `Only the sheet “${sheet}” was read. The same columns are in ${twins.map((one) => `“${one.sheet}”`).join(', ')}.`,
         ]
       : []),
+  ];
+  const warnings = [
+    ...describeHiddenTotals(layout),
+    ...context.warnings,
+    ...layout.warnings.map(dropAdvice),
+    ...unreadParts,
   ];
   const notes = [
     ...(found.length > 1 ? [`t is the sheet "${sheet}". All sheets: ${names}.`] : []),
@@ -124,6 +130,7 @@ export function chooseTable(found: readonly Records[], wanted: string | undefine
     totals: layout.totals.records,
     notes,
     warnings,
+    omissions: [...layout.omissions.map(dropAdvice), ...unreadParts],
   };
 }
 
@@ -179,6 +186,7 @@ function openLargeTable(given: Buffer): OpenTable {
       ...(frame.header === null ? ['No header was found.'] : []),
     ],
   ];
+  const omissions: string[] = [];
   const totals = { records: [] as Row[], numbers: [] as number[] };
   const amounts = columns.flatMap(({ at, column: { form } }) =>
     form?.kind === 'number' ? { at, mark: form.mark } : [],
@@ -197,13 +205,16 @@ function openLargeTable(given: Buffer): OpenTable {
         width,
         notes,
         warnings,
+        omissions,
         offset,
         isPart,
         delimiter: dialect.delimiter,
       });
-      warnings.push(
-        ...parsed.notes.map((note) => note.replace(/(?<=in row )\d+/, (row) => String(offset + Number(row)))),
+      const faults = parsed.notes.map((note) =>
+        note.replace(/(?<=in row )\d+/, (row) => String(offset + Number(row))),
       );
+      warnings.push(...faults);
+      omissions.push(...faults);
       yield rows.records.filter((record, at) => {
         const isLast = !isPart && at === rows.records.length - 1;
         const values = amounts.map((column) => toNumber(record[column.at], column.mark));
@@ -229,6 +240,7 @@ function openLargeTable(given: Buffer): OpenTable {
     totals: totals.records,
     notes,
     warnings,
+    omissions,
   };
 }
 

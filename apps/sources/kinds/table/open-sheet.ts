@@ -39,7 +39,7 @@ export async function openSheet(path: string, hints: TableHints): Promise<OpenTa
         columns[at]!.type = type.replace('DECIMAL(18', 'DECIMAL(38');
       const sheets = table.isSheet ? table.notes : [];
       for (const text of [...table.warnings, ...ends.flatMap(({ doubts }) => doubts), ...sheets])
-        report({ severity: 'assumed', text });
+        report({ severity: table.omissions.includes(text) ? 'unread' : 'assumed', text });
     },
   };
 }
