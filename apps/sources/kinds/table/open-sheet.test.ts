@@ -14,7 +14,7 @@ test.each([
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'sales.csv'), sales + rest);
 
-  const table = await openSheet(join(folder, 'sales.csv'), {});
+  const table = await openSheet(join(folder, 'sales.csv'), { deadlineAtMs: Infinity });
   const severities: string[] = [];
   const pieces = await Array.fromAsync(table.read(({ severity }) => severities.push(severity)));
 
