@@ -56,9 +56,14 @@ export async function readCallHistory(link: QueueLink, id: string): Promise<Call
   const noted = records
     .filter((one): one is Noted => one?.note !== undefined)
     .sort((a, b) => a.note.order - b.note.order);
+  const steps = listSteps(noted, task);
   const warnings = noted.flatMap(({ note }) =>
-    note.kind === 'warning' && note.name ? `It ${note.name}.` : [],
+    note.kind === 'warning' && note.name && !isUndoneSince(note.name, steps) ? `It ${note.name}.` : [],
   );
+  if (hasFailed(task) && steps.some(({ kind, state }) => kind === 'approval' && state === 'done'))
+    warnings.push('A retry keeps the answers to its approvals. To ask again, make a new call.');
+  if (steps.some(({ state }) => state === 'not undone'))
+    warnings.push('A retry runs the call forward. To abandon the call, reverse the remaining steps by hand.');
   if (!call.hasDetails)
     warnings.push('Only the state’s owner and operators see the names and results of its steps.');
   if (task.isRetained && !task.isArchived) warnings.push('Its history has expired.');
@@ -70,7 +75,7 @@ export async function readCallHistory(link: QueueLink, id: string): Promise<Call
     label: describeCall(call),
     state: describeTaskState(task),
     versions: [...new Set([...noted.map(({ note }) => note.version), version].flatMap((one) => one ?? []))],
-    steps: listSteps(noted, task),
+    steps,
     entries: noted.flatMap(toEntry),
     warnings,
     mayRetry: hasFailed(task) || task.wait?.problem !== undefined,
@@ -88,6 +93,12 @@ async function readItems(link: QueueLink, id: string | undefined): Promise<unkno
 
 const hasFailed = ({ state, failure }: TaskRecord) =>
   state === 'dead' || state === 'cancelled' || failure !== undefined;
+
+/** A later try may have reversed the step. Its warning would then invite a second, manual undo. */
+function isUndoneSince(warning: string, steps: readonly CallStep[]): boolean {
+  const named = steps.filter(({ name }) => warning.startsWith(`did not undo the step "${name}"`));
+  return named.length > 0 && named.every(({ state }) => state === 'undone');
+}
 
 function listSteps(noted: readonly Noted[], task: TaskRecord): CallStep[] {
   const undos = new Map(

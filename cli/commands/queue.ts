@@ -303,6 +303,8 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
   printTasks(tasks, flags);
+  if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true)
+    note('Add --operator to list the calls of all callers, including those of "tools call".');
 }
 
 /** A call that has failed is `done`, because its result is the error. */

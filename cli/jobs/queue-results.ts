@@ -36,6 +36,10 @@ export async function printResults(asked: Asked): Promise<void> {
       const fetching = some.filter((one) => !printed.has(one)).map((one) => fetchEnded(queue, one));
       for (const ended of await Promise.all(fetching)) {
         await printEnded(agent, ended, flags);
+        if (ended.task.failure !== undefined) {
+          note(`The call has failed. See "ampmesh why ${ended.task.id}".`);
+          process.exitCode = exitCodes.failure;
+        }
         printed.add(ended.task.id);
         printedCount += 1;
       }

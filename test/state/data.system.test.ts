@@ -129,6 +129,12 @@ describe.each(await listStores())('in %s', (kind) => {
     expect((await runCommand(mesh.nodes[2]!, 'why', id)).text).toMatch(
       /Restart\?\W+done\W+shop v4\W+approved by operator\W+step\W+drain\W+undone/,
     );
+    expect((await run('why', id)).text).toContain('A retry keeps the answers');
+    expect((await run('queue', 'tasks', orders, '--state', 'failed')).text).toContain('Add --operator');
+    expect(await run('queue', 'result', orders, id, '--operator')).toMatchObject({
+      code: 1,
+      text: expect.stringContaining('The call has failed'),
+    });
     expect(await run('queue', 'retry', orders, id, '--operator')).toMatchObject({ code: 0 });
     await agent.call(order, '', once);
     expect(acts).toEqual(['drain', 'undrain', 'drain']);
