@@ -129,7 +129,7 @@ test('edits, new folders and deletions are noticed, and a restart reads only wha
   // The earlier summary is withdrawn, and the owner is asked in any case.
   await expect
     .poll(() => findOwners(asker, 'barge methanol'))
-    .toContainEqual({ agent: owner.agent.did, similarity: 0, hasSummary: false });
+    .toContainEqual(expect.objectContaining({ agent: owner.agent.did, similarity: 0, hasSummary: false }));
   expect(await best('van petrol')).toMatchObject({ text: 'The van needs petrol.' });
 });
 

@@ -62,7 +62,8 @@ test('a chain arrives whole with each of its facts in each kind of source, with 
   for (const [kind, start] of starters.entries())
     await start([0, 1, 2, 3].map((step) => chains.at(kind - step)![step]!));
 
-  const askAll = () => Promise.all(chains.map((_, at) => ask(`What happened to the order ord-${at}51?`)));
+  // In turn, because all sources share one process and its time limit for a scan.
+  const askAll = () => Array.fromAsync(chains.keys(), (at) => ask(`What happened to the order ord-${at}51?`));
   for (const [at, { text, facts }] of (await askAll()).entries()) {
     expect(text).toMatch(new RegExp(`^Evidence.*${chains[at]!.join('.*')}`, 's'));
     expect(facts.match(/got a lower MTU/g), facts).toHaveLength(1);

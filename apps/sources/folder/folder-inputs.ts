@@ -144,6 +144,8 @@ function judgeUnknown({ file, path }: ListedFile): UnreadFile[] {
     accessSync(path, constants.R_OK);
     if (isLogName) openText(path).close();
   } catch (error) {
+    // A temporary file, such as SQLite's journal, can vanish after the listing. A log may have been rotated instead.
+    if (!isLogName && Object(error).code === 'ENOENT') return [];
     return [{ file, reason: `cannot be read (${Object(error).code ?? Object(error).message})` }];
   }
   return isLogName ? [{ file, reason: 'is in a format that cannot be read as a log' }] : [];
