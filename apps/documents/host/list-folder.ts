@@ -140,7 +140,9 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
   }
 
   function add(path: string, ignores: readonly IgnoreFile[], file = relativeName(root, path)): void {
-    const info = lstatSync(path);
+    // A temporary file can vanish after its folder was read. A log may have been rotated instead.
+    const info = lstatSync(path, { throwIfNoEntry: hasLogName(file) });
+    if (info === undefined) return;
     if (info.isDirectory() && isSkipped?.(path)) return;
 
     const verdict = exit?.check(path, info.isDirectory());
