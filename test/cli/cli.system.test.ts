@@ -79,10 +79,10 @@ describe('ampmesh', () => {
     expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'AMP-1503' } });
   });
 
-  test('the help lists fifteen commands, and all of them on request', async () => {
+  test('the help lists sixteen commands, and all of them on request', async () => {
     const list = async (...words: string[]) =>
       (await run(words)).stdout.split('Usage:')[1]!.match(/(?<=^ {2})[a-z]+/gm)!;
-    expect(await list('--help')).toHaveLength(15);
+    expect(await list('--help')).toHaveLength(16);
     expect(await list('help', '--all')).toEqual(
       expect.arrayContaining(
         commandModules.flatMap(({ names }) => names).filter((name) => name !== 'service'),
@@ -117,7 +117,7 @@ describe('ampmesh', () => {
         input: `${script}\nCOMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ampmesh; echo "\${COMPREPLY[*]}"`,
         encoding: 'utf8',
       }).trim();
-    expect(complete('que')).toBe('queue');
+    expect(complete('que').split(' ').sort()).toEqual(['query', 'queue']);
     expect(complete('mesh', 'operators', 'rec')).toBe('recover');
     expect(complete('ask', 'what is it?', '--att')).toBe('--attach');
   });
