@@ -109,7 +109,7 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
     );
     const answer = await gamma.untilOutput(allFacts, ...question, '--json');
     console.log(`Answered ${Date.now() - startedAtMs} ms after the start.`);
-    expect(JSON.parse(answer)).toMatchObject({ end: 'complete' });
+    expect(JSON.parse(answer), answer).toMatchObject({ end: 'complete' });
     expect(answer).toMatch(fromAll);
     expect(indexTimes()).toEqual(before);
   });

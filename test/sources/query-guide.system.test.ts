@@ -14,6 +14,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
+import { reservePort } from '../harness/reserve-port.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { installWheel } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
@@ -46,7 +47,9 @@ afterAll(async () => {
 test('a service of 0.7.0 keeps its audiences, and its database answers SQL only after consent', async () => {
   const old = new ServiceMachine(office.home);
   old.command = unpackRelease('0.7.0', join(folder, 'release'));
-  await old.run('up', '--name', 'office', ...(await ownPortFlags()));
+  // `--tail` reconnects to the address that it had, so the port must survive a restart.
+  const { port } = await reservePort();
+  await old.run('up', '--name', 'office', ...(await ownPortFlags()).with(-1, `port=${port}`));
   const people = { ida: new ServiceMachine(office.home), bo: new ServiceMachine(office.home) };
   for (const [name, person] of Object.entries(people))
     person.env.AMPMESH_TOKEN = (await old.run('people', 'add', name)).trim();

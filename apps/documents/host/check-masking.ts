@@ -13,6 +13,7 @@ export function isMaskingCurrent(index: PassageIndex, init: MaskInit): boolean {
 }
 
 export function recordMasking(index: PassageIndex, init: MaskInit): void {
+  if (isMaskingCurrent(index, init)) return;
   index.db.run("INSERT OR REPLACE INTO settings VALUES ('masking', ?)", describeRules(index, init));
 }
 
