@@ -28,7 +28,7 @@ export class HeldWait {
   }
 
   /** Returns the record of a person's answer, or `undefined` if it cannot reach this attempt. */
-  async awaitAnswer(answer: string): Promise<string | undefined> {
+  async awaitAnswer(answer: string, onUnsupported: (error: unknown) => void): Promise<string | undefined> {
     const terms = { ...this.#fenced, answer, waitMs: queueLimits.waitMsMax };
 
     try {
@@ -37,6 +37,7 @@ export class HeldWait {
         if (record?.value !== undefined) return String(record.value);
       }
     } catch (error) {
+      if (isUnsupported(error)) onUnsupported(error);
       const hasEnded = ['AMP-2008', 'AMP-1211'].includes(Object(error).code);
       if (hasEnded || isUnsupported(error)) return undefined;
       throw error;

@@ -49,7 +49,7 @@ export class IdleWatch {
 
   /** Returns `undefined` if the call must be suspended to get the answer. */
   async awaitAnswer(approval: string): Promise<string | undefined> {
-    const answer = await this.#openHeld().awaitAnswer(approval);
+    const answer = await this.#openHeld().awaitAnswer(approval, (error) => this.#giveUpHolding(error));
     if (answer === undefined) this.release();
     return answer;
   }
@@ -79,19 +79,26 @@ export class IdleWatch {
   }
 
   #hold(terms: SuspendTerms, isIdle: boolean): void {
-    const { task, mayWait, holders, hint } = this.#journal.init;
+    const { task, mayWait, holders } = this.#journal.init;
     this.#deadlineAt = this.deadlineAt;
     this.#isHolding = isIdle;
     holders.add(this);
     if (mayWait) task.dropTimeout();
 
-    Promise.all([this.#journal.writer.flush(), this.#openHeld().update(terms)]).catch((error: unknown) => {
-      if (this.#isClosed || task.signal.aborted) return;
+    Promise.all([this.#journal.writer.flush(), this.#openHeld().update(terms)]).catch((error: unknown) =>
+      this.#giveUpHolding(error),
+    );
+  }
+
+  /** An older node refuses both requests of a held wait, in either order. */
+  #giveUpHolding(error: unknown): void {
+    const { task, hint } = this.#journal.init;
+    if (this.#isClosed || task.signal.aborted) return;
+    if (this.mayHold)
       hint(
         `A handler starts again after a tool’s approval, unless its node and the keepers run release 0.8.0: ${error}`,
       );
-      this.release();
-    });
+    this.release();
   }
 
   #openHeld(): HeldWait {
