@@ -3,8 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { describeToolResult, documentTools } from '../../apps/documents/client/document-tools.ts';
 import { findInclusions } from '../../apps/sources/folder/find-inclusions.ts';
 import { writeFiles } from '../documents/owners.ts';
+import { until } from '../harness/nodes.ts';
 import { makeFolder, openLocalShare } from './local-share.ts';
 import { startSourceMesh, time } from './source-mesh.ts';
 
@@ -158,4 +160,23 @@ test('a question leads from a stack trace to its line and commit, and from a nam
   expect((await ask('What happened to req-7f3a91?')).text).toContain(`last changed in commit ${hash}`);
   const [definition] = await openLocalShare(folderOf('code'), ['history']).lookUp('find_rate');
   expect(definition).toMatchObject({ file: 'shop/views.py', line: 3 });
+});
+
+test('read_document gives the exact, numbered and masked lines of code', async () => {
+  const { share, asker } = await startSourceMesh();
+  const steps = Array.from({ length: 80 }, (_, at) => `  total += isDue(${at}) ? rate : 0;`);
+  const lines = ['', "const password = 'Kettle93x';", '', '', 'function sum() {', ...steps, '', '}'];
+  await share('code', { 'sum.js': `${lines.join('\r\n')}\r\n` });
+  const context = { agent: asker, passagesMax: 30 };
+  await until(async () =>
+    describeToolResult(await documentTools.list_documents.run({}, context)).includes('sum.js'),
+  );
+  const read = async (part: object) =>
+    describeToolResult(await documentTools.read_document.run({ file: 'sum.js', ...part }, context)).match(
+      /^\d+: .*/gm,
+    );
+
+  const expected = lines.map((text, at) => `${at + 1}: ${text.replace('Kettle93x', '[credential]')}`);
+  expect(await read({})).toEqual(expected);
+  expect(await read({ line: 70, lastLine: 70 })).toContain(expected[69]);
 });

@@ -42,9 +42,14 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
   const selected = all.filter((passage, at) => isSelected(passage, all[at + 1], read));
   if (selected.length === 0) throw new Error(`nothing matches. ${describeOutline(all)}`);
   const { offset = 0 } = read;
-  const passages = selected
-    .slice(offset, offset + limit)
-    .map((one) => ({ ...one, score: 0, passageCount: all.length, version }));
+  const numbered = read.isNumbered ? await files.numberLines?.(file, all) : undefined;
+  const passages = selected.slice(offset, offset + limit).map((one) => ({
+    ...one,
+    score: 0,
+    passageCount: all.length,
+    version,
+    ...(numbered && { numberedText: numbered[all.indexOf(one)] }),
+  }));
   return { ...none, passages, matchCount: selected.length, ...(files.download && { hasOriginal: true }) };
 }
 

@@ -35,6 +35,8 @@ import { describeUnreadReferences, withNamings } from './unread-references.ts';
 export interface DocumentToolResult {
   /** What an answer may cite. */
   readonly sources: readonly Evidence[];
+  /** What an LLM reads in place of a source's text. A citation keeps the text, by which its owner finds it again. */
+  readonly shownTexts?: ReadonlyMap<Evidence, string | undefined>;
   /** Advice for the LLM, such as how to read on. */
   readonly notes: readonly string[];
   /** What the tool could not reach. The user should see these too. */
@@ -155,11 +157,11 @@ export const documentTools = {
       // Short sections make short passages, so more of them may fit.
       const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
       const { passages: all, matchCount } = await withLabel(request, (one) =>
-        readDocument(context.agent, { ...one, limit }, context),
+        readDocument(context.agent, { ...one, limit, isNumbered: true }, context),
       );
       let left = context.passagesMax * passageBytes;
       const passages = all.filter((passage, at) => {
-        left -= utf8(labelOf(toEvidence(passage)) + passage.text).length;
+        left -= utf8(labelOf(toEvidence(passage)) + (passage.numberedText ?? passage.text)).length;
         return left >= 0 || at === 0;
       });
       const end = (request.offset ?? 0) + passages.length;
@@ -172,7 +174,8 @@ export const documentTools = {
           : isSelection && matchCount < passageCount
             ? 'This is all of the part that you chose. The file has other parts.'
             : 'This is the end.';
-      return { sources: passages.map(toEvidence), notes: [note] };
+      const shownTexts = new Map(passages.map((one) => [toEvidence(one), one.numberedText]));
+      return { sources: [...shownTexts.keys()], shownTexts, notes: [note] };
     },
   }),
   query_table: tool({
@@ -331,12 +334,12 @@ export function describeOpening(source: Evidence, at: number, all: readonly Evid
 
 /** Each source is fenced, because a document may hold a prompt injection. `numberOf` gives it the number to cite. */
 export function describeToolResult(
-  { sources, notes }: DocumentToolResult,
+  { sources, shownTexts, notes }: DocumentToolResult,
   numberOf?: (source: Evidence) => number,
 ): string {
   const quoted = sources.map((source, at) =>
     fenceText({
-      text: describeOpening(source, at, sources),
+      text: shownTexts?.get(source) ?? describeOpening(source, at, sources),
       origin: `${numberOf ? `[${numberOf(source)}] ` : ''}${labelOf(source)}`,
     }),
   );

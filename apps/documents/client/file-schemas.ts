@@ -24,6 +24,8 @@ export const readSchema = z.object({
   digest: z.string().max(64).optional(),
   /** The number of selected passages to skip. */
   offset: count.optional(),
+  /** Asks for `numberedText`. */
+  isNumbered: z.boolean().optional(),
 });
 export type ReadRequest = z.infer<typeof readSchema>;
 
@@ -103,6 +105,11 @@ export interface FileSource<Passage> {
     request: ReadRequest,
     limit: number,
   ): Promise<{ passages: readonly Passage[]; count: number }> | undefined;
+  /** The exact, numbered lines of each of a file's passages. Resolves with `undefined` unless the file is code. */
+  numberLines?(
+    file: string,
+    passages: readonly Passage[],
+  ): Promise<readonly (string | undefined)[] | undefined>;
   /** The number of passages in a file. */
   count(file: string): number | undefined;
   /** Changes whenever the file does. Without it, answers from the file leave no findings. */

@@ -49,6 +49,8 @@ export interface ScoredExcerpt extends Excerpt {
   readonly notices?: readonly string[] | undefined;
   /** The number of passages in the whole file. */
   readonly passageCount?: number | undefined;
+  /** In a read of code: its exact lines, each after its number. `text` lacks blank lines. */
+  readonly numberedText?: string | undefined;
   /** The version of the file. */
   readonly version?: string | undefined;
   /** The sources of earlier answers whose search began at this passage. */
@@ -246,6 +248,7 @@ export const excerptSchema = placeSchema.extend({
   date: z.string().max(32).optional(),
   isRecognised: z.boolean().optional(),
   text: z.string().max(8_000),
+  numberedText: z.string().max(8_000).optional(),
   score: z.number().min(0).max(1),
   passageCount: position,
   version: z.string().max(100).optional(),

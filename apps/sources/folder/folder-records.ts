@@ -172,6 +172,7 @@ export function openFolderRecords(
     },
     hasRecords: () => files.length > 0 || histories.listNames().length > 0,
     listNames: () => files.map(({ file }) => file),
+    findInput: (file: string) => current.list(file).inputs.find((one) => one.file === file),
     listMasked: masked.listFiles,
     /** What a search hit says about a log, as it does about a document. */
     describeLog(file: string) {

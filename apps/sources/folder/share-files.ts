@@ -18,6 +18,7 @@ import { readNamedPaths } from '../../host/release/withheld.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import { queryFile } from '../sql/query-file.ts';
 import type { FolderRecords } from './folder-records.ts';
+import { numberLines } from './number-lines.ts';
 
 interface SharedFolder extends MaskInit {
   readonly folder: string;
@@ -79,6 +80,7 @@ export function shareFiles(
     version: (file) => folderIndex.index.versionOf(file),
     readInPlace: (request, limit) => records?.read(request, limit),
     read: (file) => folderIndex.index.read(file),
+    numberLines: (file, passages) => numberLines(records?.findInput(file), passages, { unmask }),
     async query(request) {
       if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
       const path = join(folder, request.file);
