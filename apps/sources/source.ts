@@ -56,6 +56,8 @@ export interface Table {
   /** A table with a `version` is cached with and without this column, and `usesColumn` says which is wanted. */
   readonly costlyColumn?: string;
   open(hints: TableHints): OpenTable | Promise<OpenTable>;
+  /** Opens at least the rows of a window, if that costs much less than all rows. They are not cached. */
+  openWindow?(window: TimeWindow): Promise<OpenTable | undefined>;
 }
 
 /** A table may leave out other rows, and give null for other columns. A table with a `version` gets neither a window nor columns. */

@@ -1,8 +1,10 @@
 /** What every kind of source must do. A new kind adds a row to `kinds` in `source-mesh.ts`, and one here. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { createPostgresKind } from '../../apps/launch/folder/postgres-kind.ts';
 import { searchSources, sourceTools } from '../../apps/sources/client/index.ts';
 import { connectSources } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
+import { hasPostgres, startPostgres } from './postgres-server.ts';
 import { startSourceMesh } from './source-mesh.ts';
 
 /** The table and the column in which each kind has its facts. */
@@ -13,6 +15,7 @@ const places: Record<string, readonly [string, string] | undefined> = {
   json: ['lines', 'text'],
   table: ['events', 'event'],
   sqlite: ['facts', 'text'],
+  ...(hasPostgres && { postgres: ['facts', 'text'] }),
   git: ['commits', 'subject'],
   command: ['lines', 'text'],
   codeTable: ['facts', 'text'],
@@ -25,7 +28,19 @@ const secret = 'MadeUp7Value';
 const factsOf = (kind: string) => [`${kind}-4711 is overdue`, `${kind}-4712 used password=${secret}`];
 
 test('every kind is found, opened, listed, queried and masked, and is named when it is offline', async () => {
-  const { kinds, asker, ask } = await startSourceMesh();
+  const { kinds, asker, ask, host } = await startSourceMesh();
+  // Its server is too costly for the other users of `kinds`.
+  if (hasPostgres)
+    kinds.postgres = async (facts) => {
+      const { server, psql, stop } = await startPostgres();
+      onTestFinished(stop);
+      psql(
+        `CREATE TABLE facts (id serial PRIMARY KEY, text text); INSERT INTO facts (text) VALUES ${facts.map((fact) => `('${fact}')`).join()}`,
+      );
+      return host(
+        createPostgresKind('postgres', { server, tables: ['facts'], allowsQueries: true, rule: {} }),
+      );
+    };
   const sources = connectSources(asker);
   expect(Object.keys(kinds).sort()).toEqual(Object.keys(places).sort());
 

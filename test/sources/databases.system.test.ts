@@ -5,6 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
+import { openSession } from '../../apps/sources/kinds/postgres/session.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { reportMissing } from '../tiers.ts';
@@ -60,17 +61,8 @@ async function expectIndexUse(share: ReturnType<typeof askExit>) {
 }
 
 test('SQLite gives its own answers, and a large table is looked up in its index first', async () => {
-  const folder = makeFolder();
-  const db = new DatabaseSync(join(folder, 'shop.db'));
-  onTestFinished(() => db.close());
-  db.exec(shop);
-  const share = openLocalShare(folder, ['databases']);
-  await expectEqualAnswers(share, (sql) =>
-    db
-      .prepare(sql)
-      .all()
-      .map((row) => Object.values(row).join('|')),
-  );
+  const { db, share, native } = openSqlite(shop);
+  await expectEqualAnswers(share, native);
 
   db.exec(`CREATE TABLE big (id integer PRIMARY KEY, ref UNIQUE, note); INSERT INTO big VALUES (900000, 'last', 'note-1');
     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 40000) INSERT INTO big SELECT i, 'key-' || i, '' FROM n;
@@ -78,6 +70,81 @@ test('SQLite gives its own answers, and a large table is looked up in its index 
   await expectIndexUse(share);
   expect(await share.lookUp('note-1')).toHaveLength(1);
   expect(await share.lookUp('pay-70021')).toMatchObject([{ at: 1773130447120 }]);
+});
+
+function openSqlite(schema: string, files: Record<string, string> = {}) {
+  const folder = makeFolder(files);
+  const db = new DatabaseSync(join(folder, 'shop.db'));
+  onTestFinished(() => db.close());
+  db.exec(schema);
+  const native = (sql: string) =>
+    db
+      .prepare(sql)
+      .all()
+      .map((row) => Object.values(row).join('|'));
+  return { db, native, share: openLocalShare(folder, ['databases']) };
+}
+
+const queryRequest = { kind: 'query', machine: 'm', source: 's', bytesMax: 2 ** 20 } as const;
+
+test("a view gives SQLite's rows, and no credential under another name", async () => {
+  const { share, native } = openSqlite(`${shop}
+    CREATE TABLE users (ref text COLLATE NOCASE UNIQUE, password UNIQUE);
+    INSERT INTO users VALUES ('ORD-101', 'open sesame'), ('ORD-130', 'shut sesame');
+    CREATE VIEW sums AS SELECT ref, sum(cents) AS total FROM orders GROUP BY ref;
+    CREATE VIEW owed AS SELECT users.rowid AS id, total FROM users JOIN sums ON users.ref = sums.ref;
+    CREATE VIEW words AS SELECT password AS word FROM users UNION SELECT value FROM settings;
+    CREATE VIEW endless AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT max(i) FROM n;
+    CREATE VIEW broken AS SELECT * FROM dropped`);
+
+  for (const sql of ['SELECT ref, total + 1 FROM sums ORDER BY 1', 'SELECT * FROM owed ORDER BY 1']) {
+    expect(native(sql).length).toBeGreaterThan(1);
+    expect((await share.query(sql)).rows).toEqual(native(sql));
+  }
+  expect((await share.query('FROM words')).rows).toEqual(['[credential]']);
+  expect((await share.query('FROM broken')).gaps).toMatchObject([{ severity: 'unread' }]);
+  expect((await share.operate({ kind: 'describe' })).tables.map(({ name }) => name)).toContain('endless');
+});
+
+test.each([
+  ['seconds', 's'],
+  ['milliseconds', 's * 1000'],
+  ['a text with a zone', "datetime(s, 'unixepoch', '-11 hours') || '-11:00'"],
+])('a window of a large SQLite table is read through its index of %s', async (_, time) => {
+  const { share, native } = openSqlite(`CREATE TABLE events (id integer PRIMARY KEY, created_at, s, note);
+    CREATE INDEX by_time ON events (created_at);
+    WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 40000)
+    INSERT INTO events SELECT i * 20, ${time}, s, iif(s = 1772400000, 'ERROR declined', 'paid')
+    FROM (SELECT i, 1770000000 + i * 7919 % 8000 * 600 AS s FROM n)`);
+  const sql = 'SELECT count(*), sum(id) FROM events';
+
+  for (const since of [1_772_400_000_000, 1_774_000_200_000]) {
+    const until = since + 2 * 86_400_000;
+    const { result, coverage } = await share.operate({ ...queryRequest, sql, since, until });
+    expect([result!.rows[0]!.join('|')]).toEqual(
+      native(`${sql} WHERE s * 1000 BETWEEN ${since} AND ${until}`),
+    );
+    expect(coverage.read[0]!.since).toBeGreaterThan(since - 2 * 86_400_000);
+  }
+  const changes = await share.ask({ kind: 'changes', since: 1_772_400_000_000, until: 1_772_403_600_000 });
+  expect(changes.records[0]).toMatchObject({ text: expect.stringContaining('declined'), count: 5 });
+  expect(changes.notices!.join()).toContain('recent past');
+});
+
+test('a column that fell back to text is explained, in a result and in an error', async () => {
+  const { share } = openSqlite(
+    "CREATE TABLE paid (id integer, cents integer); INSERT INTO paid VALUES (1, 9), (2, 10), (3, 'ask Bo')",
+    { 'due.csv': 'id,cents\n1,9\n2,10\n3,ask Bo\n4,11\n' },
+  );
+  for (const table of ['paid', 'due']) {
+    expect((await share.query(`SELECT max(cents) FROM ${table}`)).gaps).toMatchObject([
+      { text: expect.stringContaining('is text') },
+    ]);
+    expect(
+      (await share.operate({ ...queryRequest, sql: `SELECT sum(cents) FROM ${table}` })).error,
+    ).toContain('is text');
+    expect((await share.query(`SELECT sum(id) FROM ${table}`)).gaps).toEqual([]);
+  }
 });
 
 if (!hasPostgres) reportMissing('databases: PostgreSQL is not installed');
@@ -123,6 +190,26 @@ describe.runIf(hasPostgres)('PostgreSQL', () => {
       (await open('broken', 'counting').ask({ kind: 'lookup', identifiers: ['a-1'] })).notices,
     ).toHaveLength(2);
     expect(postgres.psql('SELECT is_called FROM counter')).toEqual(['f']);
+  });
+
+  test('encrypts with sslmode, and verify-full refuses an unknown certificate or another name', async () => {
+    const { url, password } = postgres.server;
+    async function isEncrypted(address: string): Promise<boolean> {
+      const { select, close } = await openSession({ url: address, password }, Date.now() + 60_000);
+      const rows = await select('SELECT 1 FROM pg_stat_ssl WHERE ssl AND pid = pg_backend_pid()').finally(
+        close,
+      );
+      return rows.length > 0;
+    }
+
+    const verified = `${url}?sslmode=verify-full&sslrootcert=${postgres.certificatePath}`;
+    expect(await Array.fromAsync([url, `${url}?sslmode=require`, verified], isEncrypted)).toEqual([
+      false,
+      true,
+      true,
+    ]);
+    await expect(isEncrypted(`${url}?sslmode=verify-full`)).rejects.toThrow('SELF_SIGNED');
+    await expect(isEncrypted(verified.replace('127.0.0.1', 'localhost'))).rejects.toThrow('ALTNAME');
   });
 
   test('is added with its password kept secret, beside one log of a folder', async () => {

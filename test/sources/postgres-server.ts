@@ -41,6 +41,13 @@ export async function startPostgres() {
     '--auth-local=trust',
     '--auth-host=scram-sha-256',
   );
+  const request =
+    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1';
+  execFileSync('openssl', `${request} -keyout server.key -out server.crt`.split(' '), {
+    ...user,
+    cwd: join(folder, 'data'),
+    stdio: 'pipe',
+  });
   run(
     'pg_ctl',
     'start',
@@ -49,13 +56,14 @@ export async function startPostgres() {
     '-l',
     'log',
     '-o',
-    `-F -h 127.0.0.1 -p ${port} -k ${folder} -c log_statement=all -c timezone=Asia/Tokyo`,
+    `-F -c ssl=on -h 127.0.0.1 -p ${port} -k ${folder} -c log_statement=all -c timezone=Asia/Tokyo`,
   );
   psql(`ALTER ROLE app PASSWORD '${password}'`);
 
   return {
     server: { url: `postgres://app@127.0.0.1:${port}/postgres`, password },
     pid: Number.parseInt(readFileSync(join(folder, 'data/postmaster.pid'), 'utf8'), 10),
+    certificatePath: join(folder, 'data/server.crt'),
     psql,
     readLog: () => readFileSync(join(folder, 'log'), 'utf8'),
     stop(): void {

@@ -39,7 +39,7 @@ const exactForms: Readonly<Record<string, string>> = { BIGINT: '-?[0-9]+', DATE:
 export async function loadRows({ name, table, input }: NamedTable, context: QueryContext): Promise<string> {
   const { order, names, gaps } = context;
   const { since, until } = order.request;
-  const cache = table.version === undefined ? context.temporary : context.cache;
+  let cache = table.version === undefined ? context.temporary : context.cache;
   const skipped = names.usesColumn(table.costlyColumn ?? '') ? undefined : table.costlyColumn;
   // The key lacks the version, so that new rows replace the old ones.
   const key = createKey(input.file, table.name, table.part?.position, skipped);
@@ -50,10 +50,15 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       table.version === undefined
         ? { since, until, usesColumn: names.usesColumn }
         : { usesColumn: (column: string) => column !== skipped };
-    const open = await table.open({ ...hints, unmask: order.unmask, deadlineAtMs: order.deadlineAtMs });
+    const narrow = hasBound(order.request) ? await table.openWindow?.({ since, until }) : undefined;
+    if (narrow !== undefined) cache = context.temporary;
+    const open =
+      narrow ?? (await table.open({ ...hints, unmask: order.unmask, deadlineAtMs: order.deadlineAtMs }));
     const copy = join(order.scratch, 'rows');
-    facts = { ...(await writeCopy(copy, table.name, open, context)), version: table.version };
-    await cache.write(key, await selectTyped(copy, facts.columns, context));
+    const copied = await writeCopy(copy, table.name, open, context);
+    const { select, misfits } = await selectTyped(copy, copied.columns, context);
+    facts = { ...copied, gaps: [...copied.gaps, ...misfits.map(describeMisfit)], version: table.version };
+    await cache.write(key, select);
     cache.writeFacts(key, facts);
     rmSync(copy);
   }
@@ -61,6 +66,8 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   const masked = facts.maskedColumns.filter(names.usesColumn);
   for (const { severity, text, columns } of facts.gaps)
     if (columns?.some(names.usesColumn) ?? true) gaps.push({ severity, text: `${name}: ${text}` });
+  for (const { text, columns } of facts.gaps)
+    if (columns?.some(names.usesColumn)) context.hints.push(`${name}: ${text}`);
   if (masked.length > 0)
     gaps.push({
       severity: 'masked',
@@ -116,7 +123,14 @@ async function writeCopy(
   return { columns: open.columns, timeColumn, maskedColumns: [...masked], gaps, ...times };
 }
 
-async function selectTyped(copy: string, columns: readonly Column[], { db }: QueryContext): Promise<string> {
+const describeMisfit = ({ name, type }: Column): TableGap => ({
+  severity: 'assumed',
+  text: `${name} is text, because some of its values are no ${type}. TRY_CAST(${quoteName(name)} AS ${widerTypes[type]?.[0] ?? type}) makes those null.`,
+  columns: [name],
+});
+
+/** `misfits` are the columns that fall back to text. */
+async function selectTyped(copy: string, columns: readonly Column[], { db }: QueryContext) {
   const texts = columns.map((_, at) => ({ name: `v${at}`, type: 'VARCHAR' }));
   const from = `FROM (${selectCsv(copy, [...texts, { name: 'at_ms', type: 'BIGINT' }])})`;
   // A cast to TIMESTAMP would ignore a zone.
@@ -135,5 +149,8 @@ async function selectTyped(copy: string, columns: readonly Column[], { db }: Que
 
   const typeOf = (at: number) =>
     candidates.find((one, index) => one.at === at && fits[index])?.type ?? 'VARCHAR';
-  return `SELECT ${columns.map((_, at) => `${cast(at, typeOf(at))} AS v${at}`).join()}, at_ms ${from}`;
+  return {
+    misfits: columns.filter(({ type }, at) => type !== 'VARCHAR' && typeOf(at) === 'VARCHAR'),
+    select: `SELECT ${columns.map((_, at) => `${cast(at, typeOf(at))} AS v${at}`).join()}, at_ms ${from}`,
+  };
 }

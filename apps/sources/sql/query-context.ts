@@ -28,6 +28,8 @@ export interface QueryContext {
   readonly files: string[];
   readonly read: ReadPart[];
   readonly gaps: Gap[];
+  /** What is unusual about the columns that the query names. It may explain an error. */
+  readonly hints: string[];
 }
 
 /** A source that has read only a part sends no rows at all. */

@@ -17,11 +17,22 @@ const tablesNamedMax = 200;
 
 export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Promise<OperationReply<'query'>> {
   const { sql, bytesMax } = order.request;
+  const hints: string[] = [];
   try {
     const names = await inspectSql(db, sql);
     const temporary = openSegmentCache(db, join(order.scratch, 'segments'));
     const cache = order.cacheFolder === undefined ? temporary : openSegmentCache(db, order.cacheFolder);
-    const context: QueryContext = { db, order, names, cache, temporary, files: [], read: [], gaps: [] };
+    const context: QueryContext = {
+      db,
+      order,
+      names,
+      cache,
+      temporary,
+      files: [],
+      read: [],
+      gaps: [],
+      hints,
+    };
 
     const { isLoaded, tables } = await loadAll(context);
     if (!isLoaded) return { tables: tables.slice(0, tablesNamedMax), coverage: toCoverage([], context.gaps) };
@@ -29,7 +40,7 @@ export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Prom
     return { result, coverage: toCoverage(context.read, context.gaps) };
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    return { error: error.message.slice(0, 8_000), coverage: toCoverage([], []) };
+    return { error: [...hints, error.message].join('\n').slice(0, 8_000), coverage: toCoverage([], []) };
   }
 }
 

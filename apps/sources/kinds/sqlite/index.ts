@@ -1,9 +1,20 @@
 /** A SQLite file that another program may be writing. */
+
+import type { TimeWindow } from '../../../../protocol/sources/index.ts';
 import { findTimeColumns } from '../../scan/rows.ts';
-import type { FileInput, OpenTable, SourceKind, Table } from '../../source.ts';
+import type { FileInput, OpenTable, SourceKind, Table, TableGap, TableHints } from '../../source.ts';
 import { readStamp } from '../read-file.ts';
 import { readDatabase } from './read-database.ts';
-import { readSqlite, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
+import {
+  type BatchInit,
+  type IndexRange,
+  readSqlite,
+  type SqliteBatch,
+  type SqliteCell,
+  type SqliteTable,
+} from './read-sqlite.ts';
+import { inspectView, readView } from './read-view.ts';
+import { findTimeRange } from './time-range.ts';
 
 type Database = FileInput<'database'>;
 
@@ -17,27 +28,88 @@ export const sqliteKind: SourceKind<Database> = {
   async listTables(input) {
     const version = readVersion(input);
     const tables: Table[] = [];
-    for await (const table of readSqlite(input.path))
-      if (table.kind === 'table')
-        tables.push({ name: table.name, version, open: () => openTable(input, table) });
+    for await (const table of readSqlite(input.path)) {
+      const { name, kind } = table;
+      // A view may depend on the current time, so it is not cached.
+      if (kind === 'view') tables.push({ name, open: (hints) => openView(input, table, hints) });
+      if (kind === 'table')
+        tables.push({
+          name,
+          version,
+          open: () => openTable(input, table),
+          openWindow: (window) => openWindow(input, table, window),
+        });
+    }
     return tables;
   },
   scan: readDatabase,
 };
 
-async function openTable(input: Database, { name, columns, zone }: SqliteTable): Promise<OpenTable> {
-  async function* readRows() {
-    for await (const table of readSqlite(input.path)) {
-      if (table.name !== name || JSON.stringify(table.columns) !== JSON.stringify(columns)) continue;
-      for await (const { rows } of table.batches()) yield rows;
-      return;
-    }
-    throw new Error('its columns have changed');
+/** A listed table can be read only during its listing, so this lists it again. */
+async function* reopen({ path }: Database, { name, columns }: SqliteTable) {
+  for await (const table of readSqlite(path)) {
+    if (table.name !== name || JSON.stringify(table.columns) !== JSON.stringify(columns)) continue;
+    yield table;
+    return;
+  }
+  throw new Error('its columns have changed');
+}
+
+async function openTable(input: Database, listed: SqliteTable, range?: IndexRange): Promise<OpenTable> {
+  async function* readRows(init: BatchInit = {}) {
+    for await (const table of reopen(input, listed))
+      for await (const { rows } of table.batches(init)) yield rows;
   }
 
+  const version = readVersion(input);
   const batches = readRows();
   const sample = (await batches.next()).value ?? [];
   await batches.return();
+  return toOpenTable(input, { ...listed, version }, sample, () => readRows({ range }));
+}
+
+async function openWindow(
+  input: Database,
+  listed: SqliteTable,
+  window: TimeWindow,
+): Promise<OpenTable | undefined> {
+  const { time, columns } = await openTable(input, listed);
+  if (time === undefined) return undefined;
+  const [range] = await Array.fromAsync(reopen(input, listed), (table) =>
+    findTimeRange(table, columns[time.position]!.name, window),
+  );
+  return range && openTable(input, listed, range);
+}
+
+async function openView(input: Database, { name, zone }: SqliteTable, hints: TableHints): Promise<OpenTable> {
+  const version = readVersion(input);
+  const view = await inspectView(input.path, name);
+  const gaps: TableGap[] = [];
+  const batches = readView(input.path, view, hints, (gap) => gaps.push(gap));
+  const sample = hints.isForCatalogue ? [] : ((await batches.next()).value ?? []);
+  // Only its values show the type of a computed column.
+  const columns = view.columns.map((one) => ({
+    ...one,
+    type: one.type || (hints.isForCatalogue ? 'TEXT' : ''),
+  }));
+
+  return toOpenTable(input, { columns, zone, version }, sample, async function* (report) {
+    try {
+      yield sample;
+      yield* batches;
+      for (const gap of gaps) report(gap);
+    } finally {
+      await batches.return();
+    }
+  });
+}
+
+function toOpenTable(
+  input: Database,
+  { columns, zone, version }: Pick<SqliteTable, 'columns' | 'zone'> & { readonly version: string },
+  sample: SqliteBatch['rows'],
+  readRows: (report: (gap: TableGap) => void) => AsyncIterable<SqliteBatch['rows']>,
+): OpenTable {
   const [time] = findTimeColumns(
     columns.map((column) => column.name),
     sample.slice(0, sampledRowsMax).map((row) => row.map((cell) => String(cell ?? ''))),
@@ -55,8 +127,7 @@ async function openTable(input: Database, { name, columns, zone }: SqliteTable):
     })),
     time: time && { position: time.position, read: time.format.read },
     async *read(report) {
-      const version = readVersion(input);
-      for await (const rows of readRows())
+      for await (const rows of readRows(report))
         yield rows.map((row) => row.map((cell) => cell?.toString() ?? null));
 
       if (readVersion(input) !== version)
@@ -73,7 +144,9 @@ async function openTable(input: Database, { name, columns, zone }: SqliteTable):
 /** SQLite lets any column hold any value, so the values count for more than the declared type. */
 function chooseType(declared: string, sample: readonly SqliteCell[]): string {
   if (/CHAR|CLOB|TEXT/i.test(declared)) return 'VARCHAR';
-  if (sample.some((cell) => typeof cell === 'string') || (sample.length === 0 && /DATE|TIME/i.test(declared)))
+  // Among numbers, a text is an exception, which the query reports.
+  const isText = sample.length > 0 && sample.every((cell) => typeof cell === 'string');
+  if (isText || (sample.length === 0 && /DATE|TIME/i.test(declared)))
     return /DATETIME|TIMESTAMP/i.test(declared) ? 'TIMESTAMP' : /DATE/i.test(declared) ? 'DATE' : 'VARCHAR';
   const hasFractions = /REAL|FLOA|DOUB/i.test(declared) || sample.some((cell) => typeof cell === 'number');
   return hasFractions ? 'DOUBLE' : 'BIGINT';

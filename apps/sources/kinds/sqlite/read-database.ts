@@ -10,11 +10,11 @@ import {
 } from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
+import { findTimeRange, scannedRowsMax } from './time-range.ts';
 
 const sampledRowsMax = 20;
 const textCharsMax = 65_536;
-/** About a second. A larger table is not scanned for an identifier that one of its indexes has. */
-const scannedRowsMax = 500_000;
+const pastMsMin = 86_400_000;
 
 const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ?? ''));
 
@@ -31,6 +31,7 @@ export async function readDatabase(input: RecordFile, scan: Scan): Promise<void>
     if (rowid !== undefined) await rows.add(await table.readRow(BigInt(rowid), textCharsMax));
     else if (isLookup && (await table.hasMoreRows(scannedRowsMax)))
       slow.set(table.name, await rows.lookUpKeys());
+    else if (scan.collector.pastBytes > 0) await rows.scanRecent();
     else await rows.scanAll();
   }
 
@@ -88,6 +89,30 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
       await add(batch);
   }
 
+  /** Reads the window and the time before it, or all rows unless each time column has an index. */
+  async function scanRecent(): Promise<void> {
+    const { since, until } = scan.window;
+    if (since === undefined) return scanAll();
+    const start = since - Math.max(pastMsMin, (until ?? Date.now()) - since);
+    const ranges = await Array.fromAsync(times, ({ position }) =>
+      findTimeRange(source, columns[position]!, { since: start, until }),
+    );
+    if (ranges.includes(undefined)) return scanAll();
+
+    scan.notify(`${file}: ${table} is large, so the window was compared only with the recent past.`);
+    const seen = new Set<bigint>();
+    for (const range of ranges)
+      for await (const { rows, rowids = [] } of source.batches({
+        textCharsMax,
+        isNewestFirst: true,
+        range,
+      })) {
+        const isNew = (_: unknown, at: number) => !seen.has(rowids[at]!);
+        await add({ rows: rows.filter(isNew), rowids: rowids.filter(isNew) });
+        for (const rowid of rowids) seen.add(rowid);
+      }
+  }
+
   /** Returns the identifiers that no index has. */
   async function lookUpKeys(): Promise<string[]> {
     const missed: string[] = [];
@@ -103,5 +128,5 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
     return missed;
   }
 
-  return { add, scanAll, lookUpKeys };
+  return { add, scanAll, scanRecent, lookUpKeys };
 }

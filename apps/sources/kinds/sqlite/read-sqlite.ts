@@ -11,7 +11,16 @@ export interface SqliteBatch {
   readonly rowids: readonly bigint[] | undefined;
 }
 
+/** Values of an indexed column. Both ends are included. */
+export interface IndexRange {
+  readonly column: string;
+  readonly min: SqliteCell;
+  readonly max: SqliteCell;
+}
+
 export interface BatchInit {
+  /** Reads only these rows, in the order of their index. */
+  readonly range?: IndexRange | undefined;
   readonly isNewestFirst?: boolean;
   /** Gives each cell as SQLite writes it as text, cut to this length. */
   readonly textCharsMax?: number;
@@ -21,7 +30,7 @@ export interface BatchInit {
 
 export interface SqliteTable {
   readonly name: string;
-  /** Views and virtual tables are only named, because reading them takes unbounded time. They have no columns. */
+  /** Views and virtual tables are only named, because reading them would hold a lock for unbounded time. They have no columns. */
   readonly kind: 'table' | 'view' | 'virtual';
   /** `type` is the declared one, which a cell need not have. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
@@ -31,6 +40,8 @@ export interface SqliteTable {
   readonly zone: string | undefined;
   /** It may overestimate a table from which rows were deleted. */
   hasMoreRows(count: number): Promise<boolean>;
+  /** The least and the greatest value of a column, if an index begins with it. */
+  readRange(column: string): Promise<IndexRange | undefined>;
   /** The rows that have one of these values in the first column of an index. */
   findRows(keys: readonly string[], textCharsMax: number): Promise<SqliteBatch>;
   readRow(rowid: bigint, textCharsMax: number): Promise<SqliteBatch>;
@@ -83,6 +94,7 @@ export async function* readSqlite(path: string): AsyncGenerator<SqliteTable> {
         zone,
         batches: (init) => readBatches(layout, init),
         hasMoreRows: (count) => visit((db) => hasMoreRows(db, layout, count)),
+        readRange: (column) => visit((db) => readRange(db, layout, column)),
         findRows: (keys, charsMax) =>
           visit((db) => findRows(db, layout, listIndexed(db, layout), keys, charsMax)),
         readRow: (rowid, charsMax) =>
@@ -131,7 +143,7 @@ function hasMoreRows(db: DatabaseSync, { name, hasRowid, keys }: Layout, count: 
 }
 
 /** An `INTEGER PRIMARY KEY` has no index of its own. */
-function listIndexed(db: DatabaseSync, { name }: Layout): string[] {
+export function listIndexed(db: DatabaseSync, { name }: Pick<Layout, 'name'>): string[] {
   const sql = `SELECT x.name, coll FROM pragma_index_list($name) AS i, pragma_index_xinfo(i.name) AS x
     WHERE seqno = 0 AND NOT partial AND x.name IS NOT NULL
     UNION SELECT name, 'BINARY' FROM pragma_table_xinfo($name) WHERE pk = 1 AND type LIKE 'integer'`;
@@ -139,6 +151,17 @@ function listIndexed(db: DatabaseSync, { name }: Layout): string[] {
     .prepare(sql)
     .all({ name })
     .map((one) => `${quote(one.name)} COLLATE ${quote(one.coll)}`);
+}
+
+function readRange(db: DatabaseSync, layout: Layout, column: string): IndexRange | undefined {
+  const indexed = `${quote(column)} COLLATE "BINARY"`;
+  if (!layout.hasRowid || !listIndexed(db, layout).includes(indexed)) return undefined;
+
+  const edge = (order: string) =>
+    `(SELECT ${indexed} FROM ${quote(layout.name)} WHERE ${quote(column)} NOTNULL ORDER BY ${indexed} ${order} LIMIT 1)`;
+  const statement = db.prepare(`SELECT ${edge('ASC')} AS min, ${edge('DESC')} AS max`);
+  statement.setReadBigInts(true);
+  return { column, ...(statement.get() as Pick<IndexRange, 'min' | 'max'>) };
 }
 
 function findRows(
@@ -174,8 +197,10 @@ function findRows(
 /** `from` is the key of the first row, or empty at the start. A needle is only ever a bound value. */
 function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Values, count: number) {
   const startMs = performance.now();
-  const { keys } = layout;
-  const { isNewestFirst, textCharsMax } = init;
+  const { isNewestFirst, textCharsMax, range } = init;
+  const keys = range
+    ? [{ column: quote(range.column), collation: 'COLLATE BINARY' }, ...layout.keys]
+    : layout.keys;
   const key = keys.map(({ column }) => column).join();
   const order = keys
     .map(({ column, collation }) => `${column} ${collation} ${isNewestFirst ? 'DESC' : ''}`)
@@ -184,7 +209,10 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   const values: SqliteCell[] = [];
 
   function bound(operator: string, limit: Values): void {
-    conditions.push(`(${key}) ${operator} (${keys.map(({ collation }) => `? ${collation}`).join()})`);
+    const used = keys.slice(0, limit.length);
+    conditions.push(
+      `(${used.map(({ column }) => column).join()}) ${operator} (${used.map(({ collation }) => `? ${collation}`).join()})`,
+    );
     values.push(...limit);
   }
   function select(what: string, limit = ''): Iterable<Values> {
@@ -197,11 +225,14 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   }
 
   if (from.length > 0) bound(isNewestFirst ? '<=' : '>=', from);
+  else if (range) bound(isNewestFirst ? '<=' : '>=', [isNewestFirst ? range.max : range.min]);
+  if (range) bound(isNewestFirst ? '>=' : '<=', [isNewestFirst ? range.min : range.max]);
   let [next] = select(key, `LIMIT 1 OFFSET ${count}`);
-  if (next !== undefined) bound(isNewestFirst ? '>' : '<', next);
+  // With two ends, SQLite might scan the index up to the farther one.
+  if (next !== undefined && !range) bound(isNewestFirst ? '>' : '<', next);
 
   const cells = listCells(layout);
-  const needles = init.needles?.();
+  const needles = range ? undefined : init.needles?.();
   // SQLite folds the case of ASCII letters only.
   if (needles?.every((one) => /^[ -~]*$/.test(one))) {
     const matches = ['0', ...needles.map(() => 'instr(joined, lower(?))')].join(' OR ');
@@ -214,14 +245,14 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   const rows: Values[] = [];
   const rowids: bigint[] | undefined = layout.hasRowid ? [] : undefined;
   let chars = 0;
-  for (const row of select([key, ...shown].join())) {
+  for (const row of select([key, ...shown].join(), `LIMIT ${count}`)) {
     if (chars > batchCharsMax) {
       next = row.slice(0, keys.length);
       break;
     }
     for (const cell of row) if (typeof cell === 'string') chars += cell.length;
     rows.push(row.slice(keys.length));
-    rowids?.push(row[0] as bigint);
+    rowids?.push(row[keys.length - 1] as bigint);
   }
   return { rows, rowids, next, tookMs: performance.now() - startMs };
 }

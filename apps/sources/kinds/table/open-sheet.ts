@@ -40,6 +40,8 @@ export async function openSheet(path: string, hints: TableHints): Promise<OpenTa
       const sheets = table.isSheet ? table.notes : [];
       for (const text of [...table.warnings, ...ends.flatMap(({ doubts }) => doubts), ...sheets])
         report({ severity: table.omissions.includes(text) ? 'unread' : 'assumed', text });
+      for (const [at, { warnings }] of ends.entries())
+        for (const text of warnings) report({ severity: 'assumed', text, columns: [names[at]!] });
     },
   };
 }
