@@ -11,6 +11,7 @@ import { findIdentifiers, hasWhole, readWindow, type SourceRequest } from '../..
 import { writeFiles } from '../../test/documents/owners.ts';
 import { listFolder } from '../documents/host/list-folder.ts';
 import { createNeedleFinder } from '../host/release/masker/find-needles.ts';
+import { rankChanges } from './client/rank-changes.ts';
 import { createClassifier } from './folder/classify-file.ts';
 import { openFolderRecords } from './folder/folder-records.ts';
 import { checkTemplate, isSafeValue } from './kinds/command/command-template.ts';
@@ -87,6 +88,8 @@ test.each([
   'Start-Date: 2026-03-09  08:00:05Z',
   'Mar 09, 2026 8:00:05 AM UTC shop.Main run',
   'api.log.2026-03-09_13:53:08 2026-03-09 08:00:05Z ready',
+  'Mar 09, 2026 8:00:05\u202fPM +12:00 shop.Main run',
+  '2026-03-09\xa008:00:05Z ready',
   '3/9/2026 8:00:05 AM +00:00 ready',
 ])('the time of %s is read', (line) => {
   expect(chooseTimeFormat([line], at(9))?.read(line)).toBe(at(5));
@@ -219,9 +222,39 @@ describe('changes', () => {
       pairs.map(([old, now]) => `${now}\nwas: ${old}`),
     );
     expect(compare('web v1.4 1m', 'web v1.4 6m', 'web v1.4 11m', 'web v1.5 16m')).toMatchObject([
-      { change: 'Changed line', score: 10 },
+      { change: 'Changed value', score: 10 },
     ]);
   });
+
+  test('of a gauge rank below new errors, unless it moves far towards its limit', async () => {
+    const log = lines(130, (second) => (second < 100 ? ' INFO ready' : ' ERROR refused'));
+    const { records } = await ask(makeFolder({ 'a.log': log }), { kind: 'changes', since: at(100) });
+    const beatsErrors = (...used: number[]) =>
+      compare(...used.map((one) => `/dev/sda1 100G ${one}G ${100 - one}G ${one}% /`))[0]!.score! >
+      records[0]!.score!;
+
+    expect([beatsErrors(28, 30), beatsErrors(28, 28, 28, 30), beatsErrors(26, 27, 28, 30)]).not.toContain(
+      true,
+    );
+    expect([beatsErrors(28, 100), beatsErrors(26, 27, 28, 100), beatsErrors(97, 100)]).not.toContain(false);
+  });
+
+  test("of one owner keep their score beside another owner's new value in such a line", () => {
+    const lost = compare('Endpoints: 10.0.0.1:7070', 'Endpoints:');
+    const moved = compare('Endpoints: 10.0.0.2:80', 'Endpoints: 10.0.0.3:80');
+    expect(rankChanges([{ records: moved }, { records: lost }])[0]!.records).toEqual(lost);
+  });
+});
+
+test('a table has the same records in any encoding, and with mixed line ends', async () => {
+  const text = `time,order,city\n${lines(4, (second) => `,ord-${second},Köln`)}`;
+  const wide = () => Buffer.from(`\ufeff${text}`, 'utf16le');
+  const mixed = text.replace('Köln\n', 'Köln\r\n').replace('\n', '\r\n');
+
+  for (const content of [`\ufeff${text}`, Buffer.from(text, 'latin1'), wide(), wide().swap16(), mixed])
+    expect(await lookUp(makeFolder({ 'a.csv': content }), 'ord-2')).toMatchObject([
+      { text: `time=${time(2)} order=ord-2 city="Köln"`, line: 4, at: at(2) },
+    ]);
 });
 
 test('a database is read while it is written, and a clue is never SQL', async () => {

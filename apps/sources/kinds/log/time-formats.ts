@@ -39,12 +39,12 @@ export const zoneHours: Readonly<Record<string, number>> = {
 const monthName = `(?<month>${months.match(/.../g)!.join('|')})`;
 const clock = String.raw`(?<hour>\d\d?):(?<minute>\d\d?)(?::(?<second>\d\d?)(?:[.,:](?<fraction>\d+))?)?`;
 const zone = String.raw`(?<zone>Z\b|(?:UTC|GMT)(?:[+-]\d\d?(?::?\d\d)?)?|[+-]\d\d(?::?\d\d)?(?![\d.])|(?:${Object.keys(zoneHours).join('|')})\b)`;
-const time = String.raw`${clock}(?: ?(?<half>[AP]M)\b)?(?: ?${zone})?`;
+const time = String.raw`${clock}(?:[ \u202f]?(?<half>[AP]M)\b)?(?: ?${zone})?`;
 const digits = String.raw`(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)`;
 
 /** These are also recognised in a file that has another format. */
 export const clearFormats = [
-  String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:T| - |"?[ \t]{1,8}"?)${time}`,
+  String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:T| - |"?[ \t\xa0]{1,8}"?)${time}`,
   // Access logs, Redis and Tomcat
   String.raw`(?<day>\d\d?)[-/ ]${monthName}[-/ ](?<year>\d{4})[: ]${time}`,
   String.raw`^.{0,16}?(?<![\w.-])(?<epoch>[12]\d{9})\.?(?<fraction>\d{0,9})(?![\w-])`,

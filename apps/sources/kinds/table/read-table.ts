@@ -15,7 +15,13 @@ const delimiters = [',', ';', '\t', '|'];
 const sampledRowsMax = 20;
 const headRowsMax = 12;
 const pieceBytes = 64 * 1024;
-const leniency = { relax_quotes: true, relax_column_count: true, skip_empty_lines: true } as const;
+const leniency = {
+  relax_quotes: true,
+  relax_column_count: true,
+  skip_empty_lines: true,
+  // Otherwise the first line end would be the only one.
+  record_delimiter: ['\r\n', '\n', '\r'],
+};
 
 /** Returns `undefined` unless the text has a header and a time column. Titles and further headers may precede the rows. */
 export function readTableLayout(

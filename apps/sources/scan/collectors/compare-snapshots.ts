@@ -14,6 +14,7 @@ import {
   countChanges,
   type Edit,
   listEdits,
+  rateGauges,
   type StateLine,
   splitState,
   timestamp,
@@ -113,6 +114,7 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
       found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
   }
 
+  rescoreGauges(before, inside, found);
   const values = listValueChanges(before, inside, [...found.values()]).map((one) => ({
     ...one,
     file,
@@ -128,6 +130,29 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
   return { records, read: [{ name: file }], gaps };
 }
 
+/** A gauge ranks by how far it has moved since the window began, unlike a setting, of which any change counts. */
+function rescoreGauges(
+  before: readonly Snapshot[],
+  inside: readonly Snapshot[],
+  found: Map<string, SourceRecord>,
+): void {
+  const past = before.map(({ text }) => splitState(text));
+  const rate = rateGauges(past.slice(1).map((lines, at) => listEdits(past[at]!, lines)));
+
+  for (const { text } of inside.filter((one) => one.text.includes('%')))
+    for (const edit of listEdits(past.at(-1)!, splitState(text))) {
+      const move = rate(edit);
+      if (move === undefined) continue;
+      const state = toStateLine(edit.now!.text);
+      const record = found.get(state);
+      const score = Math.max(scores.changed * move, 2 * scores.drift);
+      if (record !== undefined)
+        found.set(state, { ...record, text: show(edit), change: 'Changed line', score });
+    }
+}
+
+const show = ({ now, old }: Edit) => (now && old ? `${now.text}\nwas: ${old.text}` : (now ?? old)!.text);
+
 /** The changes that `found` lacks, such as those of versions, addresses and amounts. */
 function listValueChanges(
   before: readonly Snapshot[],
@@ -141,7 +166,7 @@ function listValueChanges(
   const lessons = ownCount > 0 ? steps : steps.slice(0, pastCount - 1);
   const count = countChanges(lessons);
   const shown = new Set(found.flatMap(({ text }) => text.split('\nwas: ')));
-  const show = ({ now, old }: Edit) => (now && old ? `${now.text}\nwas: ${old.text}` : (now ?? old)!.text);
+  const rate = rateGauges(steps.slice(0, before.length - 1));
   const withoutTimes = ({ text }: StateLine) => text.replaceAll(timestamp, '');
   const isSteady = (edit: Edit) =>
     edit.now && edit.old && count(edit) <= ownCount && withoutTimes(edit.now) !== withoutTimes(edit.old);
@@ -156,16 +181,18 @@ function listValueChanges(
       count(edit) >= Math.max(2, 0.8 * lessons.length) ? 'always' : 'other',
     );
     // Where much changes anyway, as when pods are replaced, one more value says little.
-    const score = scores.value / (1 + other.filter((edit) => !isSteady(edit)).length);
+    const restlessCount = always.length + other.filter((edit) => !isSteady(edit)).length;
+    const score = scores.value / Math.min(other.length, 1 + restlessCount);
     for (const edit of other) {
       const { now, old } = edit;
-      const change = `${old ? (now ? 'Changed' : 'Vanished') : 'New'} line`;
+      // Owners that report one kind of change share its score. A routine new address must not halve that of a lost one.
+      const change = `${old ? (now ? 'Changed' : 'Vanished') : 'New'} value`;
       records.push({
         text: show(edit),
         line: now?.line,
         at,
         change,
-        score: Math.max(isSteady(edit) ? score : 0, 2 * scores.drift),
+        score: Math.max(isSteady(edit) ? score * (rate(edit) ?? 1) : 0, 2 * scores.drift),
       });
     }
     if (always.length === 0) continue;

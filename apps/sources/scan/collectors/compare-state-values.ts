@@ -58,6 +58,39 @@ export function countChanges(steps: readonly (readonly Edit[])[]): (edit: Edit) 
     );
 }
 
+/**
+ * A gauge is a line in which a percentage has changed, and otherwise only amounts, as in `df`. Its move is the share of
+ * the way to 100 %, so that 98 to 100 is large, and 28 to 30 is small.
+ */
+function measureGauge({ now, old }: Edit): number | undefined {
+  if (now === undefined || old === undefined || !now.text.includes('%')) return undefined;
+  const oldWords = toWords(old);
+  const pairs = toWords(now).flatMap((word, at) => (word === oldWords[at] ? [] : [[word, oldWords[at]!]]));
+  if (!pairs.flat().every((word) => /^\d+(?:\.\d+)?(?:%|[a-z]{0,3})$/i.test(word))) return undefined;
+
+  const moves = pairs
+    .filter((pair) => pair.every((word) => word.endsWith('%')))
+    .map((pair) => pair.map(Number.parseFloat).sort((a, b) => a - b))
+    .map(([low = 0, high = 0]) => (high - low) / (Math.max(100, high) - low) || 0);
+  return moves.length === 0 ? undefined : moves.reduce((a, b) => Math.max(a, b));
+}
+
+/** Returns by how much a gauge has moved further than in any of the `steps`, up to 1. */
+export function rateGauges(steps: readonly (readonly Edit[])[]): (edit: Edit) => number | undefined {
+  const usual = new Map<string, number>();
+  for (const edit of steps.flat()) {
+    const move = measureGauge(edit);
+    if (move === undefined) continue;
+    const shape = toShape(edit.now!);
+    usual.set(shape, Math.max(move, usual.get(shape) ?? 0));
+  }
+
+  return (edit) => {
+    const move = measureGauge(edit);
+    return move && move - (usual.get(toShape(edit.now!)) ?? 0);
+  };
+}
+
 /** Equal lines count as often as they occur. */
 function subtract(lines: readonly StateLine[], others: readonly StateLine[]): StateLine[] {
   const unmatched = Map.groupBy(others, ({ text }) => text);
