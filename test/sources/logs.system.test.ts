@@ -1,13 +1,15 @@
 /** Logs as real machines have them, through every operation. All data is invented. */
-import { execFileSync } from 'node:child_process';
-import { appendFileSync, symlinkSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { appendFileSync, chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openCommandShare } from '../../apps/sources/kinds/command/command-share.ts';
 import { createCommandRunner } from '../../apps/sources/kinds/command/run-command.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
 import { createMemoryStore } from '../../client/connection/index.ts';
+import { writeFiles } from '../documents/owners.ts';
+import { reportMissing } from '../tiers.ts';
 import { askExit, makeFolder, openLocalShare } from './local-share.ts';
 
 const stamp = '2026-03-10T08:14:07.000Z';
@@ -42,6 +44,8 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
     'mail.info': colour(plain),
     'log.smbd': plain.replaceAll('\n', '\r\n'),
     'train.o48211': 'a setting\n'.repeat(120) + plain,
+    'kubelet.web1.root.log.INFO.20260310-081407.311': plain,
+    'slurm-48212.out': ' 10%|#  |\r 90%|###|\n'.repeat(120) + plain,
     'mac.log': plain.replaceAll('\n', '\r'),
     'wide.log': Buffer.from(plain, 'utf16le'),
     'truncated.log': '\0'.repeat(40_000) + plain,
@@ -109,7 +113,14 @@ test("a container's long messages and stack traces stay whole, across chunks and
 });
 
 test('an identifier is found inside a name, below whole matches, and in the name of a log', async () => {
-  const lines = ['invoice_ord-70008.pdf', 'paid ord-70008', 'ord-700089', '%2Ford-70007', 'JobId=4821133_7'];
+  const lines = [
+    'invoice_ord-70008.pdf',
+    'paid ord-70008',
+    'ord-700089',
+    '%2Ford-70007',
+    'JobId=4821133_7',
+    'traceparent=00-5c1d7e92ab3f4c60b8e1d2a4f6970c35-11a2b3c4d5e6f708-01',
+  ];
   const share = openLocalShare(
     makeFolder({
       'a.log': lines.map((one) => `${stamp} ${one}\n`).join(''),
@@ -121,6 +132,7 @@ test('an identifier is found inside a name, below whole matches, and in the name
     'ord-70008': [2, 1],
     'ord-70007': [4],
     4821133: [5],
+    '5c1d7e92ab3f4c60b8e1d2a4f6970c35': [6],
     4821777: [1, 8, 9, 10],
   }))
     expect((await share.lookUp(identifier)).map(({ line }) => line)).toEqual(numbers);
@@ -182,4 +194,87 @@ test("a command's reply has its masked warning, and the times that it printed", 
     ...window,
   });
   expect(notices!.join()).toMatch(/warned: Hint: password=\[credential\].*08:14:07/);
+});
+
+/** Root may read everything. */
+function withoutRoot(run: () => unknown): void {
+  const own = process.geteuid!();
+  vi.stubEnv('AMPMESH_HOME', makeFolder());
+  chmodSync(process.env.AMPMESH_HOME!, 0o755);
+  process.seteuid!(own || 65_534);
+  try {
+    run();
+  } finally {
+    process.seteuid!(own);
+    vi.unstubAllEnvs();
+  }
+}
+
+test('a log and a folder without read permission are named with the remedy, and are read after chmod', async () => {
+  const folder = makeFolder();
+  const share = openLocalShare(folder, ['logs']);
+  const log = `${'2026-03-09T02:00:00Z ready\n'.repeat(2_000)}${stamp} ERROR ord-1\n`;
+  writeFiles(folder, { 'app.log': log, 'db/error.log': log });
+  chmodSync(folder, 0o755);
+
+  for (const name of ['app.log', 'db']) chmodSync(join(folder, name), 0);
+  withoutRoot(share.refresh);
+  const { records, notices = [] } = await share.ask({ kind: 'lookup', identifiers: ['ord-1'] });
+  expect(records).toEqual([]);
+  for (const part of ['app.log', 'db', 'group']) expect(notices.join()).toContain(part);
+
+  for (const name of ['app.log', 'db']) chmodSync(join(folder, name), 0o755);
+  share.refresh();
+  const changes = await share.ask({ kind: 'changes', ...window });
+  expect(changes.records.filter(({ text }) => text.includes('ord-1'))).toHaveLength(2);
+  expect(changes.notices).toEqual([]);
+});
+
+const hasJournalctl = spawnSync('journalctl', ['--version']).status === 0;
+if (!hasJournalctl) reportMissing('logs: journalctl is not installed');
+
+test.runIf(hasJournalctl)(
+  'a journal needs consent, and then has the entries and times that journalctl finds',
+  async () => {
+    // systemd-journal-remote 252 wrote it from three invented entries.
+    const journal = execFileSync('xz', ['-dc', join(import.meta.dirname, 'shop.journal.xz')], {
+      maxBuffer: 2 ** 24,
+    });
+    const folder = makeFolder({ 'system.journal': journal });
+    expect(
+      await openLocalShare(folder, ['logs']).ask({ kind: 'lookup', identifiers: ['ord-70001'] }),
+    ).toMatchObject({
+      records: [],
+      notices: [expect.stringContaining('--include journal')],
+    });
+
+    const entries = execFileSync('journalctl', ['-D', folder, '-o', 'json', '-g', 'ord-70001'], {
+      encoding: 'utf8',
+    });
+    const times = entries
+      .trim()
+      .split('\n')
+      .map((one) => JSON.parse(one).__REALTIME_TIMESTAMP / 1_000);
+    const share = openLocalShare(folder, ['journal']);
+    const found = await share.lookUp('ord-70001', window);
+    expect(found.map((one) => one.at).sort()).toEqual(times);
+    expect(JSON.stringify(found)).toContain('password=[credential]');
+    expect(
+      (await share.query("SELECT epoch_ms(time) FROM lines WHERE text LIKE '%ord-70001%' ORDER BY 1")).rows,
+    ).toEqual(times.map(String));
+  },
+);
+
+test('an unread log is named first, however many logs have routine notices', async () => {
+  const routine = Array.from({ length: 20 }, (_, one) => [`app-${one}x.log`, '2026-03-10 08:14:07 ready\n']);
+  const folder = makeFolder({
+    'web.log.xz': pack('xz', stamp).subarray(0, 20),
+    ...Object.fromEntries(routine),
+  });
+  const { notices } = await openLocalShare(folder, ['logs']).ask({
+    kind: 'lookup',
+    identifiers: ['ord-1'],
+    ...window,
+  });
+  expect(notices![0]).toContain('web.log.xz');
 });

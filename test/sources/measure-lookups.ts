@@ -1,9 +1,10 @@
 /** Prints the CPU time of lookups in large databases and in a large repository. Run it with node, on Linux. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { openFolderRecords } from '../../apps/sources/folder/folder-records.ts';
 import type { Inclusion } from '../../apps/sources/folder/inclusions.ts';
@@ -79,9 +80,11 @@ async function measureDatabases(rowCount: number): Promise<void> {
   db.close();
   await measureShare(`SQLite, ${rowCount} rows`, 20, openFolder(folder, 'databases'));
 
-  postgres.psql(
-    `${sql.replace('TABLE', 'UNLOGGED TABLE')}; ALTER TABLE ${table} SET (autovacuum_enabled = off); ANALYZE ${table}`,
+  const [builder] = postgres.psql(
+    `${sql.replace('TABLE', 'UNLOGGED TABLE')}; ALTER TABLE ${table} SET (autovacuum_enabled = off); ANALYZE ${table}; SELECT pg_backend_pid()`,
   );
+  // The server's process outlives psql. Its whole CPU time would be added to the lookup during which it ends.
+  while (existsSync(`/proc/${builder}`)) await sleep(tickMs);
   const share = openPostgresShare(
     { server: postgres.server, tables: [table], allowsQueries: false },
     () => undefined,

@@ -103,8 +103,8 @@ export async function runLogsBench({
       figures: { megabytes, firstMs: round(firstMs), ...times, memoryMegabytes, grownMemoryMegabytes },
       goals: [
         atLeast('identifiers found', foundMin, identifierCount),
-        compare('CPU time against ripgrep, UUIDs', times.wholeMs!, times.ripgrepMs!, 3),
-        compare('CPU time against ripgrep, order numbers', times.shortMs!, times.ripgrepShortMs!, 3),
+        compare('CPU time against ripgrep, UUIDs', times.wholeMs!, times.ripgrepMs!, 1),
+        compare('CPU time against ripgrep, order numbers', times.shortMs!, times.ripgrepShortMs!, 1),
         compare('CPU time against ripgrep, in the window', times.windowMs!, times.ripgrepMs!, 1),
         atMost('memory after growth', round(grownMemoryMegabytes / memoryMegabytes), 1.1),
       ],
