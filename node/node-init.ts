@@ -41,6 +41,10 @@ export interface NodeInit
   readonly keepers?: readonly string[];
   /** This node never becomes a keeper. @default false */
   readonly neverKeeper?: boolean;
+  /** The selector `on` chooses machines by these, such as `gpu` or `role=db`. @default none */
+  readonly labels?: readonly string[];
+  /** Answers do not miss this machine once it has ended. @default false */
+  readonly ephemeral?: boolean;
   /** NATS URLs, separated by commas, of a JetStream cluster that stores jobs and queues. @default the built-in Raft */
   readonly workStore?: string;
   /** A NATS credentials file for it. */

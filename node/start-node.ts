@@ -7,6 +7,7 @@ import { createBuiltinEmbedder } from '../discovery/embed/index.ts';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { toHex } from '../protocol/bytes.ts';
 import type { JsonObject } from '../protocol/json.ts';
+import { checkLabels } from '../protocol/machines/index.ts';
 import { openAccessControl } from './access/index.ts';
 import { createEd25519Keys } from './adapters/ed25519-keys.ts';
 import { fetchFromPeers, openEmbedder, openWordVectors, withModelFiles } from './adapters/embedders/index.ts';
@@ -246,6 +247,8 @@ async function startOn(
       operators: readNodes('operators', init.operators),
       keepers: readNodes('keepers', init.keepers),
       neverKeeper: init.neverKeeper,
+      labels: checkLabels(init.labels),
+      isEphemeral: init.ephemeral,
       workStore,
       nameOfNode: (node): string | undefined => mesh.nameOf(node),
       findIsolation: (): Isolation | undefined => transport.links.findIsolation() ?? mesh.findIsolation(),

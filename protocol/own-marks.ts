@@ -72,6 +72,8 @@ export const documentsCapability = {
 } as const;
 /** On that record: the owner announces no summary. */
 export const noSummaryTag = 'no-summary';
+/** On that record: the owner has only records, such as logs. */
+export const noDocumentsTag = 'no-documents';
 
 /** Among a node's features, followed by its setting `embedder`: agents that index documents use the same model. */
 export const embedderFeature = 'embedder/';

@@ -119,6 +119,8 @@ export interface Transport {
   peers(): readonly NodeId[];
   /** Returns a connected node's features: none for a node of the first release, and `undefined` while still unknown. */
   featuresOf?(node: NodeId): readonly string[] | undefined;
+  /** Returns how far a connected node's clock is ahead of this one's, in ms. */
+  clockAheadMs?(node: NodeId): number | undefined;
   /** Returns each node's extra reply delay in ms, caused by a link that is slow, congested or still connecting. */
   lags?(): ReadonlyMap<NodeId, number>;
   /** Returns the measured round trip to each connected node, in ms. `travel-time.ts` derives waits from them. */

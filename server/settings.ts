@@ -2,6 +2,7 @@
  * The table of a node's settings. Each is a flag, an `AMPMESH_*` variable and a YAML key. Precedence, highest first:
  * flag, environment, file, values saved when joining, default.
  */
+
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -10,6 +11,7 @@ import { hostFolder } from '../node/local/home-folder.ts';
 import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { labelPattern } from '../protocol/machines/index.ts';
 import { routerSilenceMsDefault } from '../protocol/shared-models.ts';
 import { suggest } from '../protocol/suggest.ts';
 import { linkSettings } from './link-settings.ts';
@@ -96,6 +98,18 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'switch',
     fallback: false,
     about: 'never store jobs and queues on this node. Use this setting on a machine that is often offline',
+  },
+  labels: {
+    kind: 'list',
+    fallback: [],
+    about: 'labels of this machine, such as `role=db,eu`. The flag `--on` selects machines by their labels',
+    must: { be: 'a word such as gpu, or a pair such as role=db', fits: (label) => labelPattern.test(label) },
+  },
+  ephemeral: {
+    kind: 'switch',
+    fallback: false,
+    about:
+      'do not report this machine as missing after it has ended. Use this setting for autoscaled hosts and batch jobs',
   },
   workStore: {
     kind: 'text',

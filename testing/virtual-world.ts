@@ -9,7 +9,7 @@ import { createMeshPeer } from '../node/runtime/mesh-peer.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { ConnectionSettings } from '../sim/network/connections.ts';
 import type { LinkSettings } from '../sim/network/link-model.ts';
-import { PeerWorld } from '../sim/peers/peer-world.ts';
+import { PeerWorld, type PeerWorldInit } from '../sim/peers/peer-world.ts';
 import type { Loop } from '../sim/programs/event-loop.ts';
 import { createCrypto } from '../sim/programs/virtual-crypto.ts';
 import { createVirtualNetwork } from '../sim/programs/virtual-network.ts';
@@ -31,7 +31,8 @@ export interface VirtualWorldInit {
   readonly link?: LinkSettings | undefined;
   readonly connections?: ConnectionSettings;
   /** @default gossip */
-  readonly index?: 'auto';
+  readonly index?: 'auto' | 'dht';
+  readonly peers?: Pick<PeerWorldInit, 'createPeer' | 'skewsMs'>;
 }
 
 /** The test runner's own timers get a turn after this many events of the test. */
@@ -55,6 +56,7 @@ export async function runVirtually<Value>(
     ...(peerCount === 1 && {
       createPeer: (ports, peer) => createMeshPeer(ports, { ...peer, independence: 'model' }),
     }),
+    ...init.peers,
     link: init.link ?? { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
   });
   let hasCodeRun = true;

@@ -26,6 +26,7 @@ import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { splitLabels } from '../labels/split-labels.ts';
+import { onFlag } from '../on-flag.ts';
 import { openPersonKey } from '../person-key.ts';
 import { type AskOutcome, runAsk } from '../run-ask.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -45,6 +46,7 @@ interface AskFlags {
   readonly agent?: string;
   readonly folders?: string;
   readonly with?: readonly string[];
+  readonly on?: string;
   readonly since?: string;
   readonly until?: string;
   readonly maxAge?: string;
@@ -115,6 +117,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it',
     )
     .option('--until <time>', 'end of that window (default: now)')
+    .option(...onFlag)
     .option(...needsFlag)
     .option(
       '--review',
@@ -189,6 +192,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const team = {
     ...(since !== undefined && { since: new Date(since).toISOString() }),
     ...(until !== undefined && { until: new Date(until).toISOString() }),
+    ...(flags.on !== undefined && { on: flags.on }),
     ...(flags.with && { audience: flags.with }),
     conversation: earlier?.conversation,
     vote,

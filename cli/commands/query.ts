@@ -1,4 +1,5 @@
 /** `ampmesh query`: read-only SQL at every source, and a merge of the results. */
+
 import { type Command, Option } from 'commander';
 import { describeCatalogue, describeLack } from '../../apps/sources/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -6,6 +7,7 @@ import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';
 import { readScope, reportCoverage, type SourceFlags, withSources } from '../source-flags.ts';
 
@@ -33,10 +35,7 @@ export function addQueryCommand(program: Command): void {
     .summary('count, compare and join logs, databases and history on all machines, with SQL')
     .addHelpText('before', examples)
     .option('--merge <sql>', 'a second query over the results of all sources, which form the table "parts"')
-    .option(
-      '--on <machines>',
-      'ask only these machines. Give names or patterns such as "web*", separated by commas',
-    )
+    .option(...onFlag)
     .option('--owner <names>', 'ask only these sources, separated by commas')
     .option('--path <pattern>', 'read only these files, as in "access.log*"')
     .option('--contains <text>', 'read only the lines that contain this text')

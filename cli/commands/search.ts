@@ -1,4 +1,5 @@
 /** `ampmesh search`: federated search over documents that stay on their owners' machines. */
+
 import type { Command } from 'commander';
 import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -7,6 +8,7 @@ import type { ShownSearch } from '../../server/web-api/search.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { onFlag } from '../on-flag.ts';
 import { block, json, note, print } from '../screen.ts';
 import type { LineFlags } from '../search-lines.ts';
 
@@ -45,10 +47,7 @@ export function addSearchCommand(program: Command): void {
       '-C, --context <lines>',
       'with --grep, --regex or --open: also print this many lines before and after',
     )
-    .option(
-      '--on <machines>',
-      'search only these machines. Give names or patterns such as "web*", separated by commas',
-    )
+    .option(...onFlag)
     .option(
       '--all',
       'search every shared folder. By default, only the folders whose topics best match your text are searched',

@@ -69,8 +69,6 @@ export interface AttachedAgent {
   /** For such an instance: the names of its skills. */
   readonly skills?: readonly string[];
   readonly node: NodeId;
-  /** For a source: the name that its node chose for itself, if that is known. */
-  readonly machine?: string;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
   readonly isOnline: boolean;

@@ -31,6 +31,8 @@ const inputSchema = sourceRequestSchema.extend({
 export interface SourceInit extends SourceData {
   /** Answers cite it. Agents whose sources have the same name are replicas. */
   readonly name: string;
+  /** Each machine has its own data, so a question asks one replica on every machine. @default false */
+  readonly perMachine?: boolean;
   /** Also masks the credentials in the records of `lookup`, `match` and `changes`. @default false */
   readonly mask?: boolean;
   /** The records about one identifier or name. The identifier is untrusted text. */
@@ -50,6 +52,7 @@ export function defineSource(init: SourceInit): SkillHandler {
   checkOptions('defineSource', init, {
     name: z.string().regex(/^[\w-]{1,36}$/, 'expected up to 36 letters, digits, "_" and "-"'),
     ...sourceDataShape,
+    perMachine: z.boolean().optional(),
     mask: z.boolean().optional(),
     lookup: aFunction.optional(),
     match: aFunction.optional(),
@@ -59,7 +62,7 @@ export function defineSource(init: SourceInit): SkillHandler {
   if ((init.lookup ?? init.match ?? init.changes) === undefined && !hasData)
     fail(`The source ${init.name} needs \`tables\`, \`log\`, \`lookup\`, \`match\` or \`changes\`.`);
 
-  return defineSkill({
+  const served = defineSkill({
     name: `${sourceSkill.prefix}${init.name}`,
     description: sourceSkill.description,
     input: inputSchema,
@@ -77,6 +80,7 @@ export function defineSource(init: SourceInit): SkillHandler {
     }
     return hasData ? evaluate(await collectData(init, request)) : { records: [] };
   });
+  return { ...served, ...(init.perMachine && { tags: [sourceSkill.perMachineTag] }) };
 }
 
 async function answer(source: SourceInit, request: SourceRequest): Promise<SourceReply> {

@@ -53,7 +53,7 @@ export function listCapabilities(
   did: string,
   environment = '',
 ): CapabilityAnnouncement[] {
-  const records = skills.flatMap(({ skill }): CapabilityAnnouncement[] => {
+  const records = skills.flatMap(({ skill, tags: own = [] }): CapabilityAnnouncement[] => {
     const schemas = { input: toJsonSchema(skill.input), output: toJsonSchema(skill.output) };
     const text = JSON.stringify(schemas);
     // A message must not have keys such as `prototype`.
@@ -61,6 +61,7 @@ export function listCapabilities(
     const tags = [
       tagOf(skill.name, environment),
       callsTag,
+      ...own,
       ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
       ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),

@@ -120,6 +120,8 @@ export interface Skill<In = undefined, Out = undefined, Streams extends boolean 
 }
 
 export interface SkillHandler {
+  /** @internal Further tags of its capability. */
+  readonly tags?: readonly string[];
   readonly skill: SkillInit;
   readonly handler: (input: never, self: Self, work: SkillWork) => unknown;
 }

@@ -330,6 +330,7 @@ export async function createLibp2pTransport(
     links,
     featuresOf: links.featuresOf,
     lags: () => planLags(links.neighbours(), lanes.waitedFor()),
+    clockAheadMs: (node) => links.neighbours().find((one) => one.node === node)?.clockAheadMs,
     roundTrips: links.roundTrips,
     bytesMax: directBytesMax,
     publishBytesMax,

@@ -4,6 +4,7 @@ import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
+import { rosterFeature } from '../../protocol/machines/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
@@ -33,6 +34,7 @@ const features = [
   learningFeature,
   longFeature,
   privacyFeature,
+  rosterFeature,
   sharedModelsFeature,
 ] as const;
 

@@ -52,7 +52,12 @@ function readResources(has: readonly string[]): MachineResources {
     if (memory !== undefined) gpuMemoryMiB = memory;
     else if (kind === 'model') models.push(value);
     else if (kind === 'tool') tools.push(value);
-    else throw wrong('has', said, 'gpu-memory=24GB, model=NAME or tool=NAME');
+    else
+      throw wrong(
+        'has',
+        said,
+        'gpu-memory=24GB, model=NAME or tool=NAME (for labels, use the setting labels)',
+      );
   }
   return { gpuMemoryMiB, models, tools };
 }

@@ -25,6 +25,8 @@ export const meshChangeSchema = z.discriminatedUnion('change', [
   /** Makes the node this person's personal machine, or without a person a trusted one. */
   z.strictObject({ change: z.literal('assign'), node: named, person: named.optional() }),
   z.strictObject({ change: z.enum(['close', 'open']) }),
+  /** Answers no longer miss this node's own machine. Its next start undoes that. */
+  z.strictObject({ change: z.literal('retire') }),
   z.strictObject({ change: z.literal('add-operator'), node: named }),
   z.strictObject({ change: z.literal('remove-operator'), node: named, keepTokens: z.boolean().optional() }),
   /** `record` is signed with the recovery key. */
@@ -137,7 +139,7 @@ export class MembershipAdmin {
   }
 
   nameOf(node: string): string | undefined {
-    return this.#seen.get(node)?.name;
+    return this.#seen.get(node)?.name ?? this.#peer.roster.entries.get(node as NodeId)?.body.name;
   }
 
   /** Tells the first node of a mesh, which has no bootstrap address, that it is cut off from the nodes it has invited. */
@@ -172,6 +174,7 @@ export class MembershipAdmin {
   async change(wanted: z.infer<typeof meshChangeSchema>): Promise<Checked<MeshChanged>> {
     const { operators } = this.#peer.tokens;
     if (wanted.change === 'recover-operator') return this.#changeOperator(wanted.record);
+    if (wanted.change === 'retire') return this.#retire();
     if (!operators.has(this.#peer.self)) {
       const names = operators.list().flatMap((did) => (this.#seen.has(did) ? [this.nameOf(did) ?? did] : []));
       const where = names.length === 0 ? 'at an operator' : `at ${names.join(' or ')}`;
@@ -211,6 +214,17 @@ export class MembershipAdmin {
       node: 'node' in wanted ? node : undefined,
       unheard: unheard.filter(({ did }) => did !== node),
     });
+  }
+
+  /** A neighbour's reply shows that it has received the earlier packet with the entry. */
+  async #retire(): Promise<Checked<MeshChanged>> {
+    const neighbours = this.#peer.peers();
+    this.#peer.roster.retire();
+    const answers = await this.#call(neighbours, {});
+    const unheard = neighbours
+      .filter((did) => !answers.has(did))
+      .map((did): UnconfirmedNode => ({ did, name: this.nameOf(did), why: 'silent' }));
+    return accept({ ...this.#show(unheard), node: this.#peer.self, unheard });
   }
 
   async #assign(node: string, person: string | undefined): Promise<Checked<MeshChanged>> {
@@ -331,6 +345,7 @@ export class MembershipAdmin {
       ({ node }) => node,
     );
     const all = new Set([this.#peer.self, ...this.#seen.keys(), ...this.#present(), ...recorded]);
+    for (const [node, { body }] of this.#peer.roster.entries) if (!body.isRetired) all.add(node);
     all.delete(otherNodes);
     return [...all] as NodeId[];
   }

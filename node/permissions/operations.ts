@@ -169,6 +169,7 @@ export const inSpaces = {
 /** Rules by the value of `query.what`. */
 export const queries = {
   agents: ask,
+  machines: ask,
   discover: ask,
   asks: ask,
   experience: ask,

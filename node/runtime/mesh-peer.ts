@@ -40,6 +40,7 @@ import {
   type OutcomeService,
   ReputationModule,
 } from './reputation/index.ts';
+import { type RosterInit, RosterService } from './roster/index.ts';
 import { type SpaceService, SpacesModule } from './spaces/index.ts';
 import { TokenService } from './tokens/index.ts';
 import { UpwardCalls } from './upward-calls.ts';
@@ -55,7 +56,7 @@ export interface MeshPeerComponents extends PeerCoreComponents {
   readonly decoding?: Decoding | undefined;
 }
 
-export interface MeshPeerInit extends PeerCoreInit, ReplicationInit {
+export interface MeshPeerInit extends PeerCoreInit, ReplicationInit, RosterInit {
   /** Minimum similarity for a broadcast to reach an agent that sets no threshold of its own. @default 0.2 */
   readonly wakeThreshold?: number;
   /** How the supporters of a claim must be independent of each other, for spaces without their own policy. */
@@ -113,9 +114,10 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
   const meeting = new SpacesModule({ core, presence, listener: above });
   const { service: spaces, handover } = meeting;
   const capabilities = new CapabilityService(
-    { core, tokens, presence, spaces, vectors, embedder, directory, standings: above },
+    { core, tokens, presence, spaces, vectors, embedder, directory, standings: above, listener: above },
     { index: init.index, gossipNodesMax: init.gossipNodesMax },
   );
+  const roster = new RosterService({ core, tokens, presence, capabilities }, init);
   const rules = init.rules && applyRules(init.rules, init.onRuleFailure);
   const experience = new ReputationModule({
     core,
@@ -152,6 +154,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
       spaces,
       handover,
       capabilities,
+      roster,
       experience,
       deciding,
       memory,
@@ -166,6 +169,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
     delivery,
     spaces: meeting,
     capabilities,
+    roster,
     experience,
     deciding,
     memory,
@@ -205,6 +209,7 @@ export class MeshPeer implements TimerOwner {
       if (!capabilities.applyDirectoryEvent(event)) presence.attachments.applyDirectoryEvent(event);
     });
     capabilities.start();
+    this.roster.start();
     experience.start();
     const { machine } = spaces.service;
     for (const space of machine.spaces()) spaces.topics.subscribeIfLarge(space, machine.members(space));
@@ -222,6 +227,7 @@ export class MeshPeer implements TimerOwner {
     core.note({ kind: 'node-stopping', self: core.self });
     this.calls.flush();
     experience.stop();
+    this.roster.stop();
     capabilities.stop();
     memory.made?.stop();
     this.keeping.made?.stop();
@@ -240,6 +246,7 @@ export class MeshPeer implements TimerOwner {
     this.capabilities.names.sweep();
     this.agents.eraseOutdated();
     presence.attachments.sweep(() => spaces.service.companions());
+    this.roster.sweep();
     core.replay.sweep();
     core.decoding.records.sweep(core.clock.nowMs());
     const dueAtMs = core.clock.nowMs() + sweepMs;
@@ -262,6 +269,7 @@ export class MeshPeer implements TimerOwner {
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
         if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
+        this.roster.noteHeard(event.from);
         return this.#packets.receive(event.from, event.bytes);
       case 'published':
         // A neighbour that does not know of a removal yet may still forward the removed node's messages.
@@ -269,6 +277,7 @@ export class MeshPeer implements TimerOwner {
         return event.verdict(this.#packets.judgePublished(event.origin, event.bytes));
       case 'send-failed':
         capabilities.sendFailed(event.to);
+        if (this.roster.noteSendFailed(event.to)) this.calls.nodeUnreachable(event.to);
         return delivery.mail.step({ type: 'send-failed', node: event.to, atMs: core.clock.nowMs() });
       case 'publish-failed':
         capabilities.publishFailed(event.topic);
@@ -284,6 +293,7 @@ export class MeshPeer implements TimerOwner {
     attachments.lookup?.greet(node);
     attachments.sync?.greet(node);
     capabilities.peerChanged('peer-up', node);
+    this.roster.greet(node);
     memory.made?.greetNode(node);
     this.keeping.made?.peerChanged('peer-up', node);
     experience.evidence.greet(node);
@@ -311,6 +321,10 @@ export class MeshPeer implements TimerOwner {
 
   get capabilities(): CapabilityService {
     return this.#modules.capabilities;
+  }
+
+  get roster(): RosterService {
+    return this.#modules.roster;
   }
 
   get delivery(): DeliveryService {

@@ -1,4 +1,5 @@
 /** The modules of one peer in dependency order: each depends only on those listed before it. */
+
 import type { PeerCore } from './core/index.ts';
 import type { DecisionsModule } from './decisions/index.ts';
 import type { DeliveryModule } from './delivery/index.ts';
@@ -8,6 +9,7 @@ import type { MessagingModule } from './messaging/index.ts';
 import type { PresenceModule } from './presence/index.ts';
 import type { ReplicationModule } from './replication/index.ts';
 import type { ReputationModule } from './reputation/index.ts';
+import type { RosterService } from './roster/index.ts';
 import type { SpacesModule } from './spaces/index.ts';
 import type { TokenService } from './tokens/index.ts';
 
@@ -18,6 +20,7 @@ export interface Modules {
   readonly delivery: DeliveryModule;
   readonly spaces: SpacesModule;
   readonly capabilities: CapabilityService;
+  readonly roster: RosterService;
   readonly experience: ReputationModule;
   readonly deciding: DecisionsModule;
   readonly memory: GraphModule;

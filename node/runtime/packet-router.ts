@@ -72,6 +72,8 @@ export class PacketRouter {
         return this.#modules.presence.attachments.sync?.onPacket(from, body);
       case 'beacon':
         return void this.#modules.capabilities.admitBeacon(body);
+      case 'roster':
+        return this.#modules.roster.onPacket(from, body);
       case 'probe':
         return this.#modules.capabilities.onProbe(from, body);
       case 'consensus':
@@ -148,6 +150,8 @@ export class PacketRouter {
     switch (machine) {
       case 'outcome':
         return this.#modules.experience.outcomes.judgePublished(body);
+      case 'roster':
+        return this.#modules.roster.judgePublished(body);
       case 'play':
         return this.#modules.experience.learning.judgePublished(body);
       case 'beacon':

@@ -2,6 +2,7 @@
  * Callbacks from lower modules to higher ones. Lower modules are created first and cannot reference higher ones, so
  * they receive this object. It is connected to all modules once they exist.
  */
+import type { CapabilityRecord } from '../../discovery/capability-record.ts';
 import type { AgentStanding } from '../../discovery/search.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -111,6 +112,10 @@ export class UpwardCalls
   }
 
   // Discovery, reputation and decisions.
+
+  onOwnRecord(record: CapabilityRecord): void {
+    this.#modules.roster.noteOwnRecord(record);
+  }
 
   standingFor(asker: Did): AgentStanding {
     return this.#modules.experience.standingFor(asker);

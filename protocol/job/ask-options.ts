@@ -2,8 +2,10 @@
  * The options of a request that every interface accepts. Interfaces parse them with `askOptions` and pass them on with
  * `pickAskOptions`, so an option that is added here reaches the job from all of them.
  */
+
 import * as z from 'zod';
 import { AmpError } from '../errors.ts';
+import { selectorCharsMax } from '../machines/index.ts';
 import { teamSizeMax } from './messages.ts';
 
 const limit = z.number().min(0).exactOptional();
@@ -23,6 +25,8 @@ export const askOptions = {
   /** The time window for logs and other records, as `readWindow` takes it. */
   since: z.string().max(64).optional().describe('Start of the time window for logs: ISO time, or 30m'),
   until: z.string().max(64).optional(),
+  /** Only the sources of these machines are used: names, patterns, labels or a cluster. */
+  on: z.string().min(1).max(selectorCharsMax).optional().describe('Machines, as in web* or role=db'),
   /** The people and groups whose agents, folders and models may get the question. The job is then private. */
   audience: z.array(z.string()).readonly().optional(),
   /** The LLM budget of the whole job, across all agents. */

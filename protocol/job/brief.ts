@@ -169,6 +169,8 @@ export const checkedSchema = z.object({
   dropped: lines,
   /** Set if no text covers the question. No match has its `words`. With `isUnknown`, these are its identifiers. */
   shortfall: z.object({ words: lines, isUnknown: z.boolean() }).optional(),
+  /** A machine has answered if all of its sources that were asked have. */
+  machines: z.object({ answered: z.int().min(0), total: z.int().min(0) }).optional(),
   /** The time window, in words. */
   window: line.optional(),
 });
@@ -208,6 +210,8 @@ export const briefSchema = z.object({
     .optional(),
   /** The DIDs of the only owners whose documents may be used. */
   folders: lines.optional(),
+  /** The selector of the only machines whose sources the job may use. */
+  on: z.string().optional(),
   /** Notes on owners that the search could not reach, or that it found nothing. */
   searchNotes: lines.optional(),
   vote: z.int().min(2).max(teamSizeMax).optional(),

@@ -16,6 +16,8 @@ export const sourceSkill = {
   prefix: 'amp-source-',
   description: 'Looks up its own records',
   tag: 'amp/source',
+  /** Each machine has its own data, so its copies are no replicas. */
+  perMachineTag: 'amp/per-machine',
 } as const;
 
 export const isSourceSkill = (name: string) => name.startsWith(sourceSkill.prefix);

@@ -6,7 +6,7 @@ import type { Column, LineFilter, OperationReply } from './operations.ts';
 
 /** Which sources are asked, and for which times. */
 export interface SourceScope {
-  /** Machines, by name or by a pattern such as `web*`, separated by commas. */
+  /** Machines, by name, pattern, label or cluster, as in `web*,role=db`. */
   readonly on?: string | undefined;
   /** Sources, by name or pattern, separated by commas. */
   readonly owner?: string | undefined;

@@ -37,7 +37,7 @@ from .running import call
 from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
-from .sources import FindRecords, ListChanges, ReadLog, SourceTable, define_source
+from .sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog, SourceTable, define_source
 from .state_worker import list_state_workers
 from .steps import Steps
 from .streaming import Listeners
@@ -141,16 +141,19 @@ class Agent(Handlers, Steps):
         tables: dict[str, SourceTable] | None = None,
         log: ReadLog | None = None,
         mask: bool = False,
+        per_machine: bool = False,
     ) -> None:
         """Add a source, which every question then asks without an LLM. Every member of the mesh can read its records.
 
         `lookup` gets an identifier and a `Window`, `match` the question and a `Window`, and `changes` only a `Window`.
         Each returns a list of texts, or of dicts with `text`. With `mask`, their credentials are masked.
         `tables` and the lines of `log` can be queried with SQL, and are always masked.
+        With `per_machine`, each machine has its own data, so a question asks one replica on every machine.
         """
         finders: dict[str, Callable[..., Any] | None] = {"lookup": lookup, "match": match, "changes": changes}
         evaluate = partial(self._post_to_sources, "evaluate")
         skill, answer = define_source(name, finders, tables or {}, log, mask, evaluate)
+        skill.tags = [PER_MACHINE_TAG] if per_machine else []
         self.skill(skill)(answer)
 
     def can(
@@ -445,6 +448,7 @@ class Agent(Handlers, Steps):
         options: Sequence[str] | None = None,
         since: str | None = None,
         until: str | None = None,
+        on: str | None = None,
         audience: list[str] | None = None,
         on_text: Callable[[str], object] | None = None,
         on_text_reset: Callable[[], object] | None = None,
@@ -458,11 +462,11 @@ class Agent(Handlers, Steps):
         listeners = Listeners(on_text, on_text_reset, on_activity)
         node = self._joined.node if self._joined else self._find()[0]
         labels = None if options is None else list(options)
-        given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until}
+        given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until, "on": on}
         settings = {name: one for name, one in {**given, "audience": audience}.items() if one is not None}
         if settings and to is not None:
             raise AmpError(
-                "AMP-1502", "`budget`, `vote`, `since` and `audience` apply only to a team job, not to `to`."
+                "AMP-1502", "`budget`, `vote`, `since`, `on` and `audience` apply only to a team job, not to `to`."
             )
         self._asking.append(as_text(content))
         try:
@@ -485,10 +489,11 @@ class Agent(Handlers, Steps):
         path: str | None = None,
         since: str | None = None,
         until: str | None = None,
+        on: str | None = None,
     ) -> SearchResult:
         """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
         node = self._joined.node if self._joined else self._find()[0]
-        return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until)
+        return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until, on=on)
 
     @property
     def sources(self) -> Sources:

@@ -208,7 +208,7 @@ class SkillHandler:
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
         marks[SOURCE_TAG] = self.skill.name.startswith(SOURCE_PREFIX)
         marks[NAMED_TAG] = self.must_be_named
-        tags = [skill_tag(self.skill.name), *(tag for tag, is_set in marks.items() if is_set)]
+        tags = [skill_tag(self.skill.name), *self.skill.tags, *(tag for tag, is_set in marks.items() if is_set)]
         if self.skill.is_stream or self.skill.state or not fits:
             # For callers without the skill's definition. client/define/skill-contracts.ts reads it.
             options = [*filter(self.options.get, ("stream", "live", "read_only")), *schemas]

@@ -13,6 +13,7 @@ from .typed import Skill, misuse
 
 SOURCE_PREFIX = "amp-source-"
 SOURCE_TAG = "amp/source"
+PER_MACHINE_TAG = "amp/per-machine"
 OPERATION_TAGS = [f"amp/source:{name}" for name in ("describe", "query", "open", "follow")]
 DESCRIPTION = "Looks up its own records"
 # The limits of docs/reference/sources.md.

@@ -137,6 +137,7 @@ class Skill(Generic[In, Out]):
             raise misuse('A skill needs a name such as "count_words", and then a description of one sentence.')
         self.name, self.description, self.options = name, description, options
         self.state: State | None = options.get("state")
+        self.tags: list[str] = []
         self.is_stream: bool = options.get("stream", False)
         self.is_idempotent: bool = options.get("idempotent", options.get("read_only", False))
         self.input: type[In] = _adopt(f"The input of the skill {name}", input)

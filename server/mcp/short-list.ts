@@ -12,7 +12,7 @@ export const readingTools: Readonly<Record<string, ShortEntry>> = {
   query: { leftOut: ['contains'] },
   search_documents: {
     summary: 'Search shared documents and code. Returns passages to cite.',
-    leftOut: ['limit', 'owner', 'since', 'until'],
+    leftOut: ['limit', 'on', 'owner', 'since', 'until'],
   },
   search_records: {
     summary:
@@ -28,7 +28,7 @@ export const shortList: Readonly<Record<string, ShortEntry>> = {
   ...readingTools,
   ask: {
     summary: 'Have a team of agents answer. continue: id of the job that this replies to.',
-    leftOut: ['vote', 'options', 'since', 'until', 'budget', 'fresh', 'files', 'wait'],
+    leftOut: ['vote', 'options', 'on', 'since', 'until', 'budget', 'fresh', 'files', 'wait'],
   },
   send_message: {
     summary:

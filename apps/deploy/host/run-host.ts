@@ -7,6 +7,7 @@ import { connectAgent, createAgentKey, readAgentKey } from '../../../client/conn
 import { reasonOf } from '../../../client/internal.ts';
 import { followAddress, type NodeAccess, relocateNode, writePrivateFile } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { labelsCapability } from '../../../protocol/machines/index.ts';
 import { deployHostPrefix } from '../../../protocol/own-marks.ts';
 import { readSmallFile } from '../../host/fetch-file.ts';
 import { findCapacity, listLacking, measureMachine } from '../../launch/autoscaler/host-capacity.ts';
@@ -79,7 +80,7 @@ export async function runHost({
   const sets = new Map<string, ReplicaSet>();
   const now = () => performance.now();
   const times = { plan: now(), look: now(), actFrom: 0, read: -Infinity, report: -Infinity };
-  const last = { saved: '', published: '', shown: '', problem: '', bundles: '' };
+  const last = { saved: '', published: '', shown: '', problem: '', bundles: '', labels: '' };
   let [isLogWanted, isReportWanted, isRollCallWanted] = [true, true, true];
   let notice: string | undefined;
 
@@ -186,10 +187,29 @@ export async function runHost({
     times.plan = now();
   }
 
+  /** The node adds the name and the labels of the pass to those of its machine. The record does not leave it. */
+  function announceLabels(): void {
+    const own = plan.passes.find(({ did }) => did === pass.did);
+    const summary = own === undefined ? '' : [own.name, ...own.labels].join();
+    if (summary === last.labels) return;
+
+    last.labels = summary;
+    if (own === undefined) agent.withdraw(labelsCapability);
+    else
+      agent.announce({
+        capability: labelsCapability,
+        text: 'Labels',
+        tags: own.labels,
+        guarantees: [own.name],
+        audience: [agent.did],
+      });
+  }
+
   function reconcile(): void {
     // This process was suspended, as on a laptop, or its node is away.
     if (now() - times.look > everyMs.report || !agent.isUp) listen(listenMs.afterAbsence);
     times.look = now();
+    announceLabels();
     const own = listDeployments(plan).filter((one) => listAdmitted(plan, one).includes(pass.did));
     for (const [name, set] of sets) {
       if (own.some((one) => one.name === name)) continue;

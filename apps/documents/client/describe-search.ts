@@ -1,6 +1,8 @@
 /** A search result in words, for people and for LLMs. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
 import {
   citePassage,
   copiesMax,
@@ -58,9 +60,7 @@ export function describeLimits({
   notices = [],
 }: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy' | 'notices'>): readonly string[] {
   return [
-    ...unanswered.map(
-      ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
-    ),
+    ...describeUnanswered(unanswered),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
     ...notices.map((notice) => oneLine(notice, 400)),
     ...pendingBy.map(({ name, count }) =>
@@ -69,6 +69,15 @@ export function describeLimits({
         : `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
     ),
   ];
+}
+
+/** Equal sources that are missing for one reason share a sentence. */
+export function describeUnanswered(
+  unanswered: readonly (NamedSource & { readonly reason: string })[],
+): string[] {
+  return [...Map.groupBy(unanswered, ({ reason }) => oneLine(reason, 200).replace(/\.$/, ''))].flatMap(
+    ([reason, own]) => foldSources(own).map((name) => `${oneLine(name, 250)} was not searched: ${reason}.`),
+  );
 }
 
 /** Several searches report the same owner. One of `reached` has answered at least one of them. */

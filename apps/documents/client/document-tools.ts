@@ -88,8 +88,9 @@ const filesPerPassage = 10;
 export const documentTools = {
   search_documents: tool({
     description: searchToolDescription,
-    shape: { query: z.string(), ...filterShape },
-    async run({ query, ...filter }, context) {
+    shape: { query: z.string(), ...filterShape, on: text },
+    async run({ query, on, ...filter }, given) {
+      const context = { ...given, on: given.on ?? on };
       const limit = Math.min(6, context.passagesMax);
       const result = await searchDocuments(context.agent, query, { ...withFilter(context, filter), limit });
       const best = hasRelevantPassage(result) ? result.passages.slice(0, 1) : [];

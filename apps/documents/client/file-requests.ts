@@ -20,7 +20,7 @@ import { listGaps, listOwners, type SearchInit, type SearchResult } from './sear
 import { checkFilter, type DocumentFilter } from './search-filter.ts';
 
 /** How an agent reaches the owners, and on whose behalf. */
-export type OwnerAccess = Pick<SearchInit, 'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal'>;
+export type OwnerAccess = Pick<SearchInit, 'on' | 'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal'>;
 
 export interface OwnedDocument extends ListedDocument {
   /** The owner's DID and display name. */
@@ -58,8 +58,9 @@ export async function listDocuments(
   const { owners, offline } = await listOwners(agent, 'documents', init);
   const replies = new Map(
     await Promise.all(
-      owners.map(async ({ agent: owner }) => {
-        const reply = await send(agent, owner, request, init);
+      owners.map(async ({ agent: owner, placement }) => {
+        const sent = await send(agent, owner, request, init);
+        const reply = typeof sent !== 'string' && placement?.peer ? { ...sent, name: placement.name } : sent;
         return [
           owner,
           typeof reply !== 'string' && reply.files === undefined && !reply.isRefused ? earlierRelease : reply,
@@ -72,7 +73,7 @@ export async function listDocuments(
   const lists = [...replies].flatMap(([owner, reply]) =>
     typeof reply === 'string' ? [] : [{ owner, ...reply }],
   );
-  const { unanswered, unreadBy, pendingBy } = await listGaps(agent, replies);
+  const { unanswered, unreadBy, pendingBy } = await listGaps(agent, replies, owners);
   return {
     files: lists
       .sort((a, b) => a.name.localeCompare(b.name))

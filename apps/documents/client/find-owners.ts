@@ -3,7 +3,12 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { identify, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { documentsCapability, documentsTag, noSummaryTag } from '../../../protocol/own-marks.ts';
+import {
+  documentsCapability,
+  documentsTag,
+  noDocumentsTag,
+  noSummaryTag,
+} from '../../../protocol/own-marks.ts';
 import {
   type Delegation,
   isInAudience,
@@ -12,6 +17,7 @@ import {
 } from '../../../protocol/privacy/index.ts';
 import { recordsTag } from '../../../protocol/sources/index.ts';
 import { queryCharsMax } from './passage.ts';
+import { type DirectoryInit, type ListedSource, type Placement, readDirectory } from './read-directory.ts';
 
 export interface Owner {
   readonly agent: Did;
@@ -19,6 +25,9 @@ export interface Owner {
   readonly similarity: number;
   /** False if the owner announces no summary or a provisional one, so only a search can reveal its contents. */
   readonly hasSummary: boolean;
+  /** Absent for the agent's own documents. */
+  readonly placement?: Placement | undefined;
+  readonly hasOnlyRecords?: boolean;
   /** It also has logs, rows, commits or a command's output. */
   readonly hasRecords?: boolean;
   /** They name the operations that it answers. */
@@ -31,42 +40,56 @@ export interface Owner {
 
 /** A node returns the best record of each owner. */
 const recordsMax = 1_000;
+/** Callers that need no ranking pass this text. */
+const anyText = 'documents';
 
 /** Owners that are online and may share with this agent, the most promising first. */
 export async function findOwners(
   agent: Agent,
   wanted: string,
-  { delegation }: { readonly delegation?: Delegation | undefined } = {},
+  { delegation, ...init }: DirectoryInit & { readonly delegation?: Delegation | undefined } = {},
 ): Promise<readonly Owner[]> {
+  const { sources } = await readDirectory(agent, init);
+  const online = sources
+    .filter((one) => !one.isCode && one.isOnline && one.agent !== agent.did)
+    .filter((one) => delegation?.folders?.includes(one.agent) ?? true);
+
   // Discovery may send its text to other nodes and to an embedding service.
   const text = delegation?.owners.length ? delegation.request : wanted;
-  const init = { limit: recordsMax, similarityMin: 0, without: [agent.did] };
-  const [[near], [all]] = await Promise.all([
-    agent.discover(text.slice(0, queryCharsMax), { ...init, needs: { tags: [documentsTag] } }),
-    agent.discover(documentsCapability.text, { ...init, needs: { tags: documentsCapability.tags } }),
-  ]);
-  const owners = new Map<Did, Owner>();
-  for (const { agent: did, record } of all?.hits ?? [])
-    owners.set(did, {
-      agent: did,
-      similarity: 0,
-      hasSummary: record.tags?.includes(noSummaryTag) !== true,
-      guarantees: record.guarantees,
-      ...(record.guarantees?.includes(recordsTag) && { hasRecords: true }),
-      ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && {
-        isRestricted: true,
-        ...readAudienceTags(record.tags),
-      }),
-    });
-  for (const { agent: did, capability, factors } of near?.hits ?? [])
-    if (
-      capability !== documentsCapability.capability &&
-      factors.similarity > (owners.get(did)?.similarity ?? 0)
-    )
-      owners.set(did, { hasSummary: true, ...owners.get(did), agent: did, similarity: factors.similarity });
-  return [...owners.values()]
-    .filter((owner) => delegation?.folders?.includes(owner.agent) ?? true)
+  const needsRanking = wanted !== anyText && online.some(({ tags }) => !tags.includes(noDocumentsTag));
+  const similarities = needsRanking ? await rankSummaries(agent, text) : undefined;
+  const ranked = online
+    .map((one) => ({ ...one, similarity: similarities?.get(one.agent) ?? 0 }))
     .sort((a, b) => b.similarity - a.similarity);
+
+  // The instances of one agent have the same documents.
+  return [...Map.groupBy(ranked, (one) => one.identity ?? one.agent).values()].map(([first]) =>
+    toOwner(first!),
+  );
+}
+
+async function rankSummaries(agent: Agent, text: string): Promise<Map<Did, number>> {
+  const init = { limit: recordsMax, similarityMin: 0, without: [agent.did], needs: { tags: [documentsTag] } };
+  const [near] = await agent.discover(text.slice(0, queryCharsMax), init);
+  const similarities = new Map<Did, number>();
+  for (const { agent: did, capability, factors } of near?.hits ?? [])
+    if (capability !== documentsCapability.capability)
+      similarities.set(did, Math.max(factors.similarity, similarities.get(did) ?? 0));
+  return similarities;
+}
+
+function toOwner(source: ListedSource & Pick<Owner, 'similarity'>): Owner {
+  const { agent, similarity, placement, tags, guarantees, isHidden } = source;
+  return {
+    agent,
+    similarity,
+    placement,
+    guarantees,
+    hasSummary: !tags.includes(noSummaryTag),
+    ...(tags.includes(noDocumentsTag) && { hasOnlyRecords: true }),
+    ...(guarantees.includes(recordsTag) && { hasRecords: true }),
+    ...((isHidden || readEpoch(tags) !== undefined) && { isRestricted: true, ...readAudienceTags(tags) }),
+  };
 }
 
 /** Whether the announcement shows that the owner would have refused the requester, so that its silence is no gap. */

@@ -36,6 +36,7 @@ export {
   describeNotices,
   describePassage,
   describeSearch,
+  describeUnanswered,
   hasRelevantPassage,
   mergeLimits,
   notFound,
@@ -124,7 +125,14 @@ export {
 } from './passage.ts';
 export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export {
-  listOfflineOwners,
+  type ListedSource,
+  nameSource,
+  narrowDirectory,
+  type Placement,
+  readDirectory,
+} from './read-directory.ts';
+export {
+  describeListGap,
   listOwners,
   type SearchInit,
   type SearchResult,

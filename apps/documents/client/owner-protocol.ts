@@ -40,6 +40,7 @@ import {
   queryCharsMax,
   referredSchema,
 } from './passage.ts';
+import type { Placement } from './read-directory.ts';
 import { filterSchema } from './search-filter.ts';
 
 const mark = 'amp/1/search';
@@ -48,6 +49,7 @@ const searchSkill = 'amp:search';
 const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */
 export const candidatesMax = 64;
+export const unwatchedAwayMs = 3_000;
 const admitMs = 5_000;
 /** Searches that an owner has accepted and not yet answered. */
 const waitingMax = 64;
@@ -259,6 +261,8 @@ export interface AskOwnerInit {
   readonly signal?: AbortSignal | undefined;
   /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
   readonly delegation?: Delegation | undefined;
+  /** The reply then has the source's unique name. */
+  readonly placement?: Placement | undefined;
   /** Gets the pieces of a long result. */
   readonly onPiece?: (piece: unknown) => void;
 }
@@ -272,7 +276,7 @@ export async function askOwner(
     | OperationMessage
     | z.infer<typeof admitSchema>
     | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
-  { timeoutMs, signal, delegation, onPiece }: AskOwnerInit,
+  { timeoutMs, signal, delegation, onPiece, placement }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
@@ -287,20 +291,27 @@ export async function askOwner(
   const isIdempotent = !isNoteRequest(request.kind ?? 'search');
   const byMail = (_: unknown, leftMs: number) =>
     askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
+  // Without heartbeats, a failed connection is the only sign of a dead machine. Nobody should wait for its return.
+  const awayMsMax = placement?.machine.isUnwatched ? unwatchedAwayMs : undefined;
   const answer = await agent.calls
     .call(
-      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, onItem: onPiece },
-      { replicas: () => [{ did: owner }], byMail, waits: true },
+      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
+      { replicas: () => [{ did: owner }], byMail, waits: awayMsMax === undefined },
     )
     .then(
       (content) => {
         if (content === undefined) return late;
         const reply = replySchema.safeParse(Object(content)[mark]);
-        return reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid';
+        if (!reply.success) return 'its reply is invalid';
+        return reply.data.problem ?? { ...reply.data, ...(placement?.peer && { name: placement.name }) };
       },
       (error: unknown) => {
         signal?.throwIfAborted();
-        return error instanceof AmpError && error.code === 'AMP-1505' ? late : reasonOf(error);
+        if (!(error instanceof AmpError)) return reasonOf(error);
+        if (error.code === 'AMP-1505') return late;
+        return awayMsMax !== undefined && ['offline', 'unknown'].includes(String(error.facts.kind))
+          ? 'it is offline'
+          : reasonOf(error);
       },
     );
   if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);

@@ -1,11 +1,11 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 
-import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import { findTravel, reasonOf } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import { documentsCapability } from '../../../protocol/own-marks.ts';
+import type { NamedSource } from '../../../protocol/machines/index.ts';
 import type { Delegation, PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { compareChoices } from './compare-choices.ts';
 import { excludesRequester, findOwners, type Owner } from './find-owners.ts';
@@ -22,6 +22,7 @@ import {
   relevantScoreMin,
   titleBonus,
 } from './passage.ts';
+import { type Directory, type ListedSource, nameSource, readDirectory } from './read-directory.ts';
 import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 import { findTitlesIn } from './select-evidence.ts';
 import { sharesOnlyNames } from './shares-only-names.ts';
@@ -29,6 +30,8 @@ import { sharesOnlyNames } from './shares-only-names.ts';
 export interface SearchInit extends DocumentFilter {
   /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
   readonly owners?: readonly string[] | undefined;
+  /** Search only these machines: names, patterns, labels or a cluster, as in `web*,role=db`. */
+  readonly on?: string | undefined;
   /** Search only the owners among these DIDs. Unlike `owners`, it may list agents that share no documents. */
   readonly among?: readonly string[] | undefined;
   /** Search again for the rare names in the best passages. @default true */
@@ -53,7 +56,7 @@ export interface SearchInit extends DocumentFilter {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Searches for one request can pass the same empty object, so that the owners are looked up only once. */
-  readonly directory?: { listed?: readonly [readonly Owner[], SearchResult['unanswered']] } | undefined;
+  readonly directory?: { all?: Promise<Directory>; ranked?: readonly Owner[] } | undefined;
 }
 
 export interface SearchResult {
@@ -64,7 +67,7 @@ export interface SearchResult {
   /** The number of owners that are online. */
   readonly owners: number;
   /** Owners that were contacted and gave no result, and owners that are offline. */
-  readonly unanswered: readonly { readonly agent: Did; readonly name: string; readonly reason: string }[];
+  readonly unanswered: readonly (NamedSource & { readonly agent: Did; readonly reason: string })[];
   /** The number of files that the contacted owners could not read. */
   readonly unreadFiles: number;
   /** The owners of those files, each with its number of unread files. */
@@ -109,9 +112,13 @@ export async function searchDocuments(
   const listed = await listOwners(agent, init.among === undefined ? text : 'documents', init);
   const isAmong = (owner: { readonly agent: Did }) => init.among?.includes(owner.agent) ?? true;
   const [owners, offline] = [listed.owners.filter(isAmong), listed.offline.filter(isAmong)];
+  const placements = new Map(owners.map((owner) => [owner.agent, owner.placement]));
+  // The logs of a fleet must not take the places of folders with documents.
+  const searchable =
+    init.skipsRecords && owners.length > askedMax ? owners.filter((owner) => !owner.hasOnlyRecords) : owners;
   const travel = await findTravel(
     agent,
-    owners.slice(0, askedMax).map((owner) => owner.agent),
+    searchable.slice(0, askedMax).map((owner) => owner.agent),
   );
   const ask: AskOwner = async (owner, request) => {
     const { timeoutMs = 5_000 + travel([owner]) } = init;
@@ -120,7 +127,12 @@ export async function searchDocuments(
     const reply =
       owner === agent.did
         ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
-        : await askOwner(agent, owner, asked, { timeoutMs, signal, delegation });
+        : await askOwner(agent, owner, asked, {
+            timeoutMs,
+            signal,
+            delegation,
+            placement: placements.get(owner),
+          });
     if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
     // The owner runs release 0.3.0, and has ignored the filter.
     if ((filter.since ?? filter.until) !== undefined)
@@ -140,7 +152,7 @@ export async function searchDocuments(
     init.all === true ||
     (init.owners ?? init.among ?? init.about) !== undefined ||
     Object.keys(filter).length > 0;
-  const candidates = init.all === true ? owners : owners.slice(0, askedMax);
+  const candidates = init.all === true ? searchable : searchable.slice(0, askedMax);
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);
   // A matching title shows that one subject was found, not that the question is answered.
@@ -148,7 +160,7 @@ export async function searchDocuments(
   const isGood = ({ score, passages: [best] }: OwnerReply) =>
     score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted &&
     (best === undefined || replies.size >= askedForNameMin || !sharesOnlyNames(text, best.text));
-  let round = isAll ? candidates : chooseFirstRound(owners, init.skipsRecords !== true);
+  let round = isAll ? candidates : chooseFirstRound(searchable, init.skipsRecords !== true);
   while (round.length > 0) {
     const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));
     for (const [at, reply] of latest.entries()) replies.set(round[at]!.agent, reply);
@@ -167,7 +179,17 @@ export async function searchDocuments(
     init.followLinks === false
       ? compareChoices(listPassages(replies))
       : await followLinks(replies, dids, ask);
-  const gaps = await listGaps(agent, replies);
+  const gaps = await listGaps(agent, replies, owners);
+  const isCut = searchable.length > candidates.length && replies.size + refused.length >= candidates.length;
+  const notices = [
+    ...(listed.gap === undefined ? [] : [describeListGap(listed.gap)]),
+    ...(isCut
+      ? [
+          `The documents of only ${askedMax} of ${searchable.length} folders were searched. \`ampmesh search --all\` asks every one.`,
+        ]
+      : []),
+    ...(gaps.notices ?? []),
+  ];
   const searched = [...replies.values()].flatMap((reply) =>
     typeof reply === 'string' || reply.isWithheld ? [] : reply,
   );
@@ -188,6 +210,7 @@ export async function searchDocuments(
     ...(privateOwners.length > 0 && { privateOwners }),
     ...(isUnmatched && { unmatchedFilter: filter }),
     ...gaps,
+    ...(notices.length > 0 && { notices }),
     unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
     asked: replies.size,
     owners: owners.length - refused.length,
@@ -201,40 +224,56 @@ export async function searchDocuments(
 export async function listOwners(
   agent: Agent,
   text: string,
-  init: Pick<SearchInit, 'owners' | 'own' | 'delegation' | 'directory'>,
+  init: Pick<SearchInit, 'on' | 'owners' | 'own' | 'delegation' | 'directory'>,
 ) {
   const { directory = {} } = init;
-  const [others, away] =
-    directory.listed ?? (await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]));
+  const { sources, gap } = await readDirectory(agent, { ...init, directory });
+  const others = directory.ranked ?? (await findOwners(agent, text, { ...init, directory }));
   // Among more owners, each text needs its own ranking.
-  if (others.length <= askedMax) directory.listed = [others, away];
-  const offline = away.filter((owner) => init.delegation?.folders?.includes(owner.agent) ?? true);
+  if (others.length <= askedMax) directory.ranked = others;
+  const offline = listOffline(sources).filter(
+    (owner) => init.delegation?.folders?.includes(owner.agent) ?? true,
+  );
+  const hasOwn = init.own && (init.on === undefined || sources.some((one) => one.agent === agent.did));
   const owners: readonly Owner[] = [
     ...others,
-    ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : []),
+    ...(hasOwn ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : []),
   ];
-  if (init.owners === undefined) return { owners, offline };
-  const online = owners.length === 0 ? [] : await agent.listAgents(owners.map((owner) => owner.agent));
-  const known = [...online.map(({ did, name }) => ({ agent: did, name })), ...offline];
+  if (init.owners === undefined) return { owners, offline, gap };
+
+  const placements = new Map(sources.flatMap((one) => (one.isCode ? [] : [[one.agent, one.placement]])));
+  const known = [...owners, ...offline].map(({ agent: did }) => {
+    const { name = agent.name, source = name } = placements.get(did) ?? {};
+    return { agent: did, name, source };
+  });
   const chosen = init.owners.flatMap((wanted) => {
-    const named = known.filter((owner) => isOwnerNamed(owner, wanted));
+    const named = known.filter(
+      (one) => isOwnerNamed(one, wanted) || isOwnerNamed({ ...one, name: one.source }, wanted),
+    );
     if (named.length > 0) return named.map((owner) => owner.agent);
-    const names = known.slice(0, askedMax).map(({ name }) => oneLine(name, 64));
+    const names = [...new Set(known.map(({ source }) => oneLine(source, 64)))].slice(0, askedMax);
+    const hint = sources.some(({ placement }) => placement.peer) ? ' To choose machines, use --on.' : '';
     throw new AmpError(
       'AMP-1502',
-      `No owner "${oneLine(wanted, 100)}" shares documents with you. Known owners: ${names.join(', ') || 'none'}.`,
+      `No owner "${oneLine(wanted, 100)}" shares documents with you. Known owners: ${names.join(', ') || 'none'}.${hint}`,
     );
   });
   const isChosen = (owner: { readonly agent: Did }) => chosen.includes(owner.agent);
-  return { owners: owners.filter(isChosen), offline: offline.filter(isChosen) };
+  return { owners: owners.filter(isChosen), offline: offline.filter(isChosen), gap };
 }
 
-/** Nodes remember an owner for a day after it left. */
-export async function listOfflineOwners(agent: Agent): Promise<SearchResult['unanswered']> {
-  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
-  return (items as readonly AttachedAgent[])
-    .filter(({ isOnline, capabilities }) => !isOnline && capabilities.includes(documentsCapability.text))
-    .map(({ did, name }) => ({ agent: did, name, reason: 'it is offline' }));
+export const describeListGap = (reason: string) => `Further sources may exist: ${reason}.`;
+
+/** An instance is not missed while another one of its agent runs. */
+function listOffline(sources: readonly ListedSource[]): SearchResult['unanswered'] {
+  const running = new Set(sources.flatMap(({ identity, isOnline }) => (isOnline ? (identity ?? []) : [])));
+  return sources
+    .filter(({ isCode, isOnline, identity = '' }) => !isCode && !isOnline && !running.has(identity))
+    .map(({ agent, placement }) => ({
+      agent,
+      ...nameSource(placement),
+      reason: placement.machine.absence ?? 'it is offline',
+    }));
 }
 
 /** A summary says nothing about an owner's records. */
@@ -265,7 +304,12 @@ function shouldWiden(
 }
 
 /** What the replies leave out. */
-export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerReply | string>) {
+export async function listGaps(
+  agent: Agent,
+  replies: ReadonlyMap<Did, OwnerReply | string>,
+  owners: readonly Owner[] = [],
+) {
+  const placements = new Map(owners.map((owner) => [owner.agent, owner.placement]));
   const answered = [...replies].flatMap(([owner, reply]) =>
     typeof reply === 'string' ? [] : [{ owner, ...reply }],
   );
@@ -287,7 +331,7 @@ export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerRepl
     ...(notices.length > 0 && { notices }),
     unanswered: failed.map(({ owner, reason }) => ({
       agent: owner,
-      name: known.find(({ did }) => did === owner)?.name ?? owner,
+      ...nameSource(placements.get(owner) ?? known.find(({ did }) => did === owner) ?? { name: owner }),
       reason,
     })),
     answersOnly: answered

@@ -1,10 +1,12 @@
 /** A job's evidence and coverage in words, for an answer that no LLM has written and below one that it has. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import { isIdentifier } from '../../../protocol/sources/index.ts';
 import { quotePassage } from '../../documents/client/index.ts';
+import { describeMachines } from '../../sources/client/index.ts';
 import { cutToMatch } from './cut-to-match.ts';
 
 export const evidenceHeading =
@@ -65,6 +67,10 @@ export function describeShortfall(checked: Checked | undefined): readonly string
   return [`No source covers the whole question.${words.length === 0 ? '' : ` ${lack}`}`];
 }
 
+/** A single machine needs no count. */
+const countMachines = ({ machines }: Checked) =>
+  machines && machines.total > 1 ? [describeMachines({ machines })] : [];
+
 /** Plain sentences. */
 export function describeChecked(checked: Checked | undefined): readonly string[] {
   if (checked === undefined) return [];
@@ -76,6 +82,7 @@ export function describeChecked(checked: Checked | undefined): readonly string[]
     ...unanswered,
     ...notices,
     ...(dropped.length > 0 ? [`Not followed further: ${dropped.join('; ')}.`] : []),
+    ...countMachines(checked),
   ];
 }
 
@@ -99,6 +106,7 @@ export function summariseChecked(checked: Checked | undefined): readonly string[
     ...shown,
     ...(names === '' ? [] : [`Checked${window === undefined ? '' : ` ${window}`}: ${names}${further}.`]),
     ...(rest.length === 0 ? [] : [`"ampmesh why" and the job’s page show ${rest.join(', and ')}.`]),
+    ...countMachines(checked),
   ];
 }
 

@@ -27,7 +27,8 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
-  const isPlain = route.isPlain === true || isGuest || (init.folders ?? init.audience) !== undefined;
+  const isPlain =
+    route.isPlain === true || isGuest || (init.folders ?? init.on ?? init.audience) !== undefined;
   if (isPlain && init.isShared === true)
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   const cache = isPlain ? undefined : await readCache(agent, init);
@@ -62,7 +63,8 @@ export const attachedRunner: Runner = {
 
 async function chooseRunner(agent: Agent, init: RoutedInit, wanted: Runner): Promise<Runner> {
   if (!wanted.isDetached || (await mayDetach(agent, init))) return wanted;
-  const text = 'This job may use private folders, so it runs on this node and ends if the node stops.';
+  const why = init.on === undefined ? 'may use private folders' : 'selects machines';
+  const text = `This job ${why}, so it runs on this node and ends if the node stops.`;
   init.onProgress?.({ type: 'attached', reason: 'private', text, at: Date.now() });
   return attachedRunner;
 }

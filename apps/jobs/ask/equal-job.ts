@@ -87,6 +87,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
     init.each ??
     init.id ??
     init.folders ??
+    init.on ??
     init.since ??
     init.until;
   if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)

@@ -5,13 +5,14 @@ import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { audienceLabel, isAudienceLabel, mergeOwners } from '../../../protocol/privacy/index.ts';
-import { askToAdmit, listOwners } from '../../documents/client/index.ts';
+import { askToAdmit, listOwners, narrowDirectory, readDirectory } from '../../documents/client/index.ts';
 import type { AskInit } from '../job/index.ts';
 import { applyAudience, inheritAudience } from './audience.ts';
 
 /** A guest asks only the agents that its token names. Earlier answers that may no longer be used are left out. */
 export async function applyPermissions<Init extends AskInit>(agent: Agent, given: Init) {
-  const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, inheritAudience(given)));
+  const current = await withoutOutdatedTurns(agent, inheritAudience(given));
+  const init = await withFolderDids(agent, await withUnselected(agent, current));
   const limits = (await readRequesterIdentity(agent))?.identity.limits;
   if (limits === undefined) return { init: await applyAudience(agent, init), isGuest: false };
   if (init.audience !== undefined) throw new AmpError('AMP-1212', 'A guest cannot choose an audience.');
@@ -23,10 +24,21 @@ export async function applyPermissions<Init extends AskInit>(agent: Agent, given
   };
 }
 
+/** @throws AmpError AMP-1502 if `on` matches no machine */
+async function withUnselected<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
+  if (init.on === undefined) return init;
+  const all = await readDirectory(agent);
+  const selected = new Set(narrowDirectory(all, init.on).sources);
+  return {
+    ...init,
+    unselected: new Set(all.sources.filter((one) => !selected.has(one)).map((one) => one.agent)),
+  };
+}
+
 /** @throws AmpError AMP-1502 for an unknown folder */
 async function withFolderDids<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
   if (init.folders === undefined) return init;
-  const { owners, offline } = await listOwners(agent, 'documents', { owners: init.folders });
+  const { owners, offline } = await listOwners(agent, 'documents', { on: init.on, owners: init.folders });
   const folders = [...owners, ...offline].map((owner) => owner.agent);
   if (folders.length === 0 || folders.length > 64)
     throw new AmpError('AMP-1502', 'The option "folders" must name 1 to 64 shared folders.');

@@ -87,7 +87,7 @@ async function findPassages(
   const only = isGuest ? undefined : (init.audienceFolders ?? init.only);
   // The fallback's question was open to all folders, and its answer must still report that search's gaps.
   const among = init.chosen === 'by-guess' ? undefined : only;
-  const scope = { owners: init.folders, among, signal: init.signal, directory: {} };
+  const scope = { on: init.on, owners: init.folders, among, signal: init.signal, directory: {} };
   const limits = { ...candidatePassages, ...scope, skipsRecords: true };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);

@@ -8,6 +8,8 @@ import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/environment.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
+import { documentsCapability } from '../../../protocol/own-marks.ts';
+import { sourceSkill } from '../../../protocol/sources/index.ts';
 import { strongMatch } from '../../sources/follow/match-clue.ts';
 import type { Offer } from './member/member-types.ts';
 import { type AskInit, countNeededBids, searchText } from './requester/ask-types.ts';
@@ -23,6 +25,9 @@ const suffixOf = (did: Did): string => did.slice(-10);
 /** With more agents, their replies would cost more than the shorter wait saves. */
 const expectedMax = 32;
 
+/** The node of an unselected machine does not wake an agent that has only these capabilities. */
+const isSourceText = (text: string) => text === documentsCapability.text || text === sourceSkill.description;
+
 export interface Audience {
   /** Fields for the request's `ext`. Without them, all agents may bid. */
   readonly shortlist?: Record<string, string[]>;
@@ -37,10 +42,12 @@ export async function findAudience(agent: Agent, init: AskInit): Promise<Audienc
     const listed = await agent.askNode({ type: 'query', what: 'agents', limit: largeMeshMin });
     const { items, explain } = listed as Awaited<ReturnType<Agent['query']>>;
     if (items.length < largeMeshMin) {
-      const able = (items as readonly AttachedAgent[]).filter(
-        ({ did, name, isOnline, capabilities }) =>
-          isSameEnvironment(agent, { name }) && did !== agent.did && isOnline && capabilities.length > 0,
-      );
+      const able = (items as readonly AttachedAgent[])
+        .filter(
+          ({ did, name, isOnline, capabilities }) =>
+            isSameEnvironment(agent, { name }) && did !== agent.did && isOnline && capabilities.length > 0,
+        )
+        .filter(({ did, capabilities }) => !init.unselected?.has(did) || !capabilities.every(isSourceText));
       return explain?.knowsAll === true && able.length <= expectedMax
         ? { expected: able.map(({ did }) => did), bidders: able.flatMap(({ did, bid }) => (bid ? did : [])) }
         : {};

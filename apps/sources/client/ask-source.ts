@@ -1,4 +1,5 @@
 /** One request to one source, of whatever kind. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -8,21 +9,23 @@ import {
   hasWhole,
   isSourceRequest,
   type OperationRequest,
-  type SourceRecord,
   type SourceReply,
   type SourceRequest,
   sourceReplySchema,
 } from '../../../protocol/sources/index.ts';
 import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
 import { listPassages } from '../../documents/client/follow-links.ts';
+import type { Placement } from '../../documents/client/index.ts';
 import { findForeignWords, learnWords } from '../../documents/client/known-words.ts';
 import {
   type AskOwnerInit,
   answerRequest,
   askOwner,
   type OwnerReply,
+  unwatchedAwayMs,
 } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
+import type { FoldedRecord } from './fold-peers.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
 export interface SourceAnswer {
@@ -31,7 +34,10 @@ export interface SourceAnswer {
   readonly owner?: string | undefined;
   /** Set if the answer makes a job private. */
   readonly privateOwner?: PrivateOwner | undefined;
-  readonly records: readonly SourceRecord[];
+  readonly placement?: Placement | undefined;
+  readonly records: readonly FoldedRecord[];
+  /** After folding: the findings of its peers that were left out. */
+  readonly omission?: string | undefined;
   /** For a lookup: passages of documents, each with its identifier as `link`, and their number for each identifier. */
   readonly passages: readonly Passage[];
   readonly passageCounts: ReadonlyMap<string, number>;
@@ -58,10 +64,16 @@ export function askSource(
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
   const { signal, delegation, own } = access;
+  const { placement } = owner;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
   const asked = { text, limit: passagesWanted, records: request };
-  const init = { timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'], signal, delegation };
+  const init = {
+    timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'],
+    signal,
+    delegation,
+    placement,
+  };
   const reply: OwnerReply | string =
     owner.agent === agent.did
       ? await answerRequest(own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
@@ -69,8 +81,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 
   if (typeof reply === 'string') {
     if (await excludesRequester(agent, owner, delegation)) return undefined;
-    const [known] = await agent.listAgents([owner.agent]);
-    return { name: known?.name ?? owner.agent, reason: reply };
+    return { name: placement?.name ?? agent.name, placement, reason: reply };
   }
   if (reply.isRefused || reply.isWithheld) return undefined;
 
@@ -86,6 +97,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
   const isPrivate = reply.isRestricted ?? owner.isRestricted;
   return {
     name: reply.name,
+    placement,
     owner: owner.agent,
     privateOwner: isPrivate ? { agent: owner.agent, epoch: reply.epoch ?? 0 } : undefined,
     records: reply.records?.records ?? [],
@@ -97,17 +109,17 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 }
 
 async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, access: SourceAccess) {
-  const { name } = source;
+  const { name, placement } = source;
   const reply = await callCodeSource(agent, source, request, { ...access, timeoutMs: timeoutMs.records });
-  if (typeof reply === 'string') return { name, reason: reply };
+  if (typeof reply === 'string') return { name, placement, reason: reply };
   const { records, notices = [], coverage } = reply;
-  return { name, records, notices, coverage, passages: [], passageCounts: new Map() };
+  return { name, placement, records, notices, coverage, passages: [], passageCounts: new Map() };
 }
 
 /** Returns the reply of one replica, or the reason why there is none. */
 export async function callCodeSource(
   agent: Agent,
-  { skill, replicas }: CodeSource,
+  { skill, replicas, placement }: CodeSource,
   request: SourceRequest | OperationRequest,
   { signal, delegation, ...init }: AskOwnerInit,
 ): Promise<SourceReply | string> {
@@ -116,8 +128,9 @@ export async function callCodeSource(
 
   try {
     const value = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
+    const awayMsMax = placement.machine.isUnwatched ? unwatchedAwayMs : undefined;
     const output = await agent.calls.call(
-      { skill, value, signal, timeoutMs: init.timeoutMs, isIdempotent: true },
+      { skill, value, signal, timeoutMs: init.timeoutMs, awayMsMax, isIdempotent: true },
       { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
     );
     const { data } = sourceReplySchema.safeParse(output);

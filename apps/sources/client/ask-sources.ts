@@ -1,4 +1,5 @@
 /** Sends one operation to all selected sources, and accounts for each of them. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { mergeOwners, type PrivateOwner } from '../../../protocol/privacy/index.ts';
@@ -18,6 +19,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { askOwner, excludesRequester } from '../../documents/client/index.ts';
 import { callCodeSource } from './ask-source.ts';
+import { fanOut } from './fan-out.ts';
 import type { SourceAccess } from './list-sources.ts';
 import type { SelectedSource, Selection } from './select-sources.ts';
 
@@ -55,13 +57,17 @@ export async function askSources<Name extends OperationName>(
   let doneCount = 0;
   access.onProgress?.(0, sources.length);
 
-  const outcomes = sources.map(async (from) => {
-    const outcome = await askOne(agent, from, requestFor(from), access);
-    doneCount += 1;
-    access.onProgress?.(doneCount, sources.length);
-    return outcome === undefined ? [] : { from, ...outcome };
-  });
-  return (await Promise.all(outcomes)).flat() as Outcome<OperationReply<Name>>[];
+  const outcomes = await fanOut(
+    sources,
+    ({ machine }) => machine,
+    async (from) => {
+      const outcome = await askOne(agent, from, requestFor(from), access);
+      doneCount += 1;
+      access.onProgress?.(doneCount, sources.length);
+      return outcome === undefined ? [] : { from, ...outcome };
+    },
+  );
+  return outcomes.flat() as Outcome<OperationReply<Name>>[];
 }
 
 async function askOne(
@@ -70,7 +76,7 @@ async function askOne(
   request: OperationRequest & { timeoutMs: number },
   { signal, delegation }: AskAccess,
 ): Promise<Omit<Outcome, 'from'> | undefined> {
-  const init = { timeoutMs: request.timeoutMs + graceMs, signal, delegation };
+  const init = { timeoutMs: request.timeoutMs + graceMs, signal, delegation, placement: address.placement };
   const isAnnounced = address.guarantees?.includes(operationTag(request.kind)) === true;
 
   if ('skill' in address) {

@@ -1,4 +1,5 @@
 /** Turns records into sources that an answer can cite. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
@@ -11,6 +12,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { tableName } from '../../documents/client/file-schemas.ts';
 import type { SourceAnswer } from './ask-source.ts';
+import type { FoldedRecord } from './fold-peers.ts';
 
 /** The records that one file has for one identifier or one set of words. */
 export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][] {
@@ -22,7 +24,7 @@ export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][]
 /** One source for several records of one file. Its place says so if they are only a part of those that match. */
 export function citeRecords(
   { name, owner }: Pick<SourceAnswer, 'name' | 'owner'>,
-  records: readonly SourceRecord[],
+  records: readonly FoldedRecord[],
   count = records[0]!.count ?? records.length,
 ): Evidence {
   const { file, line, at, firstAt, lastAt } = records[0]!;
@@ -39,16 +41,26 @@ export function citeRecords(
     ? `all ${count} are ${describeWindow({ since: firstAt, until: lastAt })}; these are ${describeWindow(joinWindows(records.map((one) => ({ since: one.at, until: one.at }))))}`
     : undefined;
 
+  const { spread } = records[0]!;
+  const commonSpread = records.every((record) => record.spread === spread) ? spread : undefined;
+
   return {
     by: name,
-    place: `${place.filter(Boolean).join(', ') || 'its records'}${count > 1 ? ` (${amount})` : ''}`,
-    text: records.map(({ text, change }) => (change === undefined ? text : `${change}:\n${text}`)).join('\n'),
+    place: `${place.filter(Boolean).join(', ') || 'its records'}${count > 1 ? ` (${amount})` : ''}${commonSpread ? `. ${showSpread(commonSpread)}` : ''}`,
+    text: records.map((record) => showRecord(record, commonSpread === undefined)).join('\n'),
     isRecord: true,
     ...(owner !== undefined && { owner }),
     ...(file !== undefined && { file }),
     ...(line !== undefined && { line }),
     ...(at !== undefined && { at, context: times ?? showTime(at) }),
   };
+}
+
+export const showSpread = (spread: string) => oneLine(`Reported by ${spread}`, 400);
+
+function showRecord({ text, change, spread }: FoldedRecord, showsSpread: boolean): string {
+  const line = showsSpread && spread !== undefined ? `${text} [${showSpread(spread)}]` : text;
+  return change === undefined ? line : `${change}:\n${line}`;
 }
 
 /** Of a table's passage, only the header and the rows that have the identifier. The other rows are look-alikes. */

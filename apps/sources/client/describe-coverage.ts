@@ -1,6 +1,8 @@
 /** A result's coverage in sentences, for people and LLMs. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
+import { foldNames, withoutMachine } from '../../../protocol/machines/index.ts';
 import { lacksData, type MeshCoverage, type SourceName } from '../../../protocol/sources/index.ts';
 
 const gapLinesMax = 8;
@@ -15,9 +17,11 @@ export function listNames(names: readonly string[], countMax = 8): string {
 /** For example `ops/log on web1, web2; ops/shop on db1`. */
 export function describeSources(sources: readonly Partial<SourceName>[]): string {
   const named = sources.filter(({ source }) => source !== undefined);
-  const lines = [...Map.groupBy(named, ({ source }) => source!)].map(
-    ([source, own]) => `${oneLine(source, 100)} on ${listNames(own.map(({ machine }) => machine!))}`,
-  );
+  const alike = Map.groupBy(named, ({ source, machine }) => withoutMachine(source!, machine!));
+  const lines = [...alike].map(([shared, own]) => {
+    const name = own.every(({ source }) => source === own[0]!.source) ? own[0]!.source! : shared;
+    return `${oneLine(name, 100)} on ${foldNames(own.map(({ machine }) => machine!))}`;
+  });
   const rest = lines.splice(gapLinesMax);
   return [...lines, ...(rest.length === 0 ? [] : [countOf(rest.length, 'more source')])].join('; ');
 }
@@ -31,7 +35,7 @@ export function describeGapLines(gaps: MeshCoverage['gaps']): string[] {
   return rest.length === 0 ? lines : [...lines, `Not shown: ${countOf(rest.length, 'more notice')}.`];
 }
 
-export const describeMachines = ({ machines: { answered, total } }: MeshCoverage) =>
+export const describeMachines = ({ machines: { answered, total } }: Pick<MeshCoverage, 'machines'>) =>
   `${answered} of ${countOf(total, 'machine')} answered.`;
 
 /** The line that stands beside the numbers of an incomplete result. */

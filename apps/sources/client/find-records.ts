@@ -1,4 +1,5 @@
 /** Lookups, matches and comparisons at all sources, and the opening of a cited record. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity, reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -14,6 +15,7 @@ import {
 import { openAnnouncementSource } from './announcement-source.ts';
 import { askSource, type SourceAnswer } from './ask-source.ts';
 import { type AskAccess, askSources, failed, type Outcome, sumCoverage } from './ask-sources.ts';
+import { fanOut } from './fan-out.ts';
 import { openGraphSource } from './graph-source.ts';
 import { rankChanges } from './rank-changes.ts';
 import { type SelectedSource, selectSources } from './select-sources.ts';
@@ -36,7 +38,11 @@ export async function askForRecords(
   const asked = selection.sources
     .filter(({ address }) => address.hasRecords || request.kind === 'lookup')
     .filter(isWanted);
-  const replies = await Promise.all(asked.map(({ address }) => askSource(agent, address, request, access)));
+  const replies = await fanOut(
+    asked,
+    ({ machine }) => machine,
+    ({ address }) => askSource(agent, address, request, access),
+  );
 
   const answers: (SourceAnswer & { readonly machine: string })[] = [];
   const outcomes: Outcome[] = [];
@@ -53,7 +59,7 @@ export async function askForRecords(
 
   const gaps: Gap[] = [];
   const isNarrowed =
-    (on ?? owner ?? access.owners ?? access.among ?? access.delegation?.folders) !== undefined;
+    (on ?? owner ?? access.on ?? access.owners ?? access.among ?? access.delegation?.folders) !== undefined;
   if (request.kind === 'lookup' && !isNarrowed)
     try {
       for (const answer of await askOwnNode(agent, request)) answers.push({ ...answer, machine: wholeMesh });
@@ -98,7 +104,7 @@ export async function findRecords(
     }));
     return [...answer.records, ...passages].map((one) => ({
       machine: answer.machine,
-      source: answer.name,
+      source: answer.placement?.source ?? answer.name,
       ...one,
     }));
   });

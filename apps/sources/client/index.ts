@@ -11,7 +11,16 @@ export { askSource, type SourceAnswer } from './ask-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 export { describeGapLines, describeLack, describeMachines } from './describe-coverage.ts';
-export { listSources, type Source, type SourceAccess } from './list-sources.ts';
+export { fanOut } from './fan-out.ts';
+export { foldPeers } from './fold-peers.ts';
+export {
+  idOf,
+  listSources,
+  nodeOf,
+  type Source,
+  type SourceAccess,
+  type Unanswered,
+} from './list-sources.ts';
 export { connectSources } from './operations.ts';
 export { rankChanges } from './rank-changes.ts';
 export { searchSources } from './search-sources.ts';

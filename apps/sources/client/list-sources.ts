@@ -1,16 +1,19 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
 
-import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { isSameEnvironment } from '../../../protocol/environment.ts';
 import { readAudienceTags, restrictedTag } from '../../../protocol/privacy/index.ts';
 import { operationTags, sourceSkill } from '../../../protocol/sources/index.ts';
 import type { Owner } from '../../documents/client/find-owners.ts';
+import { type ListedSource, type Placement, readDirectory } from '../../documents/client/index.ts';
 import { listOwners, type SearchInit } from '../../documents/client/search-documents.ts';
 
 export interface CodeSource {
   readonly name: string;
   readonly skill: string;
+  /** It stays the same when the source restarts. */
+  readonly id: string;
+  readonly placement: Placement;
   readonly replicas: readonly { readonly did: Did; readonly name: string }[];
   readonly hasRecords: true;
   /** They name the operations that it answers. */
@@ -23,35 +26,37 @@ export interface Unanswered {
   readonly agent?: Did;
   readonly name: string;
   readonly reason: string;
+  readonly placement?: Placement | undefined;
 }
 
 export type SourceAccess = Pick<
   SearchInit,
-  'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'
+  'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'
 >;
 
-const listedMax = 1_000;
-const beyondList = { name: 'Any further source', reason: `a node lists only ${listedMax} of each kind` };
-/** Whether an agent is online changes without a notice from the node. */
-const listAgeMsMax = 500;
+export const idOf = (source: Source) => ('skill' in source ? source.id : source.agent);
+export const nodeOf = ({ placement }: Source) => placement?.machine.node;
 
-/** @throws AmpError AMP-1502 if `access.owners` names an unknown owner */
-export async function listSources(agent: Agent, access: SourceAccess, isGuest = false) {
-  const isAmong = (did: Did) => access.among?.includes(did) ?? true;
+/** @throws AmpError AMP-1502 if `access` names an unknown owner or machine */
+export async function listSources(agent: Agent, given: SourceAccess, isGuest = false) {
+  const access = { ...given, directory: given.directory ?? {} };
+  const among = access.among && new Set(access.among);
+  const isAmong = (one: { readonly agent: Did }) => among?.has(one.agent) ?? true;
+  const { sources: listed, gap } = await readDirectory(agent, access);
+  const { owners, offline } = await listOwners(agent, 'documents', access);
+
   // A guest, and a request for certain folders, use nothing else.
   const isOnlyFolders = isGuest || (access.owners ?? access.delegation?.folders) !== undefined;
-  const [{ owners, offline }, code] = await Promise.all([
-    listOwners(agent, 'documents', access),
-    isOnlyFolders ? undefined : listCodeSources(agent, isAmong),
-  ]);
+  const code = groupReplicas(isOnlyFolders ? [] : listed.filter((one) => one.isCode && isAmong(one)));
 
-  const sources: Source[] = [...owners.filter((owner) => isAmong(owner.agent)), ...(code?.sources ?? [])];
-  const unanswered: Unanswered[] = [
-    ...offline.filter((owner) => isAmong(owner.agent)),
-    ...(code?.unanswered ?? []),
-    ...(owners.length >= listedMax ? [beyondList] : []),
-  ];
-  return { sources, unanswered };
+  const placements = new Map(listed.flatMap((one) => (one.isCode ? [] : [[one.agent, one.placement]])));
+  const place = <One extends { readonly agent: Did }>(one: One) => ({
+    ...one,
+    placement: placements.get(one.agent),
+  });
+  const sources: Source[] = [...owners.filter(isAmong).map(place), ...code.sources];
+  const unanswered: Unanswered[] = [...offline.filter(isAmong).map(place), ...code.unanswered];
+  return { sources, unanswered, gap };
 }
 
 /** From the skill's own `audience`, or from `ampmesh add --with`. */
@@ -59,45 +64,31 @@ function hasAudience(tags: readonly string[] = []): boolean {
   return tags.includes(restrictedTag) || readAudienceTags(tags).audience !== undefined;
 }
 
-async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
-  const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
-  const known = (items as readonly AttachedAgent[]).filter(
-    ({ did, name, capabilities }) =>
-      isSameEnvironment(agent, { name }) && capabilities.includes(sourceSkill.description) && isAmong(did),
-  );
-  if (known.length === 0 && explain?.knowsAll === true && items.length < listedMax) return undefined;
-
-  const init = { limit: listedMax, similarityMin: 0, needs: { tags: [sourceSkill.tag] }, eachInstance: true };
-  const hits = (await agent.discover(sourceSkill.description, init))
-    .flatMap((part) => part.hits)
-    .filter((hit) => isAmong(hit.agent));
+/** Sources in code with one name are replicas, unless each machine has its own data. */
+function groupReplicas(listed: readonly ListedSource[]) {
   const sources: CodeSource[] = [];
-  const unanswered: Unanswered[] = hits.length >= listedMax ? [beyondList] : [];
+  const unanswered: Unanswered[] = [];
+  const keyOf = ({ capability, tags, placement }: ListedSource) =>
+    tags.includes(sourceSkill.perMachineTag) ? `${capability} ${placement.machine.node}` : capability;
 
-  for (const [skill, own] of Map.groupBy(hits, ({ capability }) => capability)) {
-    const name = skill.slice(sourceSkill.prefix.length);
-    const guarantees = operationTags.filter((tag) =>
-      own.some(({ record }) => record.guarantees?.includes(tag)),
-    );
-    // Only the owner of a folder or a command can make a job private.
-    if (own.some(({ record }) => hasAudience(record.tags)))
+  for (const [id, all] of Map.groupBy(listed, keyOf)) {
+    const online = all.filter(({ isOnline }) => isOnline);
+    const { agent, capability: skill, placement } = online[0] ?? all[0]!;
+    const { name } = placement;
+    if (online.length === 0) {
+      unanswered.push({ agent, name, placement, reason: placement.machine.absence ?? 'it is offline' });
+    } else if (online.some(({ tags }) => hasAudience(tags))) {
       unanswered.push({
-        agent: own[0]!.agent,
+        agent,
         name,
+        placement,
         reason: 'it has an audience, which a source in code cannot have',
       });
-    else
-      sources.push({
-        name,
-        skill,
-        replicas: own.map((hit) => ({ did: hit.agent, name })),
-        hasRecords: true,
-        guarantees,
-      });
+    } else {
+      const guarantees = operationTags.filter((tag) => online.some((one) => one.guarantees.includes(tag)));
+      const replicas = online.map((one) => ({ did: one.agent, name: placement.source }));
+      sources.push({ id, name, skill, placement, replicas, hasRecords: true, guarantees });
+    }
   }
-
-  for (const [name, instances] of Map.groupBy(known, (one) => one.name))
-    if (instances.every(({ isOnline }) => !isOnline))
-      unanswered.push({ agent: instances[0]!.did, name, reason: 'it is offline' });
   return { sources, unanswered };
 }

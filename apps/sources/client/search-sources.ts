@@ -1,7 +1,14 @@
 /** `search` over every source that `ask` reaches, and with the same times. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { findIdentifiers, identifiersMax, readWindow, showTime } from '../../../protocol/sources/index.ts';
+import {
+  findIdentifiers,
+  identifiersMax,
+  readWindow,
+  type SourceRecord,
+  showTime,
+} from '../../../protocol/sources/index.ts';
 import {
   matchesFilter,
   type Passage,
@@ -10,11 +17,15 @@ import {
   searchDocuments,
   toExcerpt,
 } from '../../documents/client/index.ts';
-import { describeGapLines } from './describe-coverage.ts';
+import { showSpread } from './cite-records.ts';
+import { describeGapLines, describeMachines } from './describe-coverage.ts';
 import { askForRecords } from './find-records.ts';
+import { foldPeers } from './fold-peers.ts';
 import { type SelectedSource, selectSources } from './select-sources.ts';
 
 const usualLimit = 10;
+/** A search of documents would not reach the records of more owners. */
+const ownersAtOnceMax = 32;
 /** These select documents and records by their day in UTC. */
 const dateForm = /^\d{4}(?:-\d\d){0,2}$/;
 
@@ -22,23 +33,27 @@ const dateForm = /^\d{4}(?:-\d\d){0,2}$/;
 export async function searchSources(
   agent: Agent,
   text: string,
-  { on, owners, since, until, ...init }: SearchInit & { readonly on?: string | undefined },
+  { owners, since, until, ...init }: SearchInit,
 ): Promise<SearchResult> {
   const hasClock = [since, until].some((bound) => bound !== undefined && !dateForm.test(bound));
   const dates = hasClock ? toDates(readWindow({ since, until }, Date.now())) : { since, until };
-  const selectors = { on, owner: owners?.join() };
-  const chosen = (on ?? owners) === undefined ? undefined : await selectSources(agent, selectors, init);
-  const among = chosen && [...chosen.sources, ...chosen.missing].map(({ id }) => id);
+  const selectors = { owner: owners?.join() };
   const access = { ...init, directory: {} };
+  const chosen = await selectSources(agent, selectors, access);
+  const among = owners && [...chosen.sources, ...chosen.missing].map(({ id }) => id);
+  const withRecords = chosen.sources.filter(({ address }) => address.hasRecords);
+  const isFleet =
+    withRecords.length > ownersAtOnceMax || withRecords.some(({ address }) => address.placement?.peer);
+  const skipsRecords = hasClock || isFleet;
   const result = await searchDocuments(agent, text, {
     ...access,
     ...dates,
     ...(among && { among }),
-    skipsRecords: hasClock,
+    skipsRecords,
   });
 
   // Otherwise the folders have searched their records too.
-  const isWanted = ({ address }: SelectedSource) => hasClock || 'skill' in address;
+  const isWanted = ({ address }: SelectedSource) => skipsRecords || 'skill' in address;
   const scope = { ...selectors, ...(hasClock && { since, until }) };
   const identifiers = findIdentifiers(text).slice(0, identifiersMax);
   const exact =
@@ -49,18 +64,29 @@ export async function searchSources(
     ? exact
     : await askForRecords(agent, { ...scope, kind: 'match', text }, access, isWanted);
 
-  const records = answers
-    .flatMap(({ name, owner = agent.did, privateOwner, records: own }): Passage[] =>
-      own.map((one) => ({
-        ...toExcerpt(one),
-        agent: owner as Did,
-        name,
-        ...(privateOwner && { isRestricted: true }),
-      })),
-    )
-    .filter((one) => matchesFilter(one, { path: init.path, ...(!hasClock && dates) }));
-  const gaps = coverage.gaps.filter(({ source }) => !result.unanswered.some(({ name }) => name === source));
-  const notices = [...(result.notices ?? []), ...describeGapLines(gaps)];
+  const isInFilter = (one: SourceRecord) =>
+    matchesFilter(toExcerpt(one), { path: init.path, ...(!hasClock && dates) });
+  const folded = foldPeers(
+    answers.map((answer) => ({ ...answer, records: answer.records.filter(isInFilter) })),
+  );
+  const records = folded.flatMap(({ name, owner = agent.did, privateOwner, records: own }): Passage[] =>
+    own.map((one) => ({
+      ...toExcerpt(one),
+      ...(one.spread && { heading: [one.place ?? [], showSpread(one.spread)].flat().join('. ') }),
+      agent: owner as Did,
+      name,
+      ...(privateOwner && { isRestricted: true }),
+    })),
+  );
+  const missed = new Set(result.unanswered.map(({ name }) => name));
+  const gaps = coverage.gaps.filter(
+    ({ source = '', machine }) => !missed.has(source) && !missed.has(`${source} on ${machine}`),
+  );
+  const notices = [
+    ...new Set([...(result.notices ?? []), ...describeGapLines(gaps)]),
+    ...folded.flatMap(({ omission }) => omission ?? []),
+    ...(isFleet ? [describeMachines(coverage)] : []),
+  ];
   const furtherCount = answers.filter(({ owner }) => owner === undefined).length;
   const { unmatchedFilter, ...rest } = result;
   const passages = [...result.passages, ...records];
@@ -72,7 +98,7 @@ export async function searchSources(
       records.length === 0
         ? passages
         : passages.sort((a, b) => b.score - a.score).slice(0, init.limit ?? usualLimit),
-    asked: result.asked + furtherCount,
+    asked: Math.max(result.asked + furtherCount, answers.filter(({ placement }) => placement).length),
     owners: result.owners + furtherCount,
     ...(notices.length > 0 && { notices }),
   };

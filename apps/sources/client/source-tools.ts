@@ -1,9 +1,11 @@
 /** The operations of sources as tools, with which a lead or an assistant asks again. */
+
 import * as z from 'zod';
 import { countOf } from '../../../protocol/count-of.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { foldSources } from '../../../protocol/machines/index.ts';
 import {
   describeWindow,
   hasBound,
@@ -22,6 +24,7 @@ import type { SourceAnswer } from './ask-source.ts';
 import { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 import { describeSources } from './describe-coverage.ts';
 import { askForRecords, openRecord, type RecordsRequest } from './find-records.ts';
+import { foldPeers } from './fold-peers.ts';
 import { noteCoverage, queryTool, readCharsMax } from './query-tool.ts';
 import { rankChanges } from './rank-changes.ts';
 
@@ -112,8 +115,15 @@ async function askAll(wanted: RecordsRequest, context: DocumentToolContext) {
   const { notes, limits } = noteCoverage(coverage);
 
   const names =
-    oneLine(answers.map(({ name }) => name).join(', '), 1_000) || 'no source, because none has records';
-  return { answers, limits, notes: [`${`Asked ${names} ${describeWindow(request)}`.trim()}.`, ...notes] };
+    oneLine(foldSources(answers.map((answer) => answer.placement ?? answer)).join(', '), 1_000) ||
+    'no source, because none has records';
+  const folded = foldPeers(answers);
+  const asked = `${`Asked ${names} ${describeWindow(request)}`.trim()}.`;
+  return {
+    answers: folded,
+    limits,
+    notes: [...folded.flatMap(({ omission }) => omission ?? []), asked, ...notes],
+  };
 }
 
 function describeFurther({ name, passages, passageCounts }: SourceAnswer): string[] {

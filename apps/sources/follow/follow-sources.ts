@@ -7,8 +7,9 @@ import { describeWindow, hasBound, hasWhole } from '../../../protocol/sources/in
 import { graphName } from '../client/graph-source.ts';
 import { type FirstTexts, findStarts, type Start } from './find-starts.ts';
 import { createSourceSearch, type SourceSearch } from './follow-step.ts';
+import { limitLines } from './job-coverage.ts';
 import type { Clue } from './list-clues.ts';
-import { type JobSources, limitLines } from './open-sources.ts';
+import type { JobSources } from './open-sources.ts';
 
 export interface Followed {
   readonly facts: readonly PooledFact[];
@@ -65,7 +66,7 @@ export async function followSources(
   }));
 
   function describe(shown: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined {
-    const { answered, unanswered, notices, gaps = [], hasRecords } = sources.describe(inJob);
+    const { answered, unanswered, notices, gaps = [], hasRecords, machines } = sources.describe(inJob);
     const isTimed = hasBound(sources.window);
     const hasFollowed = shown.some(({ link, by }) => link !== undefined || by === graphName);
     if (!hasFollowed && !sources.hasRecords && !isTimed && unanswered.length === 0) return undefined;
@@ -81,6 +82,7 @@ export async function followSources(
       notices: [...notices, ...limitLines(omitted), ...untimed],
       gaps: [...untimed, ...gaps],
       hasRecords,
+      ...(machines && { machines }),
       dropped: limitLines(dropped, droppedShownMax),
       ...(sources.hasRecords &&
         shortfall && {

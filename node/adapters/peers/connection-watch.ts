@@ -111,7 +111,10 @@ export function watchConnections(
       ...gossipPartnersOf(libp2p),
       ...nearest.slice(0, connectionsMax / 4).map(String),
     ]);
-    const least = callers.find(({ remotePeer }) => !needed.has(remotePeer.toString())) ?? callers[0];
+    const isSpare = ({ remotePeer }: Connection) => !needed.has(remotePeer.toString());
+    // A question to a large fleet fills the limit with this node's own connections.
+    const answered = [...watched].flatMap(([connection, { isAwaited }]) => (isAwaited ? [] : connection));
+    const least = callers.find(isSpare) ?? answered.find(isSpare) ?? callers[0];
     if (least !== undefined) end(least, 'evicted for a new connection');
   }
 

@@ -70,6 +70,7 @@ export interface CapabilityServiceComponents
   readonly core: PeerCore;
   readonly vectors: VectorSource;
   readonly spaces: SpaceService;
+  readonly listener: { onOwnRecord(record: CapabilityRecord): void };
   /** A model chosen beside the built-in embedder. */
   readonly embedder?: DenseEmbedder | undefined;
   /** Needed for the DHT index. */
@@ -235,6 +236,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
       }
       case 'capability-changed':
         this.#own.changed(effect);
+        if (effect.record.body.node === this.#core.self) this.#parts.listener.onOwnRecord(effect.record.body);
         return;
       case 'node-up':
         this.#parts.presence.roll.noteUp(effect.node);

@@ -14,14 +14,14 @@ import { isBidLabel, isHolderLabel } from '../../../protocol/job/standing-bid.ts
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import { assistantTag, documentsCapability } from '../../../protocol/own-marks.ts';
+import { assistantTag } from '../../../protocol/own-marks.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 import { bidFactsSchema } from '../../../protocol/selection/index.ts';
-import { sourceSkill } from '../../../protocol/sources/index.ts';
 import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
+import { listMachines } from '../roster/index.ts';
 import type { CommonsService } from './commons-service.ts';
 import {
   answerCredential,
@@ -63,6 +63,8 @@ export function answerQuery(
   switch (query.what as QueryKind) {
     case 'agents':
       return accept(pageAgents(components, agent, query, limit));
+    case 'machines':
+      return accept(pageMachines(components, agent, query));
     case 'credential':
       return answerCredential(components, agent, query.filter);
     case 'identify':
@@ -123,6 +125,23 @@ function pageAgents(parts: MessagingComponents, viewer: LocalAgent, { filter }: 
       ...(!complete && { next: items.at(-1)?.agent }),
     },
   };
+}
+
+/** A private source that is online decides itself whom it answers. One that is offline is missed only by its audience. */
+function pageMachines(parts: MessagingComponents, { did, name, link }: LocalAgent, { filter }: Query): Found {
+  const guestLimits = link?.access?.limits;
+  return listMachines(
+    parts,
+    {
+      agent: did,
+      name,
+      spaces: parts.spaces.membershipOf(did),
+      isGuest: guestLimits !== undefined,
+      maySee: ({ agent, tags, isOnline }) =>
+        maySeeAgent(guestLimits, agent) && (isOnline || isInAnnouncedAudience(parts, did, tags)),
+    },
+    typeof filter?.after === 'string' ? filter.after : '',
+  );
 }
 
 /** This node may have forgotten an agent of its own whose attachment record has not expired yet. */
@@ -198,7 +217,6 @@ export function listAgents(
     (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
   const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
-  const isGuest = viewer !== undefined && local.get(viewer)?.link?.access?.limits !== undefined;
   const unconnectedMs = planTravelMs(roundTrips);
   return known.map(({ agent, node, name, at, expiresAt }) => {
     const roundTripMs = roundTrips?.get(node as NodeId);
@@ -212,10 +230,6 @@ export function listAgents(
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     const instance = core.instances.find(agent);
-    const isSource = offered.some(
-      ({ text }) => text === documentsCapability.text || text === sourceSkill.description,
-    );
-    const machine = isSource && !isGuest ? core.nameOfNode(node as NodeId) : undefined;
     return {
       did: agent,
       name,
@@ -225,7 +239,6 @@ export function listAgents(
         skills: offered.flatMap(skillOf),
       }),
       node,
-      ...(machine !== undefined && { machine }),
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
       capabilities: offered.map(({ text }) => text),

@@ -4,6 +4,7 @@ import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/environment.ts';
+import { selectorMark } from '../../../protocol/machines/index.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 import { agentAccess, maySeeRequests } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
@@ -69,6 +70,7 @@ export class CommonsService {
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
       .filter((agent) => isSameEnvironment(agent, envelope))
       .filter((agent) => maySeeRequests(agent.link?.access ?? agentAccess))
+      .filter((agent) => !this.#parts.roster.isUnselected(agent.did, envelope.ext?.[selectorMark]))
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);

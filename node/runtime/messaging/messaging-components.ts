@@ -1,4 +1,5 @@
 /** The lower modules that the messaging services depend on. */
+
 import type { Did } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { DecisionsModule } from '../decisions/index.ts';
@@ -8,6 +9,7 @@ import type { GraphModule } from '../graph/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import type { ReplicationModule } from '../replication/index.ts';
 import type { ReputationModule } from '../reputation/index.ts';
+import type { RosterService } from '../roster/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 
@@ -19,6 +21,7 @@ export interface MessagingComponents {
   readonly spaces: SpaceService;
   readonly handover: HandoverService;
   readonly capabilities: CapabilityService;
+  readonly roster: RosterService;
   readonly experience: ReputationModule;
   readonly deciding: DecisionsModule;
   readonly memory: GraphModule;

@@ -3,7 +3,7 @@ import type { Agent, AttachedAgent } from '../../../../client/connection/index.t
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Checked } from '../../../../protocol/job/brief.ts';
 import { documentsCapability } from '../../../../protocol/own-marks.ts';
-import { limitLines } from '../../../sources/follow/open-sources.ts';
+import { limitLines } from '../../../sources/follow/job-coverage.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { followClues } from './follow-clues.ts';
 

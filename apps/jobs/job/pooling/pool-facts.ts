@@ -108,9 +108,17 @@ function judgeBids({ vote }: AskInit, offers: readonly JobOffer[], { passages }:
 }
 
 /** Earlier requests go to the holders, and after a private answer they may repeat its words. */
-export function isPoolable({ isTrial, each, folders, files = [], signal, conversation }: AskInit): boolean {
+export function isPoolable({
+  isTrial,
+  each,
+  folders,
+  on,
+  files = [],
+  signal,
+  conversation,
+}: AskInit): boolean {
   const isPrivate = conversation?.some(({ privateOwners }) => privateOwners);
-  return !(isTrial || each || folders || files.length > 0 || signal?.aborted || isPrivate);
+  return !(isTrial || each || folders || on || files.length > 0 || signal?.aborted || isPrivate);
 }
 
 /** The bidders with notes. After a broadcast with a shortlist, also the agents with notes that did not bid. */

@@ -54,6 +54,8 @@ export interface AskInit extends AskOptions {
   readonly chosen?: 'by-name' | 'by-guess';
   /** Only these shared folders are searched and read. Each is its owner's name or DID. @default all */
   readonly folders?: readonly string[] | undefined;
+  /** @internal With `on`: the sources of the other machines. */
+  readonly unselected?: ReadonlySet<Did> | undefined;
   /** @internal With `audience`: the folders within it. */
   readonly audienceFolders?: readonly Did[] | undefined;
   /** Offers below this are not taken. @default 0.2 */

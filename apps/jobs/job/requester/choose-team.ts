@@ -186,8 +186,9 @@ export function isOutbid(offer: JobOffer, others: readonly JobOffer[]): boolean 
 }
 
 /** Whether the offer is of passages from a folder that the request excludes. */
-export function isOutsideFolders({ agent, provides }: JobOffer, { folders }: AskInit): boolean {
-  return folders?.includes(agent) === false && provides.some(({ id }) => id.startsWith(passagesPart));
+export function isOutsideFolders({ agent, provides }: JobOffer, { folders, unselected }: AskInit): boolean {
+  const isOutside = folders?.includes(agent) === false || unselected?.has(agent) === true;
+  return isOutside && provides.some(({ id }) => id.startsWith(passagesPart));
 }
 
 function writeBrief(
@@ -209,6 +210,7 @@ function writeBrief(
     ...(research && { research }),
     ...(followed?.facts.length && { facts: [...followed.facts] }),
     ...(checked && { checked }),
+    ...(init.on && { on: init.on }),
     ...(init.folders && { folders: [...init.folders] }),
     ...(init.audienceFolders && { folders: [...init.audienceFolders] }),
     ...(voting && { voting, ...(bids.length > 1 && { vote: bids.length }) }),

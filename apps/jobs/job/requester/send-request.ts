@@ -6,6 +6,7 @@ import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
+import { selectorMark } from '../../../../protocol/machines/index.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { privateMark } from '../../../../protocol/privacy/index.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
@@ -60,8 +61,12 @@ export async function noteMissing(
     missing.set(one.agent, one);
 }
 
-function marksOf({ needs, baseCommit }: AskInit) {
-  return { ...needing(needs).ext, ...(baseCommit !== undefined && { [baseCommitMark]: baseCommit }) };
+function marksOf({ needs, baseCommit, on }: AskInit) {
+  return {
+    ...needing(needs).ext,
+    ...(on !== undefined && { [selectorMark]: on }),
+    ...(baseCommit !== undefined && { [baseCommitMark]: baseCommit }),
+  };
 }
 
 /** What every bidder learns besides the question and its files. */
@@ -74,7 +79,7 @@ export function broadcastRest(init: AskInit) {
   const context = contextOf(init);
   return {
     job: true,
-    ...((init.needs ?? init.baseCommit) !== undefined && { ext: marksOf(init) }),
+    ...((init.needs ?? init.baseCommit ?? init.on) !== undefined && { ext: marksOf(init) }),
     ...(init.isPrivate === true ? { private: true } : {}),
     ...(context && { context }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),

@@ -9,8 +9,8 @@ export const passageTokens = 300;
 /** Every document tool of a job starts from these options, so that it acts with the requester's permissions. */
 export function askOwnersFor(member: Member): OwnerAccess & { readonly agent: Agent } {
   const { job, init } = member;
-  const { research, folders, delegation } = teamOf(member);
+  const { research, folders, on, delegation } = teamOf(member);
   // In a job, `init.documents` passes the owner's gate at each search.
   const own = init.documents?.share === 'passages' ? init.documents : undefined;
-  return { agent: job.agent, owners: research?.only ?? folders, own, delegation };
+  return { agent: job.agent, on, owners: research?.only ?? folders, own, delegation };
 }

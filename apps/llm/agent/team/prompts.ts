@@ -121,8 +121,9 @@ export async function findFurtherPassages(member: Member, query: string): Promis
 /** Finds nothing if the requester's search has already ranked these passages against those of all owners. */
 async function searchOwn(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
   const { goal } = member.job.space.view();
-  const { passages = [], searchNotes, folders } = teamOf(member);
-  if (folders?.includes(member.self) === false) return [];
+  const { passages = [], searchNotes, folders, on } = teamOf(member);
+  // With a selector, the requester's search has covered the documents that count.
+  if (folders?.includes(member.self) === false || on !== undefined) return [];
   if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
   const found = await findOwnPassages(member.init.documents, query);
   const isRejected = query === goal && searchNotes?.includes(notFound) === true;

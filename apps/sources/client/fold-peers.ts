@@ -1,0 +1,158 @@
+/**
+ * Folds the answers of equal sources on many machines, before anything is ranked or cut. A finding stays in the answer of
+ * one machine, and says which others have it.
+ */
+import { countOf } from '../../../protocol/count-of.ts';
+import { foldNames } from '../../../protocol/machines/index.ts';
+import {
+  findIdentifiers,
+  lacksData,
+  type SourceRecord,
+  toTemplate,
+} from '../../../protocol/sources/index.ts';
+import type { SourceAnswer } from './ask-source.ts';
+import { rateOutliers } from './rate-outliers.ts';
+
+export interface FoldedRecord extends SourceRecord {
+  /** For example `60 of 200 machines: web[001-060]`. */
+  readonly spread?: string | undefined;
+}
+
+/** Each machine's records of one kind. */
+type Finding = Map<SourceAnswer, SourceRecord[]>;
+
+/** Lines of one template stay apart if they name only this many different things, such as an old and a new release. */
+const variantsMax = 3;
+/** A query shows the findings of further machines. */
+const machinesShownMax = 4;
+const rangesMax = 12;
+
+/** Returns every answer, the machines with the best findings first among their peers. */
+export function foldPeers(answers: readonly SourceAnswer[]): SourceAnswer[] {
+  // What a private source has must not show in the counts of an open one.
+  const groups = Map.groupBy(answers, (answer) => {
+    const key = answer.placement?.peerKey;
+    return key === undefined ? answer : `${key} ${answer.privateOwner !== undefined}`;
+  });
+  return [...groups.values()].flatMap((peers) => (peers.length === 1 ? peers : foldGroup(peers)));
+}
+
+function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
+  const kept = new Map<SourceAnswer, Map<SourceRecord, string>>();
+  const omitted: Finding[] = [];
+
+  // The hits of one identifier must not displace those of another.
+  for (const findings of Map.groupBy(
+    rankFindings(listFindings(peers)),
+    (one) => exampleOf(one).identifier,
+  ).values()) {
+    const shown = new Set<SourceAnswer>();
+    for (const finding of findings) {
+      const answer = [...shown].find((one) => finding.has(one)) ?? findBest(finding);
+      if (!shown.has(answer) && shown.size >= machinesShownMax) {
+        omitted.push(finding);
+        continue;
+      }
+      shown.add(answer);
+      const spreads = kept.get(answer) ?? new Map<SourceRecord, string>();
+      const spread = describeSpread(finding, peers);
+      for (const record of finding.get(answer)!) spreads.set(record, spread);
+      kept.set(answer, spreads);
+    }
+  }
+
+  const seen = new Set<string>();
+  const isNew = (key: string) => seen.size < seen.add(key).size;
+  return [...new Set([...kept.keys(), ...peers])].map((answer, position) => {
+    const spreads = kept.get(answer);
+    const passages = answer.passages.filter(({ link, text }) => isNew(`${link} ${text}`));
+    const isCopy = passages.length === 0 && answer.passages.length > 0;
+    return {
+      ...answer,
+      records: answer.records.flatMap((record) =>
+        spreads?.has(record) ? { ...record, spread: spreads.get(record) } : [],
+      ),
+      passages,
+      ...(isCopy && { passageCounts: new Map() }),
+      ...(position === 0 && omitted.length > 0 && { omission: describeOmission(omitted) }),
+    };
+  });
+}
+
+function listFindings(peers: readonly SourceAnswer[]): Finding[] {
+  const kinds = new Map<string, Finding>();
+  for (const answer of peers)
+    for (const [kind, records] of Map.groupBy(answer.records, (record) => kindOf(record, answer)))
+      kinds.set(kind, (kinds.get(kind) ?? new Map()).set(answer, records));
+  return [...kinds.values()].flatMap(splitVariants);
+}
+
+/** A log's lines are equal by their template. State and rows keep their numbers and versions. */
+function kindOf(record: SourceRecord, answer: SourceAnswer): string {
+  const { identifier, change = '', isLog } = record;
+  const text = withoutHost(record, answer);
+  return JSON.stringify([identifier, change.split(':', 1)[0], isLog ? toTemplate(text) : text]);
+}
+
+/** Syslog writes the host's name into each line. */
+const withoutHost = ({ text }: SourceRecord, answer: SourceAnswer) =>
+  text.replace(` ${machineOf(answer)} `, ' ');
+
+function splitVariants(finding: Finding): Finding[] {
+  const variants = Map.groupBy(finding, ([answer, records]) =>
+    findIdentifiers(withoutHost(records.at(-1)!, answer)).join(),
+  );
+  // If each machine has its own, they are request ids. Only a lookup needs those, to follow them.
+  const isTelling = variants.size < finding.size || exampleOf(finding).identifier !== undefined;
+  return isTelling && variants.size <= variantsMax
+    ? [...variants.values()].map((own) => new Map(own))
+    : [finding];
+}
+
+/** By the best score on any machine, then the odd values, and then what many machines have. */
+function rankFindings(findings: readonly Finding[]): Finding[] {
+  const oddities = rateOutliers(
+    findings.map((finding) => ({ text: exampleOf(finding).text, count: finding.size })),
+  );
+  return findings
+    .map((finding, position) => ({
+      finding,
+      score: scoreOf(finding.get(findBest(finding))!),
+      oddity: exampleOf(finding).isLog ? 0 : oddities[position]!,
+    }))
+    .sort((a, b) => b.score - a.score || b.oddity - a.oddity || b.finding.size - a.finding.size)
+    .map(({ finding }) => finding);
+}
+
+/** A machine that did not answer is in neither set, and nor is one that has not read everything. */
+function describeSpread(finding: Finding, peers: readonly SourceAnswer[]): string {
+  const having = new Set([...finding.keys()].map(machineOf));
+  const others = peers.filter((answer) => !having.has(machineOf(answer)));
+  const total = having.size + new Set(others.map(machineOf)).size;
+  if (others.length === 0) return `all ${countOf(total, 'machine')} that answered`;
+
+  const isUnsure = ({ coverage, notices }: SourceAnswer) =>
+    coverage?.gaps.some(lacksData) ?? notices.length > 0;
+  const lacking = others.filter((answer) => !isUnsure(answer)).map(machineOf);
+  const unsure = others.filter(isUnsure).map(machineOf);
+  const details =
+    having.size <= others.length
+      ? [foldNames([...having], rangesMax)]
+      : lacking.length === 0
+        ? []
+        : [`not ${foldNames(lacking, rangesMax)}`];
+  if (unsure.length > 0) details.push(`read only in part on ${foldNames(unsure, rangesMax)}`);
+  return `${having.size} of ${total} machines: ${details.join('; ')}`;
+}
+
+function describeOmission(omitted: readonly Finding[]): string {
+  const answers = omitted.flatMap((finding) => [...finding.keys()]);
+  const where = `${answers[0]!.placement!.peer!.source} on ${foldNames(answers.map(machineOf), rangesMax)}`;
+  return `Not shown: ${countOf(omitted.length, 'further finding')} of ${where}. Select fewer machines, or use a query.`;
+}
+
+const machineOf = ({ placement }: SourceAnswer) => placement!.machine.name;
+const exampleOf = (finding: Finding) => finding.values().next().value![0]!;
+const scoreOf = (records: readonly SourceRecord[]) => Math.max(...records.map(({ score = 0 }) => score));
+const findBest = (finding: Finding) =>
+  [...finding].reduce((best, one) => (scoreOf(one[1]) > scoreOf(best[1]) ? one : best))[0];

@@ -1,0 +1,80 @@
+/** Which sources and machines have answered a job, and what they did not read. Equal sources share their lines. */
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Checked } from '../../../protocol/job/brief.ts';
+import { foldSources } from '../../../protocol/machines/index.ts';
+import { lacksData } from '../../../protocol/sources/index.ts';
+import { describeListGap, describeUnanswered } from '../../documents/client/index.ts';
+import type { SourceAnswer, Unanswered } from '../client/index.ts';
+
+type Origin = Pick<SourceAnswer, 'name' | 'owner' | 'placement'>;
+
+interface Answered extends Origin {
+  /** For each notice: whether it means missing data. */
+  readonly notices: Map<string, boolean>;
+  /** Set if findings of its peers were left out. */
+  omission?: string | undefined;
+}
+
+const listedMax = 32;
+
+export class JobCoverage {
+  readonly #answered = new Map<string, Answered>();
+  readonly #unanswered = new Map<string, Unanswered>();
+  readonly #listGap: string | undefined;
+
+  constructor(missing: readonly Unanswered[], listGap: string | undefined) {
+    for (const one of missing) this.noteFailure(one);
+    this.#listGap = listGap;
+  }
+
+  noteFailure(failure: Unanswered): void {
+    this.#unanswered.set(failure.name, failure);
+  }
+
+  noteAnswer({ name, owner, placement, notices, coverage, omission }: SourceAnswer): void {
+    const key = `${owner} ${name}`;
+    const known: Answered = this.#answered.get(key) ?? { name, owner, placement, notices: new Map() };
+    const lacking = coverage?.gaps.filter(lacksData).map(({ text }) => text) ?? notices;
+    for (const notice of notices) known.notices.set(notice, lacking.includes(notice));
+    known.omission ??= omission;
+    this.#answered.set(key, known);
+  }
+
+  /** `mayQuote` decides whose notices are shown. */
+  describe(mayQuote: (source: Origin) => boolean): Omit<Checked, 'dropped'> {
+    const answered = [...this.#answered.values()];
+    const unanswered = [...this.#unanswered.values()];
+    const nameAll = (sources: readonly Origin[]) =>
+      foldSources(sources.map((one) => (one.placement?.peer ? one.placement : one)));
+
+    const quoted = answered.filter(mayQuote);
+    const reported = quoted.flatMap((source) =>
+      [...source.notices].map(([text, isGap]) => ({ source, text, isGap })),
+    );
+    const toLines = (all: typeof reported) =>
+      [...Map.groupBy(all, ({ text }) => text)].flatMap(([text, own]) =>
+        nameAll(own.map(({ source }) => source)).map((name) => `${name}: ${text}`),
+      );
+    const omissions = quoted.flatMap(({ omission }) => omission ?? []);
+
+    const countMachines = (sources: readonly Origin[]) =>
+      new Set(sources.flatMap(({ placement }) => placement?.machine.node ?? [])).size;
+    const total = countMachines([...answered, ...unanswered]);
+    return {
+      answered: limitLines(nameAll(answered).sort()),
+      unanswered: limitLines([
+        ...(this.#listGap === undefined ? [] : [describeListGap(this.#listGap)]),
+        ...describeUnanswered(unanswered.map((one) => ({ ...one, peer: one.placement?.peer }))),
+      ]),
+      notices: limitLines([...toLines(reported), ...omissions]),
+      gaps: limitLines([...toLines(reported.filter(({ isGap }) => isGap)), ...omissions]),
+      ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total } }),
+    };
+  }
+}
+
+/** The first lines, and one that counts the rest. */
+export function limitLines(lines: readonly string[], countMax = listedMax): string[] {
+  const shown = lines.slice(0, countMax).map((line) => oneLine(line, 500));
+  return lines.length > countMax ? [...shown, `and ${lines.length - countMax} more`] : shown;
+}

@@ -1,0 +1,8 @@
+/**
+ * The roster: one signed entry for each machine that shares sources, replicated to every node in every index mode. A
+ * question takes its sources from it, so it can say which machines did not answer.
+ *
+ * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
+ */
+export { listMachines } from './list-machines.ts';
+export { type RosterInit, RosterService } from './roster-service.ts';

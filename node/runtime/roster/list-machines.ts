@@ -1,0 +1,140 @@
+/** Answers the query `machines`. The gossip index adds what the roster lacks: older nodes, and records for certain agents. */
+import { isInAudience, type Seeker } from '../../../discovery/query.ts';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { compareText } from '../../../protocol/bytes.ts';
+import { environmentOf } from '../../../protocol/environment.ts';
+import { limits } from '../../../protocol/limits.ts';
+import {
+  type Machine,
+  type MachineSource,
+  type MachinesExplain,
+  nameMachines,
+} from '../../../protocol/machines/index.ts';
+import { isOwnerRecord, isSourceRecord } from './roster-entry.ts';
+import type { RosterComponents, RosterService } from './roster-service.ts';
+
+type Parts = RosterComponents & { readonly roster: RosterService };
+type KnownSource = Omit<MachineSource, 'isOnline'> & { readonly node: NodeId; readonly tags: string[] };
+
+export interface MachineViewer extends Seeker {
+  readonly name: string;
+  /** A guest learns no names or labels of machines. */
+  readonly isGuest: boolean;
+  maySee(source: MachineSource): boolean;
+}
+
+/** A page ends with the machine that reaches this number. */
+const sourcesPerPage = 1_000;
+
+/** Lists machines in the order of their DIDs, after the DID `after`. */
+export function listMachines(parts: Parts, viewer: MachineViewer, after: string) {
+  const { core, roster, capabilities } = parts;
+  const watched = roster.listWatched();
+  const known = [...listIndexed(parts, viewer), ...listRostered(parts)].filter(
+    ({ node }) => !roster.hasEnded(node, watched.has(node)),
+  );
+  const byNode = Map.groupBy(known, ({ node }) => node);
+  const entryOf = (node: NodeId) => (node === core.self ? roster.own : roster.entries.get(node)?.body);
+  const nameOf = (node: NodeId) =>
+    viewer.isGuest ? undefined : (entryOf(node)?.name ?? core.nameOfNode(node));
+  const names = nameMachines(new Map(byNode.keys().map((node) => [node, nameOf(node)])));
+
+  const items: Machine[] = [];
+  let sourceCount = 0;
+  for (const node of [...byNode.keys()].filter((one) => one > after).sort(compareText)) {
+    if (sourceCount >= sourcesPerPage) break;
+
+    const isUnwatched = capabilities.isDhtNeeded && !watched.has(node);
+    const sources = byNode
+      .get(node)!
+      .filter(
+        (source) => isInEnvironment(source, viewer) && capabilities.names.admitsAgent(source.agent, node),
+      )
+      .map((source) => describeSource(parts, source, isUnwatched))
+      .filter(viewer.maySee);
+    if (sources.length === 0) continue;
+
+    sourceCount += sources.length;
+    items.push({
+      node,
+      name: names.get(node)!,
+      labels: viewer.isGuest ? [] : (entryOf(node)?.labels ?? []),
+      absence: sources.some(({ isOnline }) => isOnline) ? undefined : describeAbsence(roster, node),
+      ...(isUnwatched && { isUnwatched }),
+      sources,
+    });
+  }
+
+  const complete = sourceCount < sourcesPerPage;
+  const explain: MachinesExplain = { gap: roster.findGap(), next: complete ? undefined : items.at(-1)!.node };
+  return { items, complete, explain };
+}
+
+function* listIndexed({ core, presence, capabilities }: Parts, viewer: Seeker): Generator<KnownSource> {
+  for (const { body } of capabilities.index.records()) {
+    if (!isSourceRecord(body) || !isInAudience(body, viewer)) continue;
+
+    const agent = body.agent as Did;
+    const { node = body.node, name = agent.slice(-8) } =
+      presence.registry.locate(agent) ?? body.attachment ?? {};
+    if (node === core.self && presence.local.get(agent) === undefined) continue;
+
+    const { capability, tags = [], guarantees = [], audience } = body;
+    yield {
+      node: node as NodeId,
+      agent,
+      name,
+      capability,
+      tags,
+      guarantees,
+      ...(audience !== 'mesh' && { isHidden: true }),
+    };
+  }
+}
+
+function* listRostered({ core, presence, capabilities, roster }: Parts): Generator<KnownSource> {
+  for (const [node, { body }] of roster.entries) {
+    if (node === core.self) continue;
+    roster.locateSources(body);
+
+    for (const { attachment, capability, tags, guarantees } of body.sources) {
+      const agent = attachment.agent as Did;
+      const isElsewhere = (presence.registry.locate(agent) ?? attachment).node !== node;
+      if (isElsewhere || capabilities.index.recordOf(agent, capability) !== undefined) continue;
+      yield { node, agent, name: attachment.name ?? agent.slice(-8), capability, tags, guarantees };
+    }
+  }
+}
+
+function describeSource(parts: Parts, { node, ...source }: KnownSource, isUnwatched: boolean): MachineSource {
+  const { core, presence, capabilities, roster } = parts;
+  const { agent } = source;
+
+  function isOnline(): boolean {
+    if (node === core.self) return presence.local.get(agent)?.link !== undefined;
+    // Without a valid attachment, only the machine claims that this agent is its own.
+    if (
+      presence.registry.locate(agent) === undefined &&
+      capabilities.index.recordOf(agent, source.capability) === undefined
+    )
+      return false;
+    if (isUnwatched) return !roster.isOutOfReach(node);
+    return capabilities.index.loadOf(agent, node, core.clock.nowMs()) !== undefined;
+  }
+  return { ...source, identity: core.instances.find(agent)?.identity, isOnline: isOnline() };
+}
+
+/** As in a search: an agent finds the sources of its own environment, and the folders of the default one. */
+function isInEnvironment(source: KnownSource, viewer: MachineViewer): boolean {
+  const environment = environmentOf(source.name);
+  return environment === environmentOf(viewer.name) || (environment === '' && isOwnerRecord(source));
+}
+
+const isClockWrong = (roster: RosterService, node: NodeId) =>
+  Math.abs(roster.clockAheadMs(node)) > limits.clockSkewMs;
+
+function describeAbsence(roster: RosterService, node: NodeId): string {
+  if (!isClockWrong(roster, node)) return 'it is offline';
+  const seconds = Math.round(roster.clockAheadMs(node) / 1_000);
+  return `its clock is ${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} this machine's`;
+}

@@ -1,0 +1,94 @@
+/** What this node would state in its entry now. */
+import type { Did } from '../../../protocol/brand.ts';
+import { compareText, utf8 } from '../../../protocol/bytes.ts';
+import { toCanonicalJson } from '../../../protocol/canonical.ts';
+import { limits } from '../../../protocol/limits.ts';
+import {
+  labelPattern,
+  labelsCapability,
+  labelsMax,
+  rosterFeature,
+} from '../../../protocol/machines/index.ts';
+import { deployHostPrefix } from '../../../protocol/own-marks.ts';
+import { entryBytesMax, isSourceRecord, type ListedSource, type RosterEntry } from './roster-entry.ts';
+import type { RosterComponents, RosterInit } from './roster-service.ts';
+
+export type OwnState = Omit<RosterEntry, 'record' | 'mesh' | 'node' | 'seq' | 'at' | 'sig'>;
+
+/** Room for the name, the labels and the signature. */
+const headBytes = 6 * 1024;
+
+export function readOwnState(parts: RosterComponents, init: RosterInit, isRetired: boolean): OwnState {
+  const all = isRetired ? [] : listOwnSources(parts);
+  let byteCount = headBytes;
+  const sources = all.filter((source) => {
+    byteCount += utf8(JSON.stringify(source)).length + 1;
+    return byteCount <= entryBytesMax;
+  });
+
+  return {
+    name: init.nodeName.slice(0, limits.nameLengthMax).toWellFormed() || 'node',
+    labels: [...new Set([...(init.labels ?? []), ...listPassLabels(parts)])].sort().slice(0, labelsMax),
+    sources,
+    isEphemeral: init.isEphemeral === true,
+    isRetired,
+    isCut: sources.length < all.length,
+    hasOlderNeighbour: !isRetired && hasOlderNeighbour(parts),
+  };
+}
+
+/** A renewed attachment alone is no reason to sign again, until the listed one is in the last quarter of its life. */
+export function isOutdated(entry: RosterEntry, state: OwnState, nowMs: number): boolean {
+  const summarise = ({ sources, ...rest }: RosterEntry) =>
+    toCanonicalJson([
+      rest,
+      sources.map((one) => ({ ...one, attachment: [one.attachment.agent, one.attachment.name ?? ''] })),
+    ]);
+  if (summarise(entry) !== summarise({ ...entry, ...state })) return true;
+
+  // A corrected clock leaves times in the future behind.
+  if (entry.at > nowMs + limits.clockSkewMs) return true;
+  return entry.sources.some(
+    ({ attachment: { at, expiresAt } }, position) =>
+      expiresAt - nowMs < (expiresAt - at) / 4 && state.sources[position]!.attachment.expiresAt > expiresAt,
+  );
+}
+
+/** With the gossip index, every node knows the sources of older nodes anyway. */
+export function hasOlderNeighbour({ core: { transport }, capabilities }: RosterComponents): boolean {
+  if (!capabilities.isDhtNeeded || transport.featuresOf === undefined) return false;
+  return transport.peers().some((node) => transport.featuresOf!(node)?.includes(rosterFeature) === false);
+}
+
+function listOwnRecords({ core, presence, capabilities }: RosterComponents) {
+  return capabilities.index.recordsOfNode(core.self).flatMap(({ sealed: { body } }) => {
+    const agent = presence.local.get(body.agent as Did);
+    return agent === undefined || body.withdrawn ? [] : { record: body, agent };
+  });
+}
+
+/** A record for certain agents goes only to their nodes, so it stays out of the roster. */
+function listOwnSources(parts: RosterComponents): ListedSource[] {
+  return listOwnRecords(parts)
+    .filter(({ record }) => isSourceRecord(record) && record.audience === 'mesh')
+    .sort(
+      (a, b) =>
+        compareText(a.agent.did, b.agent.did) || compareText(a.record.capability, b.record.capability),
+    )
+    .map(({ record: { capability, tags = [], guarantees = [] }, agent: { attachment } }) => ({
+      attachment,
+      capability,
+      tags,
+      guarantees,
+    }));
+}
+
+function listPassLabels(parts: RosterComponents): string[] {
+  return listOwnRecords(parts)
+    .filter(
+      ({ record, agent }) =>
+        record.capability === labelsCapability && agent.name.startsWith(deployHostPrefix),
+    )
+    .flatMap(({ record: { tags = [], guarantees = [] } }) => [...tags, ...guarantees])
+    .filter((label) => labelPattern.test(label));
+}

@@ -1,0 +1,55 @@
+/** A machine's signed statement of its name, labels and sources. */
+import * as z from 'zod';
+import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
+import type { RecordForm } from '../../../discovery/signed-record.ts';
+import { labelPattern, labelsMax } from '../../../protocol/machines/index.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import { documentsCapability } from '../../../protocol/own-marks.ts';
+import { attachmentSchema } from '../../../protocol/records.ts';
+import { sourceSkill } from '../../../protocol/sources/index.ts';
+
+/** In base64, an entry then fits into one gossipsub message of 128 KiB. That is about 100 sources. */
+export const entryBytesMax = 90 * 1024;
+
+const words = z.array(z.string().max(64)).max(32);
+const sourceSchema = z.strictObject({
+  /** The agent's own signature that it runs on this machine. It also saves the asker a DHT lookup. */
+  attachment: attachmentSchema,
+  capability: f.name,
+  tags: words,
+  guarantees: words,
+});
+export type ListedSource = z.infer<typeof sourceSchema>;
+
+const entrySchema = z.strictObject({
+  record: z.literal('machine'),
+  mesh: f.name,
+  node: f.did,
+  /** The highest wins. */
+  seq: f.unixMs,
+  /** The machine's clock when it signed. No node refuses an entry for that, so that it can name the wrong clock. */
+  at: f.unixMs,
+  name: f.name,
+  labels: z.array(z.string().regex(labelPattern)).max(labelsMax),
+  sources: z.array(sourceSchema),
+  isEphemeral: z.boolean(),
+  isRetired: z.boolean(),
+  /** It has further sources, which did not fit. */
+  isCut: z.boolean(),
+  /** It relies on the DHT, and is connected to a node that keeps no roster. */
+  hasOlderNeighbour: z.boolean(),
+  sig: z.string().regex(/^[\w-]{86}$/),
+});
+export type RosterEntry = z.infer<typeof entrySchema>;
+
+export const entryForm: RecordForm<RosterEntry> = {
+  domain: 'amp/1/machine',
+  schema: entrySchema,
+  bytesMax: entryBytesMax,
+};
+
+export const isOwnerRecord = ({ tags = [] }: Pick<CapabilityRecord, 'tags'>) =>
+  documentsCapability.tags.every((tag) => tags.includes(tag));
+
+export const isSourceRecord = (record: CapabilityRecord) =>
+  record.withdrawn !== true && (isOwnerRecord(record) || record.tags?.includes(sourceSkill.tag) === true);

@@ -1,0 +1,272 @@
+/** Publishes this machine's entry, takes in those of the others, and knows which machines are out of reach. */
+import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
+import { sealRecord } from '../../../discovery/signed-record.ts';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import { limits } from '../../../protocol/limits.ts';
+import {
+  labelsCapability,
+  nameMachines,
+  parseSelector,
+  selectorCharsMax,
+} from '../../../protocol/machines/index.ts';
+import type { GossipVerdict } from '../../../protocol/ports.ts';
+import { hasRows, type PeerCore } from '../core/index.ts';
+import type { CapabilityService } from '../discovery/index.ts';
+import type { PresenceModule } from '../presence/index.ts';
+import type { TokenService } from '../tokens/index.ts';
+import { Absences } from './absences.ts';
+import { hasOlderNeighbour, isOutdated, type OwnState, readOwnState } from './own-entry.ts';
+import { entryForm, isSourceRecord, type RosterEntry } from './roster-entry.ts';
+import { RosterSync } from './roster-sync.ts';
+import { type HeldEntry, RosterTable, rosterBucket } from './roster-table.ts';
+
+export interface RosterComponents {
+  readonly core: PeerCore;
+  readonly tokens: TokenService;
+  readonly presence: PresenceModule;
+  readonly capabilities: CapabilityService;
+}
+
+export interface RosterInit {
+  readonly nodeName: string;
+  /** Selectors choose machines by these. @default none */
+  readonly labels?: readonly string[] | undefined;
+  /** The machine is not missed once it has ended. @default false */
+  readonly isEphemeral?: boolean | undefined;
+}
+
+interface RosterState {
+  readonly table: RosterTable;
+  readonly sync: RosterSync;
+  readonly absences: Absences;
+  /** The machines whose entries came from the future, and by how much. */
+  readonly aheadMs: Map<NodeId, number>;
+  /** The entries whose attachments have been verified. */
+  readonly located: WeakSet<RosterEntry>;
+}
+
+/** The sources of a service start one after the other, and should share an entry. A large mesh waits longer. */
+const gatherMs = { gossip: 200, dht: 2_000 } as const;
+/** An ephemeral machine is missed for this long, so that a short partition hides nothing. */
+const ephemeralMissedMs = 600_000;
+const noEntries: ReadonlyMap<NodeId, HeldEntry> = new Map();
+
+export class RosterService {
+  readonly #parts: RosterComponents;
+  readonly #init: RosterInit;
+  /** Created with the first entry, because a simulation has thousands of nodes without sources. */
+  #made: RosterState | undefined;
+  #isRetired = false;
+  #isGathering = false;
+
+  constructor(parts: RosterComponents, init: RosterInit) {
+    this.#parts = parts;
+    this.#init = init;
+  }
+
+  #make(): RosterState {
+    const { core, tokens } = this.#parts;
+    const table = new RosterTable(core, tokens);
+    const sync: RosterSync = new RosterSync(core, table, (text) => this.#admit(text) === 'new');
+    const absences: Absences = new Absences(core, (node) => {
+      if (this.#hasSources(node)) sync.offer(node, true);
+      else absences.end(node);
+    });
+    return { table, sync, absences, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
+  }
+
+  get #state(): RosterState {
+    this.#made ??= this.#make();
+    return this.#made;
+  }
+
+  // This machine's entry.
+
+  start(): void {
+    if (!hasRows(this.#parts.core.store, rosterBucket)) return;
+    // The new entry tells the others that this machine is back.
+    if (this.#state.table.entries.has(this.#parts.core.self)) this.#publishSoon(true);
+  }
+
+  stop(): void {
+    if (this.#init.isEphemeral) this.retire();
+  }
+
+  /** Tells the mesh not to miss this machine. Its next start undoes that. */
+  retire(): void {
+    const { self, transport } = this.#parts.core;
+    this.#isRetired = true;
+    this.#publish();
+    // Gossip may only announce the entry, and this node would be gone when a neighbour asks for it.
+    for (const node of transport.peers()) this.#made?.sync.sendEntries(node, [self]);
+  }
+
+  noteOwnRecord(record: CapabilityRecord): void {
+    const mayMatter = record.withdrawn || record.capability === labelsCapability;
+    if (isSourceRecord(record) || (mayMatter && this.#made !== undefined)) this.#publishSoon();
+  }
+
+  /** Call it once a minute. */
+  sweep(): void {
+    if (this.#made === undefined && !hasOlderNeighbour(this.#parts)) return;
+    const { table, sync, absences } = this.#state;
+    table.sweep();
+    if (!this.#isGathering) this.#publish();
+    sync.offerToSome();
+
+    if (this.#parts.capabilities.isDhtNeeded) return;
+    const up = this.listWatched();
+    for (const [node, { body }] of table.entries)
+      if (body.isEphemeral && this.#hasSources(node) && !up.has(node)) absences.begin(node);
+  }
+
+  get own(): OwnState {
+    return readOwnState(this.#parts, this.#init, this.#isRetired);
+  }
+
+  #publishSoon(isForced = false): void {
+    if (this.#isGathering && !isForced) return;
+    this.#isGathering = true;
+
+    const { core, capabilities } = this.#parts;
+    const dueAtMs = core.clock.nowMs() + gatherMs[capabilities.isDhtNeeded ? 'dht' : 'gossip'];
+    core.timers.apply('roster', { type: 'set-timer', timer: 'publish', dueAtMs }, () => {
+      this.#isGathering = false;
+      this.#publish(isForced);
+    });
+  }
+
+  #publish(isForced = false): void {
+    const { self: node, mesh, keys, clock, publications, topics } = this.#parts.core;
+    const { own } = this;
+    const at = clock.nowMs();
+    const last = this.entries.get(node)?.body;
+    const isDue =
+      last === undefined ? own.sources.length > 0 || own.hasOlderNeighbour : isOutdated(last, own, at);
+    if (!isDue && !isForced) return;
+
+    const seq = Math.max(at, (last?.seq ?? 0) + 1);
+    const body: Omit<RosterEntry, 'sig'> = { record: 'machine', mesh, node, seq, at, ...own };
+    const entry = toBase64Url(sealRecord(entryForm, body, keys, node).bytes);
+    this.#state.table.add(entry);
+    publications.publish(topics.presence, { packet: 'machine', machine: 'roster', body: { entry } });
+  }
+
+  // Other machines.
+
+  greet(node: NodeId): void {
+    this.#made?.sync.offer(node);
+    this.noteHeard(node);
+  }
+
+  onPacket(from: NodeId, body: JsonObject): void {
+    this.#state.sync.receive(from, body);
+  }
+
+  /** It never rejects, because that would penalise an older node, which forwards entries unchecked. */
+  judgePublished({ entry }: JsonObject): GossipVerdict {
+    return typeof entry === 'string' && this.#admit(entry) !== 'refused' ? 'accept' : 'ignore';
+  }
+
+  noteHeard(node: NodeId): void {
+    this.#made?.absences.end(node);
+  }
+
+  /** Returns whether the node has sources, and no heartbeat would have shown its failure. */
+  noteSendFailed(node: NodeId): boolean {
+    const isNews = this.#parts.capabilities.isDhtNeeded && this.#hasSources(node);
+    if (isNews) this.#state.absences.begin(node);
+    return isNews;
+  }
+
+  #admit(text: string): 'new' | 'known' | 'refused' {
+    const { self, clock } = this.#parts.core;
+    const entry = this.#state.table.add(text);
+    if (typeof entry === 'string') return entry;
+
+    const node = entry.node as NodeId;
+    const aheadMs = entry.at - clock.nowMs();
+    if (aheadMs > limits.clockSkewMs) this.#state.aheadMs.set(node, aheadMs);
+    else this.#state.aheadMs.delete(node);
+    this.noteHeard(node);
+    // This node was restored from a backup.
+    if (node === self) this.#publishSoon();
+    return 'new';
+  }
+
+  #hasSources(node: NodeId): boolean {
+    return (this.entries.get(node)?.body.sources.length ?? 0) > 0;
+  }
+
+  // Queries.
+
+  get entries(): ReadonlyMap<NodeId, HeldEntry> {
+    return this.#made?.table.entries ?? noEntries;
+  }
+
+  /** The nodes whose heartbeats arrive here. */
+  listWatched(): ReadonlySet<NodeId> {
+    return new Set([this.#parts.core.self, ...this.#parts.capabilities.index.nodesUp()]);
+  }
+
+  isOutOfReach(node: NodeId): boolean {
+    return this.#made?.absences.durationOf(node) !== undefined;
+  }
+
+  /** Whether nobody expects an answer from this machine any more. */
+  hasEnded(node: NodeId, isWatched: boolean): boolean {
+    const entry = this.entries.get(node)?.body;
+    if (entry?.isRetired || !this.#parts.tokens.admissions.admits(node)) return true;
+    return (
+      entry?.isEphemeral === true &&
+      !isWatched &&
+      (this.#state.absences.durationOf(node) ?? 0) > ephemeralMissedMs
+    );
+  }
+
+  /** How far a machine's clock is ahead of this one's, as a neighbour measures it or as its entry shows. */
+  clockAheadMs(node: NodeId): number {
+    return this.#parts.core.transport.clockAheadMs?.(node) ?? this.#made?.aheadMs.get(node) ?? 0;
+  }
+
+  /** Verifies where an entry's sources run. Only a node whose agents ask pays for that. */
+  locateSources(entry: RosterEntry): void {
+    const { located } = this.#state;
+    if (located.has(entry)) return;
+
+    const { core, presence } = this.#parts;
+    if (!presence.attachments.admitAll(entry.sources.map(({ attachment }) => attachment)))
+      core.countIgnored('roster', 'bad-attachment');
+    if (entry.at <= core.clock.nowMs()) located.add(entry);
+  }
+
+  /** Why a list of sources may be incomplete. */
+  findGap(): string | undefined {
+    if (!this.#parts.capabilities.isDhtNeeded) return undefined;
+
+    const entries = [...this.entries.values()].map(({ body }) => body);
+    if (hasOlderNeighbour(this.#parts) || entries.some((entry) => entry.hasOlderNeighbour))
+      return 'some nodes of this large mesh run a release before 0.8.0';
+    if (entries.some(({ isCut }) => isCut)) return 'a machine has more sources than its roster entry holds';
+    return this.#made?.table.isFull ? 'the roster is full' : undefined;
+  }
+
+  /** Whether a local agent is only a source, and a request's selector leaves this machine out. */
+  isUnselected(agent: Did, selector: unknown): boolean {
+    if (typeof selector !== 'string' || selector.length > selectorCharsMax) return false;
+
+    const { core, capabilities } = this.#parts;
+    const records = capabilities.index.recordsOf(agent).map(({ body }) => body);
+    if (!records.some(isSourceRecord) || !records.every((one) => isSourceRecord(one) || isUnlisted(one)))
+      return false;
+
+    const { name, labels } = this.own;
+    const chosen = new Map([...this.entries].map(([node, { body }]) => [node, body.name])).set(
+      core.self,
+      name,
+    );
+    return !parseSelector(selector).matches({ name: nameMachines(chosen).get(core.self)!, labels });
+  }
+}

@@ -1,0 +1,159 @@
+import { describe, expect, test } from 'vitest';
+import { readDirectory } from '../../apps/documents/client/index.ts';
+import { defineAgent, defineSource, startAgents } from '../../client/index.ts';
+import { sealRecord } from '../../discovery/signed-record.ts';
+import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
+import { entryForm } from '../../node/runtime/roster/roster-entry.ts';
+import { toBase64Url } from '../../protocol/bytes.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { quietLog } from './host-logs.ts';
+import { checkManyEqualOne } from './many-equal-one.ts';
+import { countSql, type Fleet, pass, runFleet } from './simulated-fleet.ts';
+
+const cover = async ({ sources }: Fleet) => (await sources.query({ sql: countSql })).coverage;
+
+test.each([
+  [{ hostCount: 12, seed: 1 }, 'both'],
+  [{ hostCount: 12, seed: 2, index: 'dht' }, 'dht'],
+] as const)('many machines equal one, through crashes, joins and a partition: %o', async (init, mode) => {
+  expect(await checkManyEqualOne(init)).toEqual([mode]);
+});
+
+describe.each(['auto', 'dht'] as const)('with the index %s', (index) => {
+  test('a crashed machine stays missing, unlike a retired, a removed or an ephemeral one', () =>
+    runFleet(
+      { hostCount: 6, index, settingsOf: (host) => ({ isEphemeral: host === 1 || host === 2 }) },
+      async (fleet) => {
+        const { places } = fleet.world;
+        const listMissing = async () => (await cover(fleet)).gaps.map(({ machine }) => machine).sort();
+        places[2]!.peer!.stop();
+        places[3]!.peer!.roster.retire();
+        await pass(500);
+        for (const host of [0, 1, 2, 3, 4]) fleet.crash(host);
+        expect(await listMissing()).toEqual(['web000', 'web001', 'web004']);
+
+        fleet.peer.tokens.admit([{ node: places[4]!.node, admitted: false }]);
+        await pass(13 * 60_000);
+        expect(await listMissing()).toEqual(['web000']);
+
+        for (const host of [1, 3]) fleet.world.boot(host);
+        fleet.crash(6);
+        fleet.world.boot(6);
+        await pass(70_000);
+        expect((await cover(fleet)).machines).toEqual({ answered: 3, total: 4 });
+      },
+    ));
+
+  test('the entry outlives the attachments of its sources', () =>
+    runFleet(
+      { hostCount: 2, index, settingsOf: () => ({ attachmentLifetimeMs: 600_000 }) },
+      async (fleet) => {
+        fleet.crash(0);
+        await pass(1_500_000);
+        expect((await cover(fleet)).machines).toEqual({ answered: 1, total: 2 });
+
+        const [source] = fleet.peer.roster.entries.get(fleet.world.places[1]!.node)!.body.sources;
+        expect(source!.attachment.expiresAt).toBeGreaterThan(Date.now());
+      },
+    ));
+
+  test('a wrong clock is given as the reason', () =>
+    runFleet({ hostCount: 3, index, skewsMs: [0, 120_000] }, async (fleet) => {
+      expect((await cover(fleet)).gaps).toMatchObject([
+        { machine: 'web001', text: expect.stringMatching(/clock is 1\d\d s ahead/) },
+      ]);
+    }));
+
+  test('no machine can take the entry, the name or the sources of another', async () => {
+    const ports: MeshPeerComponents[] = [];
+    const onPeer = (host: number, components: MeshPeerComponents) =>
+      Object.assign(ports, { [host]: components });
+    await runFleet({ hostCount: 2, index, onPeer }, async ({ world, peer, asker }) => {
+      const [victim, impostor] = world.places.map(({ node }) => node);
+      const { sig: _, ...real } = peer.roster.entries.get(victim!)!.body;
+      const publish = (changes: Partial<typeof real>) => {
+        const { bytes } = sealRecord(
+          entryForm,
+          { ...real, seq: Date.now(), ...changes },
+          ports[1]!.keys,
+          impostor!,
+        );
+        return peer.roster.judgePublished({ entry: toBase64Url(bytes) });
+      };
+      expect(publish({ isRetired: true })).toBe('ignore');
+
+      const stolen = real.sources.map((one) => ({
+        ...one,
+        attachment: { ...one.attachment, node: impostor! },
+      }));
+      const own = peer.roster.entries.get(impostor!)!.body.sources;
+      expect(publish({ node: impostor!, sources: [...own, ...real.sources, ...stolen] })).toBe('accept');
+
+      const { machines } = await readDirectory(asker);
+      expect(machines.map(({ name, sources }) => [name, sources.length]).sort()).toEqual(
+        [victim!, impostor!].map((node) => [`web000/${node.slice(-8)}`, 1]).sort(),
+      );
+    });
+  });
+
+  test('a source that is announced only to certain agents is in no entry, and they still find it', () =>
+    runFleet({ hostCount: 2, index }, async (fleet) => {
+      await fleet.share(0, 'ops/payroll', quietLog, { audience: [fleet.asker.did] });
+      const outsider = await fleet.share(1, 'ops/other', quietLog);
+      await pass(70_000);
+
+      expect(JSON.stringify([...fleet.peer.roster.entries.values()])).not.toContain('payroll');
+      expect(JSON.stringify(await readDirectory(outsider))).not.toContain('payroll');
+      expect(JSON.stringify(await readDirectory(fleet.asker))).toContain('payroll');
+    }));
+
+  test('a source in code is asked on each machine only if it says that each has its own data', () =>
+    runFleet({ hostCount: 3, index }, async (fleet) => {
+      for (const host of [0, 1, 2]) {
+        const lookup = () => [`pkg-1234 is at version ${host}`];
+        const skills = [
+          defineSource({ name: 'packages', perMachine: true, lookup }),
+          defineSource({ name: 'registry', lookup }),
+        ];
+        await startAgents([defineAgent({ name: 'inventory', skills })], { nodes: [addressOfPlace(host)] });
+      }
+      await pass(5_000);
+      fleet.crash(2);
+      await pass(20_000);
+
+      const { records, coverage } = await fleet.sources.lookup({
+        identifiers: ['pkg-1234'],
+        owner: 'packages,registry',
+      });
+      expect(records.map(({ source }) => source).sort()).toEqual(['packages', 'packages', 'registry']);
+      expect(coverage.gaps).toMatchObject([{ machine: 'web002', source: 'packages' }]);
+    }));
+});
+
+test('a large mesh with an older node says that its list may be incomplete', async () => {
+  const onPeer = (host: number, { transport }: MeshPeerComponents) =>
+    host === 0 && Object.assign(transport, { featuresOf: () => ['calls'] });
+  await runFleet({ hostCount: 3, index: 'dht', onPeer }, async (fleet) => {
+    const { coverage } = await fleet.sources.query({ sql: countSql, on: '!web000' });
+    expect(coverage).toMatchObject({
+      isComplete: false,
+      gaps: [{ text: expect.stringContaining('before 0.8.0') }],
+    });
+  });
+});
+
+test('machines that are not selected do no work', async () => {
+  const settingsOf = (host: number) => ({ labels: host < 2 ? ['cluster=shop'] : [] });
+  await runFleet({ hostCount: 5, sourcesEach: 3, settingsOf }, async (fleet) => {
+    expect((await fleet.sources.query({ sql: countSql, on: 'shop' })).rows).toHaveLength(6);
+
+    expect(await fleet.ask('Who loaded cfg-20931?', { on: 'shop' })).toContain('2 of 2 machines answered');
+    const prompts = await fleet.startLlm();
+    await fleet.ask('Who loaded cfg-20931?', { on: 'shop' });
+    expect(JSON.stringify(prompts)).toContain('ops/log on web000, web001');
+    expect([...fleet.worked].sort()).toEqual([0, 1]);
+    await expect(fleet.ask('Who loaded cfg-20931?', { on: 'shop,wbe*' })).rejects.toMatchObject({
+      code: 'AMP-1502',
+    });
+  });
+});
