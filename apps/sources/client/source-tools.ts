@@ -150,7 +150,7 @@ function takeWithin<Item extends { readonly text: string }>(
 
 function fitResult(
   all: readonly Evidence[],
-  { notes, limits }: Required<Omit<DocumentToolResult, 'sources'>>,
+  { notes, limits }: Required<Pick<DocumentToolResult, 'notes' | 'limits'>>,
   context: DocumentToolContext,
 ): DocumentToolResult {
   const sources = takeWithin(all, readCharsMax(context));
