@@ -226,6 +226,13 @@ describe('changes', () => {
     ]);
   });
 
+  test("of a container's log are told apart by as many words as those of a plain log", async () => {
+    const start = ' stdout F INFO the payment of this order has just been';
+    const log = lines(40, (second) => `${start} ${second < 30 ? 'accepted' : 'declined'}`);
+    const { records } = await ask(makeFolder({ 'a.log': log }), { kind: 'changes', since: at(30) });
+    expect(JSON.stringify(records)).toContain('declined');
+  });
+
   test('of a gauge rank below new errors, unless it moves far towards its limit', async () => {
     const log = lines(130, (second) => (second < 100 ? ' INFO ready' : ' ERROR refused'));
     const { records } = await ask(makeFolder({ 'a.log': log }), { kind: 'changes', since: at(100) });

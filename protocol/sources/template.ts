@@ -7,11 +7,13 @@ const charsMax = 600;
 const jsonFields = ['level', 'severity', 'log', 'msg', 'message', 'MESSAGE', 'event', 'error', 'err'];
 const calendarDate = /\b(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d? (?=\d\d:)|\b\d\d[/ ][A-Z][a-z]{2}[/ ]\d{4}/g;
 const httpStatus = /(?:HTTP\/[\d.]+"? |status(?:_?code)?"?[=:] ?"?)([1-5]\d\d)\b/i;
+/** It would use up two of the words. */
+const containerPrefix = /^\S+ std(?:out|err) F /;
 const sourceLocation = /^\D+#\d+$/;
 
 /** The first ten words without digits. A source location such as `Cart#53` and an HTTP status stay. */
 export function toTemplate(text: string): string {
-  const [first = ''] = unwrapJson(text).slice(0, charsMax).split('\n', 1);
+  const [first = ''] = unwrapJson(text.replace(containerPrefix, '')).slice(0, charsMax).split('\n', 1);
   const tokens = first.replaceAll(calendarDate, ' ').match(/[\p{L}\d][\p{L}\d_.#-]*/gu) ?? [];
   const words = tokens.filter((word) => !/\d/.test(word) || sourceLocation.test(word)).slice(0, wordsMax);
   const status = httpStatus.exec(text.slice(0, charsMax))?.[1];
