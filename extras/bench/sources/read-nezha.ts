@@ -68,6 +68,8 @@ function readLogs(paths: readonly string[]) {
       relax_column_count: true,
     }),
   );
+  // The data has only the first piece of a long message. Left open, it would take in the next message.
+  for (const row of rows) row.Log = row.Log!.replace(/(?<!\\n)","stream":/, '\\n$&');
   rows.sort((a, b) => Number(BigInt(a.TimeUnixNano!) - BigInt(b.TimeUnixNano!)));
   return Map.groupBy(rows, ({ PodName }) => serviceOf(PodName!));
 }
