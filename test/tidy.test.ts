@@ -160,6 +160,7 @@ const modules: Record<string, readonly string[]> = {
     'delivery',
     'spaces',
     'discovery',
+    'roster',
     'reputation',
     'decisions',
     'graph',

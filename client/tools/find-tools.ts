@@ -5,6 +5,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { environmentOf } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { rosterFeature } from '../../protocol/machines/index.ts';
 import { toolsTag } from '../../protocol/own-marks.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
 import { type Agent, type FoundSkill, reasonOf } from '../connection/index.ts';
@@ -49,13 +50,30 @@ async function discover(agent: Agent, text: string, limit: number, filter: objec
   }));
 }
 
+/** A search through the DHT finds only some of the shared servers. */
+async function listRostered(agent: Agent) {
+  if (agent.nodeFeatures?.includes(rosterFeature) !== true) return [];
+  const { items } = await agent.query('machines', undefined, { offers: toolsTag });
+  return (items as { agent: Did; input: unknown }[]).map(({ agent: did, input }) => ({
+    did,
+    input,
+    identity: undefined,
+  }));
+}
+
 /** The tool servers that are online, whoever may use them: by default those of the agent's own and of the default environment. */
 export async function findToolServers(agent: Agent, isForAll = false): Promise<readonly ToolServer[]> {
   if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
-  const hits = await discover(agent, serverRecord.text, serversMax, { tags: serverRecord.tags });
+  const [hits, rostered] = await Promise.all([
+    discover(agent, serverRecord.text, serversMax, { tags: serverRecord.tags }),
+    listRostered(agent),
+  ]);
   if (hits.length === serversMax)
     agent.report(new AmpError('AMP-1203', `Only the first ${serversMax} tool servers are listed.`));
-  const agents = Map.groupBy(hits, ({ did, identity }) => identity ?? did);
+  const agents = Map.groupBy(
+    [...hits, ...rostered.filter(({ did }) => !hits.some((hit) => hit.did === did))],
+    ({ did, identity }) => identity ?? did,
+  );
   const servers = [...agents.values()].flatMap((same) => {
     const { did, identity, input } = same[0]!;
     const record = serverRecordSchema.safeParse(input).data;

@@ -1,10 +1,12 @@
 /** The shared models that this node knows from capability records. */
+
 import type { CapabilityRecord } from '../../discovery/capability-record.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';
 import { type AudienceRule, readAudienceTags } from '../../protocol/privacy/index.ts';
 import { type ModelFacts, type ModelOffer, modelOfferSchema } from '../../protocol/shared-models.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { listOffers } from '../runtime/roster/index.ts';
 
 /** One model at one server. */
 export interface CatalogEntry extends Omit<ModelOffer, 'models'> {
@@ -26,9 +28,13 @@ export function createCatalog(peer: MeshPeer): () => readonly CatalogEntry[] {
     readAtMs = performance.now();
     entries = [];
     const { index, names } = peer.capabilities;
-    for (const { body } of index.records()) {
-      if (!body.tags?.includes(modelsTag) || index.loadOf(body.agent, body.node, peer.nowMs()) === undefined)
-        continue;
+    const indexed = Iterator.from(index.records())
+      .map(({ body }) => body)
+      .filter(
+        ({ tags, agent, node }) =>
+          tags?.includes(modelsTag) && index.loadOf(agent, node, peer.nowMs()) !== undefined,
+      );
+    for (const body of [...indexed, ...listOffers(peer, modelsTag)]) {
       if (!parsed.has(body)) parsed.set(body, readEntries(body));
       entries.push(
         ...parsed

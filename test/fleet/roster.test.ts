@@ -1,10 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { readDirectory } from '../../apps/documents/client/index.ts';
 import { defineAgent, defineSource, startAgents } from '../../client/index.ts';
+import { findToolServers } from '../../client/tools/find-tools.ts';
+import { describeToolServer } from '../../client/tools/tool-protocol.ts';
 import { sealRecord } from '../../discovery/signed-record.ts';
 import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
+import { listOffers } from '../../node/runtime/roster/index.ts';
 import { entryForm } from '../../node/runtime/roster/roster-entry.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
+import { modelsTag } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { quietLog } from './host-logs.ts';
 import { checkManyEqualOne } from './many-equal-one.ts';
@@ -157,3 +161,19 @@ test('machines that are not selected do no work', async () => {
     });
   });
 });
+
+test('without the gossip index, every shared model and tool server is listed while it runs', () =>
+  runFleet({ hostCount: 4, index: 'dht' }, async (fleet) => {
+    const agents = await Promise.all([0, 1, 2, 3].map((host) => fleet.share(host, 'server', quietLog)));
+    for (const [host, agent] of agents.entries()) {
+      agent.announce({ capability: 'models', text: 'Models', tags: [modelsTag] });
+      agent.announce({ capability: 'tools', ...describeToolServer(`tools${host}`, true) });
+    }
+    await pass(5_000);
+    expect(await findToolServers(fleet.asker)).toHaveLength(4);
+    expect(listOffers(fleet.peer, modelsTag)).toHaveLength(4);
+
+    await agents[0]!.close();
+    await pass(65_000);
+    expect(listOffers(fleet.peer, modelsTag)).toHaveLength(3);
+  }));

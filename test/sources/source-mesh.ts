@@ -44,15 +44,15 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     for (const end of endings.reverse()) await end();
     await mesh.stop();
   });
-  await mesh.startSome(2);
+  if (mesh.nodes.length === 0) await mesh.startSome(2);
   const addresses = mesh.nodes.map(({ agentUrl: url, agentToken: token }) => ({ url, token }));
   const asker = await mesh.attach(0, 'asker');
   const prompts: ModelRequest[] = [];
 
-  async function connect(name: string, init: Pick<AgentKind, 'capabilities'>): Promise<Agent> {
+  async function connect(name: string, init: Pick<AgentKind, 'capabilities'>, place = 1): Promise<Agent> {
     const { capabilities } = init;
     const agent = await connectAgent({
-      nodes: [addresses[1]!],
+      nodes: [{ url: mesh.nodes[place]!.agentUrl, token: mesh.nodes[place]!.agentToken }],
       name,
       key: await createAgentKey(),
       capabilities,
@@ -62,9 +62,9 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     return agent;
   }
 
-  async function host(kind: AgentKind): Promise<Agent> {
-    const agent = await connect(kind.name, kind);
-    const folder = join(mesh.folder, `${kind.name}-home`);
+  async function host(kind: AgentKind, place = 1): Promise<Agent> {
+    const agent = await connect(kind.name, kind, place);
+    const folder = join(mesh.folder, `${kind.name}-home${place === 1 ? '' : place}`);
     mkdirSync(folder);
     const ready = Promise.withResolvers<unknown>();
     const ignore = () => undefined;
@@ -215,5 +215,5 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     });
   }
 
-  return { request, mesh, asker, prompts, kinds, share, command, run, startLlm, ask, folderOf };
+  return { host, request, mesh, asker, prompts, kinds, share, command, run, startLlm, ask, folderOf };
 }

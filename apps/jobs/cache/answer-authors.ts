@@ -5,6 +5,7 @@ import { sha256 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
+import { readDirectory } from '../../documents/client/index.ts';
 
 export interface AnswerAuthor {
   readonly did: string;
@@ -46,9 +47,12 @@ export async function readMeshState(agent: Agent) {
   return { at: Date.now(), before: agents.flatMap(readAuthor), shares: digestOwners(agents) };
 }
 
-/** A digest of the shared folders and their content. It is empty if there are none. */
-export async function digestShares(agent: Agent): Promise<string> {
-  return digestOwners(await agent.listAgents());
+/** A digest of the shared folders and their content. It is empty if there are none, and `undefined` if the node cannot know it. */
+export async function digestShares(agent: Agent): Promise<string | undefined> {
+  const { items, explain } = await agent.query('agents');
+  // The roster has no versions.
+  if (explain?.knowsAll === false && (await readDirectory(agent)).sources.length > 0) return undefined;
+  return digestOwners(items as readonly AttachedAgent[]);
 }
 
 function digestOwners(agents: readonly AttachedAgent[]): string {

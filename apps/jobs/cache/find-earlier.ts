@@ -154,8 +154,8 @@ async function findStaleReason(
   const change =
     describeChange(restsOn, await findKnown(memory, question)) ?? (await describeEdit(agent, makers));
   if (change !== undefined) return change;
-  if (shares !== undefined && shares !== (await digestShares(agent)))
-    return 'the shared folders have changed';
+  const current = shares === undefined ? undefined : await digestShares(agent);
+  if (shares !== current) return `the shared folders ${current === undefined ? 'may have' : 'have'} changed`;
   const team = result.offers.map((offer) => offer.agent);
   if (team.length > 0 && (await agent.listAgents(team)).length === 0)
     return 'none of its agents is known here';

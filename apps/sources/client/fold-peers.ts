@@ -98,15 +98,16 @@ function kindOf(record: SourceRecord, answer: SourceAnswer): string {
 const withoutHost = ({ text }: SourceRecord, answer: SourceAnswer) =>
   text.replace(` ${machineOf(answer)} `, ' ');
 
+/** An identifier that only one machine has is probably a request's, and makes no variant. */
 function splitVariants(finding: Finding): Finding[] {
-  const variants = Map.groupBy(finding, ([answer, records]) =>
-    findIdentifiers(withoutHost(records.at(-1)!, answer)).join(),
+  const identifiers = [...finding].map(([answer, records]) => [
+    ...new Set(findIdentifiers(withoutHost(records.at(-1)!, answer))),
+  ]);
+  const uses = Map.groupBy(identifiers.flat(), (identifier) => identifier);
+  const variants = Map.groupBy(finding, (_, position) =>
+    identifiers[position]!.filter((one) => uses.get(one)!.length > 1).join(),
   );
-  // If each machine has its own, they are request ids. Only a lookup needs those, to follow them.
-  const isTelling = variants.size < finding.size || exampleOf(finding).identifier !== undefined;
-  return isTelling && variants.size <= variantsMax
-    ? [...variants.values()].map((own) => new Map(own))
-    : [finding];
+  return variants.size <= variantsMax ? [...variants.values()].map((own) => new Map(own)) : [finding];
 }
 
 /** By the best score on any machine, then the odd values, and then what many machines have. */

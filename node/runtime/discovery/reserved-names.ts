@@ -111,7 +111,7 @@ export class ReservedNames {
       // With the DHT index, a search is the only way to learn of other nodes' records.
       this.#observe(skills.flatMap(({ hits }) => hits.map(({ record }) => record)));
       const admitted = skills.map((part) => {
-        const hits = part.hits.filter(({ record }) => this.#admitsRecord(record)).slice(0, limit);
+        const hits = part.hits.filter(({ record }) => this.admitsRecord(record)).slice(0, limit);
         return { ...part, hits, isCovered: part.isCovered && hits.length > 0 };
       });
       return composeSearchAnswer(admitted, provenance);
@@ -119,7 +119,7 @@ export class ReservedNames {
     return [{ ...query, limit: Math.max(limit, discoveryLimits.hitsMax) }, filter];
   }
 
-  #admitsRecord(record: CapabilityRecord): boolean {
+  admitsRecord(record: CapabilityRecord): boolean {
     const node = this.#nodeOf(record);
     if (!this.#isOtherPersons(node)) return true;
     return (

@@ -21,7 +21,7 @@ import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import { listMachines } from '../roster/index.ts';
+import { listMachines, listOffers } from '../roster/index.ts';
 import type { CommonsService } from './commons-service.ts';
 import {
   answerCredential,
@@ -130,6 +130,10 @@ function pageAgents(parts: MessagingComponents, viewer: LocalAgent, { filter }: 
 /** A private source that is online decides itself whom it answers. One that is offline is missed only by its audience. */
 function pageMachines(parts: MessagingComponents, { did, name, link }: LocalAgent, { filter }: Query): Found {
   const guestLimits = link?.access?.limits;
+  if (typeof filter?.offers === 'string') {
+    const offers = listOffers(parts, filter.offers).filter(({ agent }) => maySeeAgent(guestLimits, agent));
+    return { items: offers.filter((record) => parts.capabilities.names.admitsRecord(record)) };
+  }
   return listMachines(
     parts,
     {

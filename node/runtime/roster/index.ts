@@ -5,4 +5,5 @@
  * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
  */
 export { listMachines } from './list-machines.ts';
+export { listOffers } from './list-offers.ts';
 export { type RosterInit, RosterService } from './roster-service.ts';

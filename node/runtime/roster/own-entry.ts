@@ -1,6 +1,6 @@
 /** What this node would state in its entry now. */
 import type { Did } from '../../../protocol/brand.ts';
-import { compareText, utf8 } from '../../../protocol/bytes.ts';
+import { compareText, toBase64Url, utf8 } from '../../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { limits } from '../../../protocol/limits.ts';
 import {
@@ -10,7 +10,13 @@ import {
   rosterFeature,
 } from '../../../protocol/machines/index.ts';
 import { deployHostPrefix } from '../../../protocol/own-marks.ts';
-import { entryBytesMax, isSourceRecord, type ListedSource, type RosterEntry } from './roster-entry.ts';
+import {
+  entryBytesMax,
+  isOfferRecord,
+  isSourceRecord,
+  type ListedSource,
+  type RosterEntry,
+} from './roster-entry.ts';
 import type { RosterComponents, RosterInit } from './roster-service.ts';
 
 export type OwnState = Omit<RosterEntry, 'record' | 'mesh' | 'node' | 'seq' | 'at' | 'sig'>;
@@ -21,18 +27,21 @@ const headBytes = 6 * 1024;
 export function readOwnState(parts: RosterComponents, init: RosterInit, isRetired: boolean): OwnState {
   const all = isRetired ? [] : listOwnSources(parts);
   let byteCount = headBytes;
-  const sources = all.filter((source) => {
-    byteCount += utf8(JSON.stringify(source)).length + 1;
+  function fits(item: unknown): boolean {
+    byteCount += utf8(JSON.stringify(item)).length + 1;
     return byteCount <= entryBytesMax;
-  });
+  }
+  const sources = all.filter(fits);
+  const offers = isRetired ? [] : listOwnOffers(parts).filter(fits);
 
   return {
     name: init.nodeName.slice(0, limits.nameLengthMax).toWellFormed() || 'node',
     labels: [...new Set([...(init.labels ?? []), ...listPassLabels(parts)])].sort().slice(0, labelsMax),
     sources,
+    offers,
     isEphemeral: init.isEphemeral === true,
     isRetired,
-    isCut: sources.length < all.length,
+    isCut: byteCount > entryBytesMax,
     hasOlderNeighbour: !isRetired && hasOlderNeighbour(parts),
   };
 }
@@ -61,9 +70,9 @@ export function hasOlderNeighbour({ core: { transport }, capabilities }: RosterC
 }
 
 function listOwnRecords({ core, presence, capabilities }: RosterComponents) {
-  return capabilities.index.recordsOfNode(core.self).flatMap(({ sealed: { body } }) => {
+  return capabilities.index.recordsOfNode(core.self).flatMap(({ sealed: { body, bytes } }) => {
     const agent = presence.local.get(body.agent as Did);
-    return agent === undefined || body.withdrawn ? [] : { record: body, agent };
+    return agent === undefined || body.withdrawn ? [] : { record: body, bytes, agent };
   });
 }
 
@@ -81,6 +90,16 @@ function listOwnSources(parts: RosterComponents): ListedSource[] {
       tags,
       guarantees,
     }));
+}
+
+export function listOwnOffers(parts: RosterComponents): string[] {
+  if (!parts.capabilities.isDhtNeeded) return [];
+  return listOwnRecords(parts)
+    .filter(
+      ({ record, agent }) => isOfferRecord(record) && record.audience === 'mesh' && agent.link !== undefined,
+    )
+    .map(({ bytes }) => toBase64Url(bytes))
+    .sort();
 }
 
 function listPassLabels(parts: RosterComponents): string[] {

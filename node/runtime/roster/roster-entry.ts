@@ -4,7 +4,7 @@ import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import type { RecordForm } from '../../../discovery/signed-record.ts';
 import { labelPattern, labelsMax } from '../../../protocol/machines/index.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { documentsCapability } from '../../../protocol/own-marks.ts';
+import { documentsCapability, modelsTag, toolsTag } from '../../../protocol/own-marks.ts';
 import { attachmentSchema } from '../../../protocol/records.ts';
 import { sourceSkill } from '../../../protocol/sources/index.ts';
 
@@ -32,9 +32,11 @@ const entrySchema = z.strictObject({
   name: f.name,
   labels: z.array(z.string().regex(labelPattern)).max(labelsMax),
   sources: z.array(sourceSchema),
+  /** While it relies on the DHT: the signed records of its shared models and tool servers, in base64url. */
+  offers: z.array(z.string()),
   isEphemeral: z.boolean(),
   isRetired: z.boolean(),
-  /** It has further sources, which did not fit. */
+  /** It has further sources or offers, which did not fit. */
   isCut: z.boolean(),
   /** It relies on the DHT, and is connected to a node that keeps no roster. */
   hasOlderNeighbour: z.boolean(),
@@ -53,3 +55,8 @@ export const isOwnerRecord = ({ tags = [] }: Pick<CapabilityRecord, 'tags'>) =>
 
 export const isSourceRecord = (record: CapabilityRecord) =>
   record.withdrawn !== true && (isOwnerRecord(record) || record.tags?.includes(sourceSkill.tag) === true);
+
+/** Every agent with skills is a tool server too. Those may be thousands, and are found by a search. */
+export const isOfferRecord = ({ capability, tags = [] }: CapabilityRecord) =>
+  tags.includes(modelsTag) ||
+  (tags.includes(toolsTag) && tags.includes('server') && capability !== 'amp:tools');

@@ -17,8 +17,8 @@ import type { CapabilityService } from '../discovery/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { Absences } from './absences.ts';
-import { hasOlderNeighbour, isOutdated, type OwnState, readOwnState } from './own-entry.ts';
-import { entryForm, isSourceRecord, type RosterEntry } from './roster-entry.ts';
+import { hasOlderNeighbour, isOutdated, listOwnOffers, type OwnState, readOwnState } from './own-entry.ts';
+import { entryForm, isOfferRecord, isSourceRecord, type RosterEntry } from './roster-entry.ts';
 import { RosterSync } from './roster-sync.ts';
 import { type HeldEntry, RosterTable, rosterBucket } from './roster-table.ts';
 
@@ -71,7 +71,7 @@ export class RosterService {
     const table = new RosterTable(core, tokens);
     const sync: RosterSync = new RosterSync(core, table, (text) => this.#admit(text) === 'new');
     const absences: Absences = new Absences(core, (node) => {
-      if (this.#hasSources(node)) sync.offer(node, true);
+      if (this.#isSharing(node)) sync.offer(node, true);
       else absences.end(node);
     });
     return { table, sync, absences, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
@@ -105,12 +105,19 @@ export class RosterService {
 
   noteOwnRecord(record: CapabilityRecord): void {
     const mayMatter = record.withdrawn || record.capability === labelsCapability;
-    if (isSourceRecord(record) || (mayMatter && this.#made !== undefined)) this.#publishSoon();
+    const isListed =
+      isSourceRecord(record) || (isOfferRecord(record) && this.#parts.capabilities.isDhtNeeded);
+    if (isListed || (mayMatter && this.#made !== undefined)) this.#publishSoon();
   }
 
   /** Call it once a minute. */
   sweep(): void {
-    if (this.#made === undefined && !hasOlderNeighbour(this.#parts)) return;
+    if (
+      this.#made === undefined &&
+      !hasOlderNeighbour(this.#parts) &&
+      listOwnOffers(this.#parts).length === 0
+    )
+      return;
     const { table, sync, absences } = this.#state;
     table.sweep();
     if (!this.#isGathering) this.#publish();
@@ -119,7 +126,7 @@ export class RosterService {
     if (this.#parts.capabilities.isDhtNeeded) return;
     const up = this.listWatched();
     for (const [node, { body }] of table.entries)
-      if (body.isEphemeral && this.#hasSources(node) && !up.has(node)) absences.begin(node);
+      if (body.isEphemeral && this.#isSharing(node) && !up.has(node)) absences.begin(node);
   }
 
   get own(): OwnState {
@@ -144,7 +151,9 @@ export class RosterService {
     const at = clock.nowMs();
     const last = this.entries.get(node)?.body;
     const isDue =
-      last === undefined ? own.sources.length > 0 || own.hasOlderNeighbour : isOutdated(last, own, at);
+      last === undefined
+        ? own.sources.length + own.offers.length > 0 || own.hasOlderNeighbour
+        : isOutdated(last, own, at);
     if (!isDue && !isForced) return;
 
     const seq = Math.max(at, (last?.seq ?? 0) + 1);
@@ -174,9 +183,9 @@ export class RosterService {
     this.#made?.absences.end(node);
   }
 
-  /** Returns whether the node has sources, and no heartbeat would have shown its failure. */
+  /** Returns whether the node shares something, and no heartbeat would have shown its failure. */
   noteSendFailed(node: NodeId): boolean {
-    const isNews = this.#parts.capabilities.isDhtNeeded && this.#hasSources(node);
+    const isNews = this.#parts.capabilities.isDhtNeeded && this.#isSharing(node);
     if (isNews) this.#state.absences.begin(node);
     return isNews;
   }
@@ -196,8 +205,9 @@ export class RosterService {
     return 'new';
   }
 
-  #hasSources(node: NodeId): boolean {
-    return (this.entries.get(node)?.body.sources.length ?? 0) > 0;
+  #isSharing(node: NodeId): boolean {
+    const { sources = [], offers = [] } = this.entries.get(node)?.body ?? {};
+    return sources.length + offers.length > 0;
   }
 
   // Queries.
