@@ -10,6 +10,7 @@ export const guestOperations: ReadonlySet<string> = new Set<Operation>([
   'GET /blobs/:sha256',
   'PUT /blobs/:sha256',
   'POST /page/search',
+  'POST /page/sources/:operation',
   'POST /v1/chat/completions',
   'POST /mcp',
   'GET /mcp',

@@ -18,6 +18,7 @@ export const pageFileRoutes = {
   'GET /': files,
   'GET /page/script.js': files,
   'GET /page/pdf.js': files,
+  'GET /page/editor.js': files,
   'GET /page/frame': files,
 } as const;
 
@@ -49,6 +50,7 @@ export const pageRoutes = {
   'GET /page/spaces': ask,
   'POST /page/memory': ask,
   'POST /page/search': ask,
+  'POST /page/sources/:operation': ask,
   'POST /page/files': ask,
   'POST /page/document-links': ask,
   'POST /page/acts': ask,

@@ -111,6 +111,8 @@ export const evidenceSchema = z.object({
   /** Log lines, rows or commits, which are no passage of a document. `at` is the time of the first, in Unix ms. */
   isRecord: z.boolean().optional(),
   at: z.number().min(-8e15).max(8e15).optional(),
+  /** The `place` of the first record, by which `POST /sources/open` finds a row or a commit. */
+  recordPlace: z.string().optional(),
   /** An earlier job's finding points to it. */
   isRecalled: z.boolean().optional(),
   /** The first lines of the file, unless the passage has them. */

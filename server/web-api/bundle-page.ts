@@ -12,7 +12,7 @@ export async function bundlePage(path: string, onInputs?: (paths: string[]) => v
     entryPoints: [path],
     bundle: true,
     format: 'esm',
-    loader: { '.woff2': 'binary' },
+    loader: { '.woff2': 'binary', '.css': 'text' },
     minify: true,
     write: false,
     metafile: true,

@@ -37,6 +37,7 @@ const framePolicy = `${closed}; script-src 'unsafe-inline' data:; font-src data:
 export async function openPageFiles(): Promise<IntegrationHandler> {
   const script = await bundlePage(fileURLToPath(new URL('../../web/ui/mesh.page.ts', import.meta.url)));
   const etag = `"${hash('sha256', script, 'base64url')}"`;
+  let editor: Promise<string> | undefined;
   return async ({ route }, response) => {
     const isFrame = route.path === '/page/frame';
     response.set({
@@ -50,6 +51,11 @@ export async function openPageFiles(): Promise<IntegrationHandler> {
     // The PDF reader of the document index also draws a page in the browser. It is loaded when a PDF is opened.
     else if (route.path === '/page/pdf.js')
       response.type('js').send(await readFile(new URL(import.meta.resolve('unpdf/pdfjs'))));
-    else response.type('html').send(isFrame ? frame : page);
+    else if (route.path === '/page/editor.js') {
+      editor ??= bundlePage(
+        fileURLToPath(new URL('../../web/ui/explore/sql-editor.page.ts', import.meta.url)),
+      );
+      response.type('js').send(await editor);
+    } else response.type('html').send(isFrame ? frame : page);
   };
 }

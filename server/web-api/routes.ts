@@ -41,6 +41,7 @@ import {
   sendOriginal,
 } from './search.ts';
 import { listFolders, listToolServers } from './shared.ts';
+import { operateAs, sourcesBodySchema } from './sources.ts';
 import { listSearches, showSwarm } from './swarms.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
@@ -104,6 +105,16 @@ export function openPageIntegration(
     'POST /page/memory': async (viewer, request) =>
       lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
     'POST /page/search': async (viewer, request) => searchAs(viewer, await read(request, searchSchema)),
+    'POST /page/sources/:operation': async (viewer, request) => {
+      const closed = new AbortController();
+      request.res!.once('close', () => closed.abort());
+      return operateAs(
+        viewer,
+        String(request.params.operation),
+        await read(request, sourcesBodySchema),
+        closed.signal,
+      );
+    },
     'POST /page/files': async (viewer, request) => filesAs(viewer, await read(request, filesSchema)),
     'POST /page/document-links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
     'POST /page/acts': async (viewer, request) =>

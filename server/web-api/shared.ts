@@ -32,7 +32,7 @@ export async function listFolders(
 ): Promise<readonly SharedFolder[]> {
   const agent: Agent = await viewer.person!.agent();
   const { owners, offline } = await listOwners(agent, 'documents', {});
-  const names = new Map(observability.peer.attachments().map((one) => [one.agent, one.name]));
+  const names = new Map(owners.map((one) => [one.agent, one.placement?.name]));
   const describe = (did: Did) => ({
     did,
     name: names.get(did) ?? did.slice(-8),

@@ -98,7 +98,8 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
       const page = await browser.newPage();
       const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
       await page.goto(await linkOf(mesh.nodes[0]!));
-      await page.getByRole('link', { name: 'Search' }).click();
+      await page.getByRole('link', { name: 'Explore' }).click();
+      await page.goto(`${page.url()}&tab=everywhere`);
       await page.getByRole('searchbox').fill(pages[1]!.question);
       await page.keyboard.press('Enter');
       expect(

@@ -92,7 +92,7 @@ describe.runIf(hasChromium)('the chat', () => {
     await page.getByText('3 shared folders').waitFor();
     expect(await page.getByRole('navigation').getByRole('link').allInnerTexts()).toEqual([
       'New chat',
-      'Search documents',
+      'Explore',
       'Shared',
     ]);
     await page.keyboard.type(`${twoOwnerQuestion}\n`);
@@ -241,7 +241,7 @@ describe.runIf(hasChromium)('the chat', () => {
     faults.push(...(await inspectView(page, 'chat-newer')));
     await button('leave-policy-2026.docx').click();
     await panel().getByText('28').first().waitFor();
-    await page.getByRole('link', { name: 'Search documents' }).click();
+    await page.getByRole('link', { name: 'Explore' }).click();
     await page.locator('input[name=q]:focus').waitFor();
     await page.keyboard.type('annual leave\n');
     await button(/leave-policy-2026/)

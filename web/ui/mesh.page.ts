@@ -12,6 +12,8 @@ import { BoardView } from './board-view.ts';
 import { chatStyle } from './chat/chat-style.ts';
 import { ChatView, NewChat } from './chat/chat-view.ts';
 import { ClaimView } from './claim-view.ts';
+import { ExplorePage } from './explore/explore-page.ts';
+import { exploreStyle } from './explore/explore-style.ts';
 import { FlowRunView } from './flows-view.ts';
 import { InboxView, useNotifications } from './inbox-view.ts';
 import { JobPage } from './job/job-page.ts';
@@ -23,7 +25,6 @@ import { iconButton } from './parts/icons.ts';
 import { callNode, postToNode, proofKey, usePolled } from './parts/node-calls.ts';
 import { button, card, div, failure, h1, labelled, loading, para, pre, tag } from './parts/tags.ts';
 import { ActForm, Contained, textIn } from './parts/widgets.ts';
-import { SearchView } from './search-view.ts';
 import { SharedView } from './shared-view.ts';
 import { applyTheme, pageRights, Sidebar } from './sidebar.ts';
 import { nodePageStyle } from './style.ts';
@@ -90,7 +91,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if ((section === 'flows' || section === 'calls') && id) return h(FlowRunView, { id, of: section });
   if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
   if (section === 'swarms' && id) return h(SwarmPage, { now, id });
-  if (section === 'search') return h(SearchView, { me: now.me.did });
+  if (section === 'search') return h(ExplorePage, { query, me: now.me.did });
   if (section === 'assistants') return h(AssistantsView, {});
   if (section === 'access') return h(AccessView, {});
   if (section === 'inbox') return h(InboxView, { now });
@@ -176,7 +177,7 @@ async function followAddress(): Promise<void> {
 /*! Inter: Copyright 2016 The Inter Project Authors. SIL Open Font License 1.1, https://openfontlicense.org */
 document.fonts.add(new FontFace('Inter', inter, { weight: '100 900' }));
 document.head.appendChild(document.createElement('style')).textContent =
-  pageStyle + nodePageStyle + chatStyle;
+  pageStyle + nodePageStyle + chatStyle + exploreStyle;
 applyTheme();
 addEventListener('hashchange', followAddress);
 addEventListener('storage', draw);

@@ -1,4 +1,5 @@
 /** What the mesh shares with the user: folders, models and tools, with their owners and their state. */
+
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListResult } from '../../apps/documents/client/index.ts';
@@ -6,6 +7,8 @@ import type { SharedModel } from '../../protocol/shared-models.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';
 import { SourcePanel } from './chat/source-panel.ts';
+import { goTo } from './explore/view.ts';
+import { MachinesCard } from './machines-card.ts';
 import { OwnFoldersCard } from './own-folders.ts';
 import { counted } from './parts/format.ts';
 import { icon } from './parts/icons.ts';
@@ -32,12 +35,15 @@ import { Dialog, useFirst } from './parts/widgets.ts';
 /** Each listing is an entry in every owner's access log, so the page asks often only while a folder is indexed. */
 const everyMs = { indexing: 3_000, idle: 60_000 };
 
+const logName = /\.(?:log|jsonl|ndjson)$/i;
+
 export function SharedView({ now }: { readonly now: ShownNow }) {
   const [isIndexing, setIndexing] = useState(false);
   const { value: folders, error } = usePolled<readonly SharedFolder[]>(
     'page/folders',
     everyMs[isIndexing ? 'indexing' : 'idle'],
   );
+  const [shown, more] = useFirst(folders ?? [], 20);
   if (isIndexing !== (folders?.some(({ pendingCount }) => pendingCount) ?? false)) setIndexing(!isIndexing);
   return div(
     'stack shared',
@@ -46,14 +52,16 @@ export function SharedView({ now }: { readonly now: ShownNow }) {
       h1('', 'Shared'),
       para('quiet', 'What your team shares with you. Files stay on their owners’ machines.'),
     ),
+    h(MachinesCard, {}),
     card(
       'Folders',
       folders === undefined && loading(error),
       folders?.length === 0 && para('quiet', 'Nobody shares a folder with you yet.'),
       ul(
         'list',
-        folders?.map((folder) => h(FolderRow, { key: folder.did, folder })),
+        shown.map((folder) => h(FolderRow, { key: folder.did, folder })),
       ),
+      more,
     ),
     now.me.may.includes('operate') && h(OwnFoldersCard, {}),
     h(Models, {}),
@@ -115,7 +123,11 @@ function FileRows({ folder: { did: owner, name: by } }: { readonly folder: Share
         'row',
         span(
           'grow',
-          button(one.file, () => setFile(one.file), 'slight'),
+          button(
+            one.file,
+            () => (logName.test(one.file) ? goTo({ owner: by, path: one.file }) : setFile(one.file)),
+            'slight',
+          ),
         ),
         small(one.date),
       ),

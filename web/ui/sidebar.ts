@@ -49,10 +49,10 @@ export function Sidebar({
   onSignOut,
 }: SidebarProps) {
   const may = (right: Right) => me.may.includes(right);
-  const link = (name: string, words: string, picture?: IconName) =>
+  const link = (name: string, words: string, picture?: IconName, query = '') =>
     (pageRights[name] === undefined || may(pageRights[name])) &&
     tag('a')(
-      { href: `#/${name}`, 'aria-current': name === section && !(name === 'chat' && id) && 'page' },
+      { href: `#/${name}${query}`, 'aria-current': name === section && !(name === 'chat' && id) && 'page' },
       picture && icon(picture),
       span('grow', words),
       name === 'inbox' && waitingCount > 0 && span('count', waitingCount),
@@ -73,7 +73,7 @@ export function Sidebar({
     tag('nav')(
       { 'aria-label': 'Pages' },
       link('chat', 'New chat', 'pencil'),
-      link('search', 'Search documents', 'search'),
+      link('search', 'Explore', 'search', '?since=24h'),
       link('shared', 'Shared', 'folder'),
       (waitingCount > 0 || may('join') || may('approve')) && link('inbox', 'Inbox', 'inbox'),
     ),

@@ -27,7 +27,7 @@ export function citeRecords(
   records: readonly FoldedRecord[],
   count = records[0]!.count ?? records.length,
 ): Evidence {
-  const { file, line, at, firstAt, lastAt } = records[0]!;
+  const { file, line, place: recordPlace, at, firstAt, lastAt } = records[0]!;
   const lines = [...new Set(records.flatMap((record) => record.line ?? []))];
   const places = new Set(records.flatMap((record) => record.place ?? []));
   const amount = count > records.length ? `${records.length} of ${count} records` : countOf(count, 'record');
@@ -52,6 +52,7 @@ export function citeRecords(
     ...(owner !== undefined && { owner }),
     ...(file !== undefined && { file }),
     ...(line !== undefined && { line }),
+    ...(recordPlace !== undefined && { recordPlace }),
     ...(at !== undefined && { at, context: times ?? showTime(at) }),
   };
 }

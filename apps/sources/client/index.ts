@@ -10,7 +10,7 @@
 export { askSource, type SourceAnswer } from './ask-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
-export { describeGapLines, describeLack, describeMachines } from './describe-coverage.ts';
+export { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
 export { fanOut } from './fan-out.ts';
 export { foldPeers } from './fold-peers.ts';
 export {

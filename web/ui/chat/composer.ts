@@ -1,9 +1,12 @@
 /** The box in which a question is written, with its attachments and the choice of folders and of a vote. */
+
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { AskOptions } from '../../../protocol/job/ask-options.ts';
+import { ScopePickers } from '../explore/scope-pickers.ts';
 import { counted } from '../parts/format.ts';
 import { icon, iconButton } from '../parts/icons.ts';
+import { Menu } from '../parts/menu.ts';
 import { button, checkable, div, failure, loading, para, small, span, tag } from '../parts/tags.ts';
 import { uploadFiles, useDroppedFiles } from '../parts/upload.ts';
 import { actInChat, useFolders } from './chat-calls.ts';
@@ -119,6 +122,7 @@ export function Composer({ chat, placeholder, isRunning, folders: earlier, askOp
       tag('input')({ ref: picker, type: 'file', multiple: true, hidden: true, onChange: onPicked }),
       iconButton('plus', 'Attach files', () => picker.current!.click()),
       h(FolderChoice, { chosen: folders, onChoose: setChosen }),
+      h(ScopePickers, { scope: options, onChange: (change) => setOptions({ ...options, ...change }) }),
       tag('button')(
         {
           type: 'button',
@@ -145,51 +149,38 @@ export function Composer({ chat, placeholder, isRunning, folders: earlier, askOp
   );
 }
 
-function FolderChoice({
-  chosen,
-  onChoose,
-}: {
+interface FolderProps {
   readonly chosen: readonly string[];
   onChoose(names: readonly string[]): void;
-}) {
-  const ref = useRef<HTMLDetailsElement>(null);
-  const [isOpen, setOpen] = useState(false);
-  const { value: folders, error } = useFolders(isOpen);
-  useEffect(() => {
-    const close = ({ target }: Event) =>
-      ref.current?.contains(target as Node) || ref.current?.removeAttribute('open');
-    addEventListener('pointerdown', close);
-    return () => removeEventListener('pointerdown', close);
-  }, []);
-  function onKeyDown({ key }: KeyboardEvent): void {
-    if (key !== 'Escape') return;
-    ref.current!.open = false;
-    ref.current!.querySelector('summary')!.focus();
-  }
+}
+
+function FolderChoice(props: FolderProps) {
+  const { chosen } = props;
+  return h(Menu, {
+    picture: 'folder',
+    words: chosen.length > 2 ? counted(chosen.length, 'folder') : chosen.join(', ') || 'All folders',
+    label: 'Folders to use',
+    isChosen: chosen.length > 0,
+    draw: () => h(FolderPanel, props),
+  });
+}
+
+function FolderPanel({ chosen, onChoose }: FolderProps) {
+  const { value: folders, error } = useFolders(true);
   const names = [...new Set([...(folders ?? []).map(({ name }) => name), ...chosen])];
   const toggle = (name: string) =>
     onChoose(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name]);
-  return tag('details')(
-    { ref, class: 'menu', onKeyDown, onToggle: () => setOpen(ref.current!.open) },
-    tag('summary')(
-      chosen.length === 0 ? 'tool' : 'tool chosen',
-      icon('folder'),
-      span('cut', chosen.length > 2 ? counted(chosen.length, 'folder') : chosen.join(', ') || 'All folders'),
-    ),
-    isOpen &&
-      div(
-        { class: 'popup', role: 'group', 'aria-label': 'Folders to use' },
-        para(
-          '',
-          small(
-            folders?.length === 0 ? 'Nobody shares a folder with you yet.' : 'Answer only from these folders',
-          ),
-        ),
-        folders === undefined && loading(error),
-        names.map((name) =>
-          checkable(name, { type: 'checkbox', checked: chosen.includes(name), onChange: () => toggle(name) }),
-        ),
-        chosen.length > 0 && button('Use all folders', () => onChoose([]), 'slight'),
+  return [
+    para(
+      '',
+      small(
+        folders?.length === 0 ? 'Nobody shares a folder with you yet.' : 'Answer only from these folders',
       ),
-  );
+    ),
+    folders === undefined && loading(error),
+    names.map((name) =>
+      checkable(name, { type: 'checkbox', checked: chosen.includes(name), onChange: () => toggle(name) }),
+    ),
+    chosen.length > 0 && button('Use all folders', () => onChoose([]), 'slight'),
+  ];
 }

@@ -1,4 +1,5 @@
 /** A cited passage in its page or section, read from its owner with the user's own permissions. */
+
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import {
@@ -8,6 +9,9 @@ import {
   withdrawnNotice,
 } from '../../../apps/documents/client/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { viewLink } from '../explore/record-list.ts';
+import { RecordView } from '../explore/record-view.ts';
+import { viewOfEvidence } from '../explore/view.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { icon, iconButton, labelledButton } from '../parts/icons.ts';
 import { asJson, callNode } from '../parts/node-calls.ts';
@@ -46,6 +50,7 @@ export function nameSource({ by, place, file, page, version }: Evidence) {
 export function SourcePanel({ source, claim, onClose }: SourceProps) {
   const { owner, file, page, text, by, version, query } = source;
   const { title, isCorrection } = nameSource(source);
+  const view = viewOfEvidence(source);
   const isInFile =
     owner !== undefined && file !== undefined && query === undefined && !isCorrection && !source.isRecord;
   const [isWithdrawn, setWithdrawn] = useState(source.notices?.includes(withdrawnNotice) === true);
@@ -97,7 +102,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
   };
   const sentences = markSentences(text, claim);
   const cited = para(
-    { class: 'said cited', dir: 'auto' },
+    { class: source.isRecord ? 'said cited code' : 'said cited', dir: 'auto' },
     sentences.map((one) => (one.isMarked ? tag('mark')('', one.text) : one.text)),
   );
   const tab = (words: string, isOriginal: boolean) =>
@@ -136,6 +141,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
           span('grow'),
           labelledButton('download', 'Download', save),
         ),
+      view && para('', viewLink(view, '', view.sql ? 'Open the query' : 'Open in Explore')),
       failure(actionError),
     ),
     div(
@@ -162,6 +168,8 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
               ),
             query && tag('pre')('', query.sql),
             isFound ? drawPassages(passages, text, cited) : text !== '' && cited,
+            view?.sql && tag('pre')('', [view.sql, view.merge ?? []].flat().join('\n\n')),
+            view?.file && h(RecordView, { view }),
             isFound && isCut && button(isWhole ? 'Show more' : 'Show the whole file', readMore, 'slight'),
             passages?.[0]?.notices?.map((notice) => para('quiet', `${title} ${notice}.`)),
           ],

@@ -1,4 +1,5 @@
 /** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
+
 import { type ComponentChildren, h } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { listCitations, withdrawnNotice } from '../../../apps/documents/client/index.ts';
@@ -6,6 +7,7 @@ import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import type { ChatAnswer, ChatTurn } from '../../../server/web-api/browser/chat-types.ts';
 import type { ChatAct } from '../../../server/web-api/chat/chats.ts';
+import { describeTimes } from '../explore/scope-pickers.ts';
 import { ApprovalCard, drawInboxItem } from '../inbox-view.ts';
 import { FileList } from '../parts/agent-files.ts';
 import { counted, durationText, momentText, shortly } from '../parts/format.ts';
@@ -64,6 +66,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   const turn = versions[shownAt]!;
   const { id, question, files, folders, state, answer, draft, withdrawn, space, note, build } = turn;
   const isRunning = state === 'running';
+  const scope = turn.askOptions ?? {};
   const mayRedo = versions.at(-1)!.state !== 'running';
   const act = (wanted: ChatAct) =>
     void actInChat(wanted).then(
@@ -120,6 +123,8 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
             ),
             small(momentText(turn.at)),
             folders && span('chip', icon('folder'), span('cut', `Only ${folders.join(', ')}`)),
+            (scope.since ?? scope.until) && span('chip', icon('clock'), span('cut', describeTimes(scope))),
+            scope.on && span('chip', icon('machine'), span('cut', scope.on)),
             files.map(({ name }) => span('chip', icon('file'), span('cut', name))),
           ),
         ),
@@ -306,6 +311,10 @@ function AnswerView({
       number,
     );
   }
+  function findAction(paragraph: string) {
+    const at = sources.findIndex(({ by, place }) => `${paragraph}.`.startsWith(`Source: ${by}: ${place}.`));
+    return at < 0 ? undefined : () => show(at + 1);
+  }
   const cards = shown.map((source, at) => {
     const { title, where, isCorrection } = nameSource(source);
     return li(
@@ -319,7 +328,7 @@ function AnswerView({
     );
   });
   return [
-    h(Prose, { text: body, files, cite }),
+    h(Prose, { text: body, files, cite, findAction }),
     needsInput && notice('busy', 'inbox', 'Please reply, so that the work can go on.'),
     (outcome === 'partial' || outcome === 'failed') &&
       !needsInput &&

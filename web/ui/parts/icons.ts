@@ -7,6 +7,7 @@ const paths = {
   plus: 'M12 5v14M5 12h14',
   close: 'M6 6l12 12M18 6 6 18',
   menu: 'M4 5h16v14H4zM9 5v14',
+  clock: 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM12 7v5l3 2',
   search: 'M11 4a7 7 0 1 0 .01 0M16 16l4.5 4.5',
   folder: 'M3 6h6l2 2.5h10V19H3z',
   file: 'M6 3h8l4 4v14H6zM14 3v4h4M9 12h6M9 16h6',

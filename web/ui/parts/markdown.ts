@@ -22,13 +22,15 @@ interface ProseProps {
   readonly files?: readonly AgentsFile[];
   /** Draws a citation such as `[1]`. */
   readonly cite?: ((number: number) => ComponentChildren) | undefined;
+  /** Returns what a click on this paragraph does, if it names a source. */
+  readonly findAction?: ((paragraph: string) => (() => void) | undefined) | undefined;
 }
 type Context = Required<Omit<ProseProps, 'text'>>;
 
-export function Prose({ text, files = [], cite }: ProseProps) {
+export function Prose({ text, files = [], cite, findAction }: ProseProps) {
   const [length, setLength] = useState(stepChars);
   const drawn = useMemo(
-    () => drawAll(Lexer.lex(text.slice(0, length)), { files, cite }),
+    () => drawAll(Lexer.lex(text.slice(0, length)), { files, cite, findAction }),
     [text, length, files.length],
   );
   const rest = text.length - length;
@@ -78,15 +80,18 @@ function splitLastSentence(tokens: readonly Token[]): [readonly Token[], readonl
   ];
 }
 
+/** `name` is a language or a file's extension. Returns `undefined` for an unknown one. */
+export function colourLines(text: string, name: string) {
+  const language = text.length > colouredCharsMax ? undefined : languages.find(({ id }) => id === lang(name));
+  return (
+    language &&
+    parse(text, language.config).lines.map(({ tokens }) => tokens.map(({ type, value }) => span(type, value)))
+  );
+}
+
 function drawCode({ text, lang: label = '' }: Tokens.Code) {
   const [name = ''] = label.split(' ');
-  const language = text.length > colouredCharsMax ? undefined : languages.find(({ id }) => id === lang(name));
-  const coloured =
-    language &&
-    parse(text, language.config).lines.map(({ tokens }, at) => [
-      at > 0 && '\n',
-      tokens.map(({ type, value }) => span(type, value)),
-    ]);
+  const coloured = colourLines(text, name)?.map((line, at) => [at > 0 && '\n', line]);
   return div(
     'code-block',
     div('bar', span('grow cut', small(label)), h(CopyButton, { text, words: 'Copy the code' })),
@@ -100,8 +105,11 @@ function draw(token: MarkedToken, context: Context): ComponentChildren {
   switch (token.type) {
     case 'heading':
       return tag(token.depth <= 2 ? 'h3' : 'h4')('', inner);
-    case 'paragraph':
-      return para({ dir: 'auto' }, inner);
+    case 'paragraph': {
+      const plain = token.text.replaceAll(/\\(\W|_)/g, '$1');
+      const action = context.findAction?.(plain);
+      return para({ dir: 'auto' }, action ? button(plain, action, 'slight') : inner);
+    }
     case 'strong':
     case 'em':
     case 'del':

@@ -78,9 +78,10 @@ export const numberIn = (fields: FormData, name: string) =>
 
 export function Dialog({
   title,
+  tools,
   onClose,
   children,
-}: WithChildren & { readonly title: string; onClose(): void }) {
+}: WithChildren & { readonly title: string; readonly tools?: ComponentChildren; onClose(): void }) {
   const ref = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => ref.current?.showModal(), []);
   return tag('dialog')(
@@ -88,6 +89,7 @@ export function Dialog({
     div(
       'row',
       tag('h2')('grow', title),
+      tools,
       iconButton('close', 'Close', () => ref.current?.close()),
     ),
     children,

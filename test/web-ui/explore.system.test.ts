@@ -1,0 +1,193 @@
+/** An incident in real Chromium, from a spike to its commit. */
+import { appendFileSync, readFileSync } from 'node:fs';
+import type { Page } from 'playwright-core';
+import { expect, onTestFinished, test } from 'vitest';
+import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
+import { tier } from '../tiers.ts';
+import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { callRoute, linkOf } from './scene.ts';
+
+async function openExplore() {
+  const fleet = await startRealFleet();
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  const faults = watchFaults(page, fleet.laptop.httpUrl);
+  await page.goto(await linkOf(fleet.laptop));
+  await page.getByRole('link', { name: 'Explore' }).waitFor();
+
+  return {
+    ...fleet,
+    browser,
+    page,
+    faults,
+    press: (role: 'link' | 'button', name: string | RegExp) =>
+      page.getByRole(role, { name, exact: true }).first().press('Enter'),
+    see: (text: string | RegExp) => page.getByText(text).first().waitFor(),
+    async inspect(name: string, colorScheme: 'light' | 'dark' = 'light') {
+      await expect.poll(() => page.getByText('Loading…').count()).toBe(0);
+      await page.emulateMedia({ colorScheme });
+      faults.push(...(await inspectView(page, `explore-${name}`)));
+    },
+  };
+}
+
+async function search(page: Page, text: string): Promise<void> {
+  await page.getByRole('searchbox').fill(text);
+  await page.keyboard.press('Enter');
+}
+
+test.skipIf(!hasChromium)(
+  'a spike leads to its hosts, its first line and its commit, and a link grants nothing',
+  async () => {
+    const { page, browser, laptop, mesh, sources, share, faults, press, see, inspect } = await openExplore();
+    await press('link', 'Explore');
+    await see('2,281 log lines. 4 of 4 machines answered.');
+    await press('link', 'Zoom to the peak');
+    await see('Each bar is 2 min');
+    await inspect('logs');
+
+    const chart = (await page.locator('.u-over').boundingBox())!;
+    const before = page.url();
+    await page.mouse.move(chart.x + 0.3 * chart.width, chart.y + 40);
+    await page.mouse.down();
+    await page.mouse.move(chart.x + 0.7 * chart.width, chart.y + 40, { steps: 3 });
+    await page.mouse.up();
+    await page.waitForURL((url) => url.href !== before);
+
+    const window = Object.fromEntries(new URLSearchParams(page.url().split('?')[1]));
+    const { rows } = await sources.query({
+      sql: 'SELECT count(*) AS n FROM lines',
+      merge: 'SELECT sum(n) FROM parts',
+      ...window,
+    });
+    await see(`${rows[0]![0]!.toLocaleString('en')} log lines`);
+
+    await press('button', 'Errors only');
+    await see('180 log lines');
+    expect(await page.getByRole('list', { name: 'Lines by machine' }).textContent()).toMatch(/^web290web390/);
+    await press('button', 'Fold');
+    await see('web2, web3');
+    await inspect('folded', 'dark');
+    await press('button', 'Oldest first');
+    await press('link', /ERROR/);
+    expect(await page.locator('.numbered .own').textContent()).toMatch(/^402.*req-250000/);
+    await inspect('record');
+
+    await press('link', 'Look up rel-4418 everywhere');
+    await see('Commits');
+    await inspect('everywhere');
+    await press('link', /use prices/);
+    expect(await page.locator('.numbered .added').last().textContent()).toContain('basket.prices.sum');
+    await inspect('commit', 'dark');
+
+    // A colleague opens the same link, and then one to a log that is not shared with her.
+    const made = await callRoute(laptop, '/tokens', {
+      name: 'dana',
+      person: 'dana',
+      may: ['ask'],
+      expiresAt: Date.now() + 600_000,
+    });
+    await share(1, 'audit', { 'audit.log': '2026-03-09T08:00:00Z zq-marker\n' }, { with: ['auditors'] });
+    const other = await browser.newPage();
+    await other.goto(page.url());
+    await other.locator('[name=token]').fill((await made.json()).token);
+    await other.keyboard.press('Enter');
+    await other.locator('.numbered .added').last().waitFor();
+    await other.goto(`${laptop.httpUrl}/#/search?machine=web1&source=audit&file=audit.log&line=1`);
+    await other.getByText('A link opens only what is shared with you.').waitFor();
+    await other.getByText('2,281 log lines').waitFor();
+    expect(await other.content()).not.toContain('zq-marker');
+    await other.close();
+
+    await page.keyboard.press('Escape');
+    await search(page, 'How do I roll back a release?');
+    await press('button', /runbook.md/);
+    await page.keyboard.press('Escape');
+
+    await press('link', 'New chat');
+    await page.getByTitle('Any time').press('Enter');
+    await inspect('chat-picker');
+    await press('button', 'Last 6 hours');
+    await page.getByTitle('All machines').press('Enter');
+    await page.getByRole('checkbox', { name: 'web3' }).press('Space');
+    await page.keyboard.press('Enter');
+    await page.getByLabel('Your question', { exact: true }).fill('What happened to req-350007?');
+    await page.keyboard.press('Enter');
+    await press('button', /^Source: log on web3/);
+    await page.locator('.numbered .own').waitFor();
+    await inspect('chat');
+    await press('link', 'Open in Explore');
+    await page.getByRole('dialog').locator('.own').waitFor();
+    await page.keyboard.press('Escape');
+
+    await mesh.nodes[3]!.stop();
+    await press('link', 'Shared');
+    await see('No answer');
+    await see('3 of 4 machines answered');
+    await inspect('shared');
+    await press('link', 'Explore');
+    await see('log on web3: it is offline');
+    expect(faults).toEqual([]);
+  },
+);
+
+test.skipIf(!hasChromium)(
+  'records stay text, SQL has examples and a download, and large and live views stay small',
+  async () => {
+    const { page, laptop, logOf, faults, press, see, inspect } = await openExplore();
+    await press('link', 'Explore');
+    await search(page, "it's 100%");
+    await see('1 log line.');
+    const shown = await page.locator('.what').textContent();
+    expect(shown).toContain('<img src=x onerror=alert(1)>');
+    expect(shown).not.toContain('\u001b');
+    expect(await page.locator('main img').count()).toBe(0);
+
+    await press('link', 'SQL');
+    await press('link', 'Lines per hour and machine');
+    await page.getByRole('img', { name: 'The result over time' }).waitFor();
+    await inspect('sql', 'dark');
+    await page.getByRole('textbox', { name: /Merge/ }).fill('SELECT note FROM parts');
+    await page
+      .getByRole('textbox', { name: /SQL/ })
+      .fill("SELECT split_part(text, '|', 2) || chr(27) AS note FROM lines WHERE text LIKE '%note|%'");
+    await page.keyboard.press('Control+Enter');
+    await see('1 row.');
+    const [download] = await Promise.all([page.waitForEvent('download'), press('button', 'Download CSV')]);
+    const csv = readFileSync(await download.path(), 'utf8');
+    expect(csv).toContain(`note\r\n"'${awkwardLine.slice(0, 11)}`);
+    expect(csv).not.toContain('\u001b');
+
+    const flood = (count: number) =>
+      appendFileSync(logOf(2), `${new Date().toISOString()} WARN flood of the queue\n`.repeat(count));
+    await page.goto(`${laptop.httpUrl}/#/search?q=flood&show=live`);
+    await see('Live: 0 new lines');
+    flood(5_000);
+    await see('Live: 5,000 new lines');
+    expect(await page.locator('.record').count()).toBe(500);
+
+    // A follower asks each second, so two seconds without a call show that it has ended.
+    let lastCallAt = Date.now();
+    laptop.peer.calls.watch(() => {
+      lastCallAt = Date.now();
+    });
+    await press('link', 'Jobs');
+    await expect.poll(() => Date.now() - lastCallAt).toBeGreaterThan(2_500);
+
+    const lineCount = tier === 'long' ? 1_000_000 : 50_000;
+    flood(lineCount - 5_000);
+    const bodies: Promise<Buffer>[] = [];
+    await page.goto('about:blank');
+    page.on('response', (response) => response.status() === 200 && bodies.push(response.body()));
+    await page.goto(`${laptop.httpUrl}/#/search?q=flood`);
+    await see(`${lineCount.toLocaleString('en')} log lines`);
+    await expect.poll(() => page.getByText('Loading…').count()).toBe(0);
+    page.removeAllListeners('response');
+    const byteCount = Buffer.concat(await Promise.all(bodies)).length;
+    if (tier === 'long')
+      process.stdout.write(`The first view of ${lineCount} lines moved ${byteCount} bytes.\n`);
+    expect(byteCount).toBeLessThan(1_000_000);
+    expect(faults).toEqual([]);
+  },
+);

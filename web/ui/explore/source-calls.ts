@@ -1,0 +1,35 @@
+/** Asks the sources through the node. A request ends, at the sources too, when nothing shows its result any more. */
+import { useEffect, useState } from 'preact/hooks';
+import type { PageSources } from '../../../server/web-api/sources.ts';
+import { asJson, callNode, type Polled } from '../parts/node-calls.ts';
+
+type Request<Name extends keyof PageSources> = NonNullable<Parameters<PageSources[Name]>[0]>;
+type Result<Name extends keyof PageSources> = Awaited<ReturnType<PageSources[Name]>>;
+
+export async function callSources<Name extends keyof PageSources>(
+  name: Name,
+  request: Request<Name>,
+  signal: AbortSignal,
+): Promise<Result<Name>> {
+  return (await callNode(`page/sources/${name}`, { ...asJson(request), signal })).json();
+}
+
+/** Asks again when the request changes, and never returns the result of an earlier one. Without a request, it waits. */
+export function useSources<Name extends keyof PageSources>(
+  name: Name,
+  request: Request<Name> | undefined,
+): Polled<Result<Name>> {
+  const key = JSON.stringify([name, request]);
+  const [state, setState] = useState<Polled<Result<Name>> & { key?: string }>({});
+
+  useEffect(() => {
+    if (request === undefined) return undefined;
+    const gone = new AbortController();
+    callSources(name, request, gone.signal).then(
+      (value) => setState({ key, value }),
+      ({ message }: Error) => gone.signal.aborted || setState({ key, error: message }),
+    );
+    return () => gone.abort();
+  }, [key]);
+  return state.key === key ? state : {};
+}
