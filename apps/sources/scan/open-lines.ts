@@ -7,6 +7,7 @@ import { cutBetweenMessages, isContainerLog } from '../kinds/log/container-lines
 import { decodeLines, type OpenText } from '../kinds/log/open-text.ts';
 import { chooseLogFormat } from '../kinds/log/read-log.ts';
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
+import { yieldTurn } from './turns.ts';
 
 /** Also the longest line. An append changes only the last block. */
 export const blockBytes = 4 * 2 ** 20;
@@ -71,6 +72,7 @@ async function* readBlocks(text: OpenText, start: number): AsyncGenerator<Block>
   let filled = 0;
 
   for (let isLast = false; !isLast; ) {
+    await yieldTurn();
     const count = await text.read(buffer.subarray(filled, end - position), position + filled);
     filled += count;
     isLast = count === 0 || position + filled === end;

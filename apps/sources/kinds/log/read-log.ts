@@ -5,6 +5,7 @@ import { credentialMask } from '../../../host/release/credentials.ts';
 import { createNeedleFinder } from '../../../host/release/masker/find-needles.ts';
 import { findPrivateKeys } from '../../../host/release/masker/private-keys.ts';
 import type { Scan } from '../../scan/scan.ts';
+import { yieldTurn } from '../../scan/turns.ts';
 import type { SourceInput } from '../../source.ts';
 import { continuesTrace, cutBetweenMessages, isContainerLog, mayHavePieces } from './container-lines.ts';
 import { findRange, smallLogBytes } from './find-range.ts';
@@ -60,6 +61,7 @@ export async function readLog(input: SourceInput, text: OpenText, scan: Scan): P
   let findNeedles: ((bytes: Buffer) => number[]) | undefined;
 
   for await (const { bytes, position } of readChunks(text, range, format)) {
+    await yieldTurn();
     scan.checkTime();
     if (collector.needles?.length === 0) return;
     scan.cover(

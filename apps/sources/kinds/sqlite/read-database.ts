@@ -9,6 +9,7 @@ import {
   toCellNeedles,
 } from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
+import { yieldTurn } from '../../scan/turns.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 
 const sampledRowsMax = 20;
@@ -65,6 +66,7 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
 
   /** Returns the masked rows. */
   async function add(batch: SqliteBatch) {
+    await yieldTurn();
     scan.checkTime();
     const { rows } = await maskRows({ table, columns, unmask }, batch.rows.toReversed().map(toTexts));
     for (const [at, row] of rows.entries()) {

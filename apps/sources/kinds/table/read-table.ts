@@ -8,6 +8,7 @@ import { tableOfFile } from '../../../host/release/mask-file.ts';
 import { maskRows } from '../../../host/release/mask-rows.ts';
 import { describeRow, findTimeColumns } from '../../scan/rows.ts';
 import type { Scan } from '../../scan/scan.ts';
+import { yieldTurn } from '../../scan/turns.ts';
 import type { FileInput } from '../../source.ts';
 import { decodeLines, type OpenText } from '../log/open-text.ts';
 
@@ -70,6 +71,7 @@ export async function readTable(input: FileInput, text: OpenText, scan: Scan): P
   async function* readPieces() {
     for (let position = 0; ; ) {
       await addParsed();
+      await yieldTurn();
       scan.checkTime();
       const piece = Buffer.allocUnsafe(pieceBytes);
       const count = await text.read(piece, position);
