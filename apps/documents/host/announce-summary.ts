@@ -44,7 +44,7 @@ export async function describeDocuments(
     kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
       ? []
       : index.sample(sampleSize);
-  const words = space === undefined ? openWordVectors() : undefined;
+  const words = space === undefined && sample.length > 0 ? openWordVectors() : undefined;
   const topics = await summarise(
     sample
       .filter(({ vector }) => vector ?? words)

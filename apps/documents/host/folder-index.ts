@@ -127,6 +127,7 @@ export class FolderIndex {
   /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
   async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
     await this.untilSearchable();
+    if (this.#init.index.size === 0) return [];
     const embed = async (text: string) => {
       const embedded = this.#embedder
         ?.embedAll([text])
@@ -348,14 +349,15 @@ export class FolderIndex {
     while (openEmbedder !== undefined && !signal.aborted) {
       this.#wakeEmbedder = Promise.withResolvers();
       try {
-        if (this.#embedder === undefined) {
+        // A folder of logs has no passages, and needs no model.
+        if (this.#embedder === undefined && index.size > 0) {
           const opened = await openEmbedder(signal);
           index.vectors.setSpace(opened.space);
           index.vectors.load(opened.dimensions);
           this.#embedder = opened;
           if (this.#hasRead && this.space !== undefined) this.#init.onChange();
         }
-        if (this.#isChecked) await this.#embedMissing(this.#embedder);
+        if (this.#isChecked && this.#embedder !== undefined) await this.#embedMissing(this.#embedder);
         await this.#wakeEmbedder.promise;
       } catch (error) {
         this.#reportEmbedder(error);

@@ -21,6 +21,7 @@ import { collectMatch } from './collectors/collect-match.ts';
 import { checkTime, describeUnread, type Order } from './order.ts';
 import { describeRow } from './rows.ts';
 import type { Collector, Scan } from './scan.ts';
+import { yieldTurn } from './turns.ts';
 
 /** A log's times may be in another zone than its owner assumes. */
 const zoneSlackMs = 86_400_000;
@@ -56,6 +57,7 @@ export async function scanWith(
     const part: ReadPart = { name: input.file };
     const earlierCount = gaps.length;
     try {
+      await yieldTurn();
       checkTime(order);
       await readInput(input, {
         window,
@@ -111,6 +113,7 @@ async function readRows(file: string, table: Table, scan: Scan): Promise<void> {
   for await (const batch of open.read(({ text, severity }) =>
     scan.notify(`${table.name}: ${text}`, severity),
   )) {
+    await yieldTurn();
     scan.checkTime();
     for (const row of (await maskRows({ table: table.name, columns, unmask }, batch)).rows) {
       count += 1;

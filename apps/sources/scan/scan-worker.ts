@@ -1,10 +1,12 @@
-/** The thread in which a source reads its records. */
-import { parentPort } from 'node:worker_threads';
+/** The thread in which sources read their records. */
+import { parentPort, workerData } from 'node:worker_threads';
 import type { OperationName } from '../../../protocol/sources/index.ts';
+import { lowerPriority } from './cpu-budget.ts';
 import { describeInputs } from './describe-inputs.ts';
 import { followInputs } from './follow-inputs.ts';
 import { openPlace } from './open-place.ts';
 import { type ScanOrder, scanInputs } from './scan-inputs.ts';
+import { takeTurn } from './turns.ts';
 
 type Kind = Exclude<OperationName, 'query'> | ScanOrder['request']['kind'];
 
@@ -25,6 +27,13 @@ async function scan(order: ScanOrder) {
   return { ...found, notices: found.gaps.map(({ text }) => text) };
 }
 
-parentPort!.on('message', async (order: { request: { kind: Kind } }) =>
-  parentPort!.postMessage(await operations[order.request.kind](order as never)),
-);
+const port = parentPort!;
+const run = async (order: { request: { kind: Kind } }) => operations[order.request.kind](order as never);
+
+// That service also passes no data, and knows no turns.
+if (!workerData) port.on('message', async (order) => port.postMessage(await run(order)));
+else {
+  if (workerData.isLowPriority && process.platform === 'linux') lowerPriority();
+  port.on('message', (turn) => takeTurn(turn, run, (report) => port.postMessage(report)));
+  port.postMessage('ready');
+}

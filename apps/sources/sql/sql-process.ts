@@ -8,6 +8,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { Limiter } from '../../../client/internal.ts';
+import { indexing } from '../../../node/internal.ts';
+import { cpuBudget } from '../scan/cpu-budget.ts';
 import type { SqlTasks } from './sql-worker.ts';
 
 const idleMs = 60_000;
@@ -23,6 +25,7 @@ export interface SqlLimits {
   readonly signal?: AbortSignal | undefined;
 }
 
+type Reply = ({ result: unknown } | { problem: string }) & { cpuMs: number };
 type Order<Task extends keyof SqlTasks> = Omit<Parameters<SqlTasks[Task]>[0], 'scratch'>;
 type Result<Task extends keyof SqlTasks> = Awaited<ReturnType<SqlTasks[Task]>>;
 
@@ -36,6 +39,8 @@ export async function runSql<Task extends keyof SqlTasks>(
     throw new Error('it is busy with other queries', { cause });
   });
   try {
+    const refusal = cpuBudget.findRefusal('long');
+    if (refusal !== undefined) throw new Error(refusal);
     return (await runInScratch({ ...order, task }, limits)) as Result<Task>;
   } finally {
     place.leave();
@@ -56,7 +61,9 @@ export async function stopSqlProcess(): Promise<void> {
 async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> {
   const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
   try {
+    const startMs = performance.now();
     const reply = await withDeadline(limits, (signal) => send({ ...order, scratch }, signal));
+    cpuBudget.charge(reply?.cpuMs ?? performance.now() - startMs);
     if (reply === undefined)
       throw new Error(
         `the query was stopped: it may take ${Math.round(limits.timeoutMs / 1_000)} s and 1 GB`,
@@ -73,7 +80,7 @@ async function send(order: object, signal: AbortSignal) {
   clearTimeout(idleTimer);
   if (worker?.connected !== true) worker = start();
   const child = worker;
-  const { promise, resolve } = Promise.withResolvers<{ result: unknown } | { problem: string } | undefined>();
+  const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
   const giveUp = () => resolve(undefined);
 
   signal.addEventListener('abort', giveUp);
@@ -91,7 +98,8 @@ async function send(order: object, signal: AbortSignal) {
 
 function start(): ChildProcess {
   const { NODE_COMPILE_CACHE = join(tmpdir(), 'node-compile-cache'), TZ, PATH, HOME } = process.env;
-  const child = fork(new URL(`./sql-worker${extname(import.meta.url)}`, import.meta.url), {
+  const program = new URL(`./sql-worker${extname(import.meta.url)}`, import.meta.url);
+  const child = fork(program, indexing.isLowPriority ? ['background'] : [], {
     // It gets none of the service's secrets. Readers need the zone, and find programs such as git.
     env: { NODE_COMPILE_CACHE, TZ, PATH, HOME },
     execArgv: ['--v8-pool-size=1'],

@@ -1,6 +1,7 @@
 /** The process in which all SQL runs. `sql-process.ts` starts it, and stops it at a deadline. */
 import { flushCompileCache } from 'node:module';
 import type { TableQuery } from '../../documents/host/tables/load-table.ts';
+import { lowerPriority } from '../scan/cpu-budget.ts';
 import { withDatabase } from './database.ts';
 import { type MergeOrder, mergeParts } from './merge-parts.ts';
 import type { QueryOrder } from './query-context.ts';
@@ -25,9 +26,11 @@ export type SqlTasks = typeof tasks;
 
 const stop = () => process.kill(process.pid, 'SIGKILL');
 
+if (process.argv[2] === 'background') lowerPriority();
 process.once('disconnect', stop);
 // A running service of an earlier release names no task.
 process.on('message', async ({ task = 'table', ...order }: { task?: keyof SqlTasks }) => {
+  const before = process.cpuUsage();
   const watchdog = setInterval(
     () => process.memoryUsage.rss() > memory.processBytesMax && stop(),
     memory.checkMs,
@@ -42,5 +45,6 @@ process.on('message', async ({ task = 'table', ...order }: { task?: keyof SqlTas
   clearInterval(watchdog);
   // This process is killed when it is idle, so it would never write the cache.
   flushCompileCache();
-  process.send!(reply);
+  const { user, system } = process.cpuUsage(before);
+  process.send!({ ...reply, cpuMs: (user + system) / 1_000 });
 });
