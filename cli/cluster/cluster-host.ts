@@ -23,6 +23,7 @@ import {
   healthField,
   hostOrderSchema,
 } from './cluster-plan.ts';
+import { selectRelease } from './install/installed-releases.ts';
 
 const reportMs = 5_000;
 const startMs = 120_000;
@@ -34,8 +35,9 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
     if (action === 'status') return report(addWarning(await readHealth()));
     const { stopForGood, up } = await import('../service/up.ts');
     if (action === 'down') {
+      const warnings = await retire();
       await stopForGood();
-      return report({ host: machineName(), parts: [], faults: [] });
+      return report({ host: machineName(), parts: [], faults: [], warnings });
     }
     const order = hostOrderSchema.parse(await readJson(process.stdin));
     if (order.head === machineName() && ownsSharedFolder())
@@ -43,9 +45,12 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
         'AMP-1502',
         'This is the machine that manages the cluster. Use "ampmesh add" on it.',
       );
-    await up(order.link, { ...applyOrder(order, true), perHost: !ownsSharedFolder() });
+    const flags = { ...applyOrder(order, true), perHost: !ownsSharedFolder() };
+    const applied = await up(order.link, flags, order.cluster);
+    if (order.release !== undefined) selectRelease(order.release);
     report({
-      ...addWarning(await readHealth(await addParts(order))),
+      ...addWarning(await readHealth(await addParts(order)), applied?.skipped),
+      changes: applied?.changes,
       ...(lacksAgents(order) && { lacksAgents: true }),
     });
   } catch (error) {
@@ -53,10 +58,33 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
   }
 }
 
-/** @param mayBeKeeper false for the nodes of a Slurm job, which lose their data with it */
-function applyOrder({ env, set }: HostOrder, mayBeKeeper: boolean) {
+/** Tells the mesh not to miss this machine. Returns a warning if that fails. */
+async function retire(): Promise<string[]> {
+  const service = await askService();
+  const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
+  const advice = `If answers name it as missing, run: ampmesh mesh remove ${node?.name ?? machineName()}`;
+  if (node === undefined) return [`Its node was not running. ${advice}`];
+
+  const request = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ change: 'retire' }),
+  };
+  return readView(accessOf(node, 'operator', undefined), '/members', request).then(
+    () => [],
+    (error: unknown) => [`It could not retire. ${describeFailure(error)} ${advice}`],
+  );
+}
+
+/** @param isPermanent false for the nodes of a Slurm job, which lose their data with it */
+function applyOrder({ env, set, cluster }: HostOrder, isPermanent: boolean) {
   Object.assign(process.env, env);
-  return { env: Object.keys(env), set: [`neverKeeper=${!mayBeKeeper}`, ...set], json: true };
+  const defaults = Object.entries(
+    isPermanent ? { neverKeeper: false } : { neverKeeper: true, ephemeral: true },
+  )
+    .filter(([name]) => cluster?.profile.node[name] === undefined)
+    .map(([name, value]) => `${name}=${value}`);
+  return { env: Object.keys(env), set: [...defaults, ...set], json: true };
 }
 
 const lacksAgents = ({ agents, isDeployed }: HostOrder) =>
@@ -96,6 +124,7 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
   return {
     host: machineName(),
     machine: node?.name,
+    release: service?.release,
     did: status?.did,
     embeddingSpace: status?.embeddingSpace,
     // A deployer counts as the replicas that it runs.
@@ -106,9 +135,9 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
   };
 }
 
-function addWarning(health: HostHealth): HostHealth {
-  const warning = findServiceManager()?.findWarning?.();
-  return warning === undefined ? health : { ...health, warnings: [warning] };
+function addWarning(health: HostHealth, skipped: readonly string[] = []): HostHealth {
+  const warnings = [findServiceManager()?.findWarning?.() ?? [], skipped].flat();
+  return warnings.length === 0 ? health : { ...health, warnings };
 }
 
 /** A task of a Slurm job. Its node keeps its data on the machine's own disk, and ends with the job. */
@@ -138,7 +167,10 @@ async function runTask(folder: string): Promise<void> {
   }
   const { up } = await import('../service/up.ts');
   try {
-    await Promise.race([up(order.link, { ...applyOrder(order, false), foreground: true }), keepReporting()]);
+    await Promise.race([
+      up(order.link, { ...applyOrder(order, false), foreground: true }, order.cluster),
+      keepReporting(),
+    ]);
     process.exit();
   } catch (error) {
     report(describeLostHost(host, describeFailure(error)));

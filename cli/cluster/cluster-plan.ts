@@ -6,7 +6,9 @@ import { machineName, sharedFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
+const namePattern = /^\w[\w.-]{0,39}$/;
 const words = z.array(z.string()).readonly();
+const fields = z.record(z.string(), z.unknown());
 const work = {
   agents: z.string().optional(),
   /** `agents` travels as a deployment, because it has code or a host lacks the folder. */
@@ -22,6 +24,12 @@ const planSchema = z.object({
   /** The hosts to which ssh has never logged in, such as mistyped ones. */
   unreached: words.optional(),
   ssh: z.string().optional(),
+  /** A path, or the name of a built-in profile. It is read again at each run. */
+  profile: z.string().optional(),
+  install: z.boolean().optional(),
+  allowDeploy: z.boolean().optional(),
+  /** By host. */
+  labels: z.record(z.string(), words).optional(),
   slurm: z.int().optional(),
   sbatch: z.string().optional(),
   /** The Slurm job, and the invitation with which its nodes join. */
@@ -34,6 +42,16 @@ export const hostOrderSchema = z.object({
   ...work,
   head: z.string(),
   link: z.string(),
+  /** A head of release 0.7.0 sends none. */
+  cluster: z
+    .object({
+      name: z.string().regex(namePattern),
+      labels: words,
+      profile: z.object({ node: fields, service: fields, parts: z.record(z.string(), fields) }),
+    })
+    .optional(),
+  /** The installed release that runs this order. */
+  release: z.string().optional(),
   /** The link that allows the head's user to deploy. */
   pass: z.string().optional(),
   env: z.record(z.string(), z.string()),
@@ -50,6 +68,11 @@ export const hostHealthSchema = z.object({
   faults: words,
   warnings: words.optional(),
   lacksAgents: z.boolean().optional(),
+  release: z.string().optional(),
+  /** What `cluster up` has changed. A host of release 0.7.0 reports none. */
+  changes: words.optional(),
+  /** The rollout stopped before this host. */
+  isSkipped: z.boolean().optional(),
 });
 export type HostHealth = z.infer<typeof hostHealthSchema>;
 
@@ -64,7 +87,7 @@ export const describeLostHost = (host: string, fault: string): HostHealth => ({
 
 /** It is outside the machine's own folder, because the hosts of a Slurm job read and write it. */
 export function clusterFolder(name: string): string {
-  if (!/^\w[\w.-]{0,39}$/.test(name))
+  if (!namePattern.test(name))
     throw new AmpError('AMP-1502', '--name takes up to 40 letters, digits and ._-');
   return join(sharedFolder(), 'clusters', `${machineName()}-${name}`);
 }

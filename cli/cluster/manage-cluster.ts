@@ -1,12 +1,20 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { toNodeVariables } from '../../server/service/node-settings.ts';
+import {
+  emptyProfile,
+  listProfileSecrets,
+  locateProfile,
+  type Profile,
+  readProfile,
+} from '../../server/service/profile/read-profile.ts';
 import { listAgentFiles as listSourceFiles } from '../agent/dev/source-files.ts';
 import { exitCodes } from '../exit.ts';
 import { callAsOperator } from '../operator-calls.ts';
@@ -23,6 +31,9 @@ import {
 } from './cluster-plan.ts';
 import { issueClusterPass, prepareClusterDeployment } from './deploy-to-cluster.ts';
 import { listHosts } from './host-list.ts';
+import { installOnHosts } from './install/install-hosts.ts';
+import { prepareRelease } from './install/pack-release.ts';
+import { type Rollout, rollOut } from './roll-out.ts';
 import { cancelJob, readJobHealth, readJobState, submitJob } from './slurm-job.ts';
 import { askHosts, type HostAnswer } from './ssh-hosts.ts';
 
@@ -33,7 +44,10 @@ interface ClusterFlags {
 }
 
 type UpFlags = ClusterFlags &
-  Pick<ClusterPlan, 'agents' | 'add' | 'set' | 'env' | 'ssh' | 'sbatch'> & { readonly slurm?: string };
+  Pick<
+    ClusterPlan,
+    'agents' | 'add' | 'set' | 'env' | 'ssh' | 'sbatch' | 'profile' | 'install' | 'allowDeploy'
+  > & { readonly slurm?: string; readonly batch?: string; readonly label: readonly string[] };
 
 const hourMs = 3_600_000;
 /** A job may wait in the queue, and each requeue brings new nodes. `cluster down` revokes the invitation. */
@@ -49,7 +63,8 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const folder = clusterFolder(flags.name);
   const before = readPlan(folder);
   const plan = mergePlan(before, listHosts(hosts, flags.hostFile), flags);
-  const env = readVariables(plan);
+  const profile = plan.profile === undefined ? emptyProfile : await readProfile(plan.profile);
+  const env = readVariables(plan, profile);
   const deploy = plan.isDeployed ? await prepareClusterDeployment(plan, flags.name, flags) : undefined;
   if (before?.job !== undefined && readJobState(before.job) !== undefined)
     throw wrong(
@@ -59,7 +74,9 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const facts = await findJoinFacts(own);
   if (facts.bootstrap.every(isLoopbackAddress))
     throw wrong('No other machine can reach this node. Run: ampmesh up --address ADDRESS');
-  const pass = await issueClusterPass(folder, flags.name);
+  // A host that only shares sources is spared the deployer's process.
+  const allowsDeploy = plan.profile === undefined || plan.agents !== undefined || plan.allowDeploy;
+  const pass = allowsDeploy ? await issueClusterPass(folder, flags.name) : undefined;
   const { usesMax, lifeMs } =
     plan.slurm === undefined ? { usesMax: plan.hosts.length, lifeMs: 24 * hourMs } : jobInvitation;
   const wanted = {
@@ -83,17 +100,22 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
     link,
     pass,
     head: machineName(),
+    cluster: { name: flags.name, profile, labels: [`cluster=${flags.name}`] },
   };
   if (plan.slurm === undefined) {
     savePlan(folder, plan);
-    if (flags.json !== true) note(`Starting ${countOf(plan.hosts.length, 'host')}.`);
-    const answers = await askHosts(plan, 'up', order).finally(() => revoke(invitation));
-    const wasReached = (host: string) => before?.hosts.includes(host) && !before.unreached?.includes(host);
+    const wasReached = (host: string) =>
+      before?.hosts.includes(host) === true && !before.unreached?.includes(host);
+    const answers = await startHosts(plan, order, {
+      wasReached,
+      batchSize: flags.batch === undefined ? undefined : Number(flags.batch),
+      onProgress: (line) => flags.json === true || note(line),
+    }).finally(() => revoke(invitation));
     const unreached = plan.hosts.filter((host, at) => !answers[at]!.isReached && !wasReached(host));
     const reports = healthOf(answers);
     if (reports.some(({ lacksAgents }) => lacksAgents)) {
       savePlan(folder, { ...plan, unreached, isDeployed: true });
-      return startCluster([], flags);
+      return startCluster(hosts, flags);
     }
     savePlan(folder, { ...plan, unreached });
     if (unreached.length > 0 && flags.json !== true)
@@ -118,12 +140,66 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   }
 }
 
+async function startHosts(
+  plan: ClusterPlan,
+  order: HostOrder,
+  init: Pick<Rollout, 'wasReached' | 'batchSize' | 'onProgress'>,
+): Promise<HostAnswer[]> {
+  const { release, installations } = plan.install
+    ? await install(plan, init.onProgress)
+    : { release: undefined, installations: plan.hosts.map((host) => ({ host })) };
+  const cluster = order.cluster!;
+  const orderOf = (host: string) => ({
+    ...order,
+    release,
+    cluster: { ...cluster, labels: [...cluster.labels, ...(plan.labels?.[host] ?? [])] },
+  });
+
+  function checkApplied(health: HostHealth): HostHealth {
+    const needsProfile = (plan.profile ?? plan.labels?.[health.host]) !== undefined;
+    if (!needsProfile || health.changes !== undefined || health.did === undefined) return health;
+    return {
+      ...health,
+      faults: [...health.faults, 'Its ampmesh is too old for profiles and labels. Add --install.'],
+    };
+  }
+
+  async function start(hosts: readonly string[]): Promise<HostAnswer[]> {
+    const answers = await askHosts({ ...plan, hosts }, 'up', orderOf);
+    const reports = healthOf(answers).map(checkApplied);
+    // The next batch must not begin unless this one is back in the mesh.
+    const checked = hosts.length < plan.hosts.length ? await checkConnected(reports) : reports;
+    return answers.map((answer, at) => ({ ...answer, health: checked[at]! }));
+  }
+
+  return rollOut({ ...init, release, installations, start });
+}
+
+async function install(plan: ClusterPlan, onProgress: Rollout['onProgress']) {
+  const scratch = mkdtempSync(join(tmpdir(), 'ampmesh-release-'));
+  try {
+    const release = await prepareRelease(scratch);
+    onProgress(
+      `Copying ampmesh ${release.id} with Node.js ${process.versions.node} to the hosts that lack it.`,
+    );
+    return { release: release.id, installations: await installOnHosts(plan, release) };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
 /** Only `cluster down` removes hosts, so it finds all that were ever started. */
 function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], flags: UpFlags): ClusterPlan {
   const choose = (name: 'add' | 'set' | 'env') =>
     flags[name].length > 0 ? flags[name] : (before?.[name] ?? []);
   if (flags.slurm !== undefined && !/^[1-9]\d{0,3}$/.test(flags.slurm))
     throw wrong('--slurm takes the number of machines.');
+  if (flags.batch !== undefined && !/^[1-9]\d{0,4}$/.test(flags.batch))
+    throw wrong('--batch takes the number of hosts that change at a time.');
+  if (flags.label.length > 0 && hosts.length === 0)
+    throw wrong('--label needs the hosts that get it. For all hosts, use --set labels=LABEL.');
+  toNodeVariables({ labels: flags.label }, '--label');
+  const labelled = flags.label.length === 0 ? [] : hosts.map((host) => [host, flags.label] as const);
   const plan = {
     hosts: [...new Set([...(before?.hosts ?? []), ...hosts])],
     agents: flags.agents === undefined ? before?.agents : resolve(flags.agents),
@@ -131,11 +207,17 @@ function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], fl
     set: choose('set'),
     env: choose('env'),
     ssh: flags.ssh ?? before?.ssh,
+    profile: flags.profile === undefined ? before?.profile : locateProfile(flags.profile),
+    install: flags.install ?? before?.install,
+    allowDeploy: flags.allowDeploy ?? before?.allowDeploy,
+    labels: { ...before?.labels, ...Object.fromEntries(labelled) },
     slurm: flags.slurm === undefined ? before?.slurm : Number(flags.slurm),
     sbatch: flags.sbatch ?? before?.sbatch,
   };
   if (plan.hosts.length > 0 === (plan.slurm !== undefined))
     throw wrong('A cluster has either SSH hosts or --slurm COUNT. For a second cluster, give --name.');
+  if (plan.slurm !== undefined && (plan.install || flags.batch !== undefined))
+    throw wrong('--install and --batch are for SSH hosts.');
   const hasCode =
     plan.agents !== undefined && existsSync(plan.agents) && listSourceFiles([plan.agents]).length > 0;
   if (plan.agents !== undefined && !hasCode && listAgentFiles(plan.agents).length === 0)
@@ -145,14 +227,18 @@ function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], fl
 }
 
 /** Also checks the agent files, before any host is touched. A key that is not set here may be set on the hosts. */
-function readVariables({ agents, isDeployed, env }: ClusterPlan): Record<string, string> {
+function readVariables({ agents, isDeployed, env }: ClusterPlan, profile: Profile): Record<string, string> {
   const unset = env.find((name) => process.env[name] === undefined);
   if (unset !== undefined)
     throw wrong(`--env takes the name of a variable, and ${unset.split('=')[0]} is not set.`);
   const files = JSON.stringify(
     listAgentFiles(isDeployed ? undefined : agents).map((path) => readAgentFile(path)),
   );
-  const names = [...env, ...[...files.matchAll(/"env:(\w+)"/g)].map(([, name]) => name!)];
+  const names = [
+    ...env,
+    ...listProfileSecrets(profile),
+    ...[...files.matchAll(/"env:(\w+)"/g)].map(([, name]) => name!),
+  ];
   return Object.fromEntries(
     names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
   );
@@ -183,28 +269,46 @@ export async function showCluster(flags: ClusterFlags): Promise<void> {
 }
 
 /** A host's own report may be old, so the head also asks each node through the mesh. */
-async function report(reports: readonly HostHealth[], flags: ClusterFlags): Promise<void> {
+async function checkConnected(reports: readonly HostHealth[]) {
   const { nodes } = await callAsOperator<MeshMembers>(own, 'GET /members');
-  const hosts = reports.map((health) => {
+  return reports.map((health) => {
     const isConnected = nodes.some(({ did, answers }) => did === health.did && answers);
     const faults =
       isConnected || health.faults.length > 0 ? health.faults : ['Its node does not answer in the mesh.'];
     return { ...health, isConnected, faults };
   });
+}
+
+async function report(reports: readonly HostHealth[], flags: ClusterFlags): Promise<void> {
+  const hosts = await checkConnected(reports);
   const ok = hosts.every(({ faults }) => faults.length === 0);
   if (!ok) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ ok, hosts }));
-  const rows = hosts.map(({ host, isConnected, embeddingSpace = '', parts }) => {
+  const rows = hosts.map(({ host, isConnected, isSkipped, embeddingSpace = '', release = '', parts }) => {
     const states = [...Map.groupBy(parts, ({ state }) => state)].map(
       ([state, all]) => `${all.length} ${state}`,
     );
     return isConnected
-      ? [host, 'connected', states.join(', ') || 'none', embeddingSpace]
-      : [host, 'down', '', ''];
+      ? [host, 'connected', states.join(', ') || 'none', embeddingSpace, release]
+      : [host, isSkipped ? 'not asked' : 'down', '', '', ''];
   });
-  print(table(['host', 'node', 'parts', 'embeddings'], rows));
-  for (const { host, faults } of hosts) for (const fault of faults) print(`FAULT  ${host}: ${fault}`);
-  for (const { host, warnings = [] } of hosts) for (const one of warnings) print(`WARNING  ${host}: ${one}`);
+  print(table(['host', 'node', 'parts', 'embeddings', 'release'], rows));
+  printGrouped('CHANGED', hosts, ({ changes = [] }) => changes);
+  printGrouped('WARNING', hosts, ({ warnings = [] }) => warnings);
+  for (const { host, faults, isSkipped } of hosts)
+    for (const fault of isSkipped ? [] : faults) print(`FAULT  ${host}: ${fault}`);
+  printGrouped('SKIPPED', hosts, ({ isSkipped, faults }) => (isSkipped ? faults : []));
+}
+
+/** Prints equal lines once. */
+function printGrouped(
+  title: string,
+  hosts: readonly HostHealth[],
+  listLines: (health: HostHealth) => readonly string[],
+): void {
+  const lines = hosts.flatMap((health) => listLines(health).map((line) => ({ host: health.host, line })));
+  for (const [line, all] of Map.groupBy(lines, (one) => one.line))
+    print(`${title}  ${all.map(({ host }) => host).join(', ')}: ${line}`);
 }
 
 /** Named hosts leave the plan, even if they do not answer. Without names, those that were never reached leave it. */
@@ -216,9 +320,9 @@ export async function stopCluster(words: readonly string[], flags: ClusterFlags)
   if (unknown !== undefined) throw wrong(`${unknown} is not an SSH host of the cluster "${flags.name}".`);
   const isWhole = words.length === 0 && flags.hostFile === undefined;
   const hosts = (isWhole ? plan.hosts : named).filter((host) => !unreached.includes(host));
-  const faults = healthOf(await askHosts({ ...plan, hosts }, 'down')).flatMap(({ host, faults }) =>
-    faults.map((one) => `${host}: ${one}`),
-  );
+  const reports = healthOf(await askHosts({ ...plan, hosts }, 'down'));
+  const warnings = reports.flatMap(({ host, warnings = [] }) => warnings.map((one) => `${host}: ${one}`));
+  const faults = reports.flatMap(({ host, faults }) => faults.map((one) => `${host}: ${one}`));
   const removed = isWhole ? unreached : named;
   const without = (all: readonly string[]) => all.filter((host) => !removed.includes(host));
   if (removed.length > 0)
@@ -228,7 +332,10 @@ export async function stopCluster(words: readonly string[], flags: ClusterFlags)
     else faults.push(`Slurm is still ending the job ${plan.job.id}. Run this command again.`);
   }
   if (faults.length > 0) process.exitCode = exitCodes.failure;
-  if (flags.json === true) return print(json({ ok: faults.length === 0, faults, removed }));
+  if (flags.json === true) return print(json({ ok: faults.length === 0, faults, removed, warnings }));
+  for (const warning of warnings) print(`WARNING  ${warning}`);
+  if (faults.length > 0 && !isWhole)
+    note('Answers name a host that is off as missing, until you run: ampmesh mesh remove HOST');
   if (removed.length > 0)
     print(`No longer in the cluster: ${removed.join(', ')}${isWhole ? ', never reached' : ''}.`);
   if (faults.length > 0) return print(...faults.map((fault) => `NOT STOPPED  ${fault}`));

@@ -12,6 +12,7 @@ export function addClusterCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples, on an operator node:
+  ampmesh cluster up 'web[01-20]' --install --profile linux-server
   ampmesh cluster up 'node[01-32]' --agents ./agents
   ampmesh cluster up --slurm 8 --agents ./agents --sbatch "--partition gpu --time 8:00:00"
   ampmesh cluster status
@@ -31,6 +32,26 @@ See docs/cluster.md.
     'start a node and the agents on each host. It keeps the hosts and options of the last run',
   )
     .option('--host-file <file>', hostFile)
+    .option(
+      '--profile <file>',
+      'what each host shares: a file like service.yaml, or the built-in "linux-server". Each run applies the difference',
+    )
+    .option(
+      '--install',
+      'copy this ampmesh and its Node.js to the SSH hosts that lack them, or have another release',
+    )
+    .option('--no-install', 'use the ampmesh that the hosts have')
+    .option(
+      '--batch <count>',
+      'in this run, change this many hosts at a time, and stop after a fault (default: a tenth for an upgrade, otherwise all)',
+    )
+    .option(
+      '--label <label>',
+      'set the labels of the named hosts, such as role=db. You can repeat this flag',
+      collect,
+      [],
+    )
+    .option('--allow-deploy', 'with --profile, also let the hosts take your deployments')
     .option('--agents <folder>', 'run the TypeScript, Python or YAML agents of this folder on each host')
     .option(
       '--add <path>',

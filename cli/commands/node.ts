@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { findLastNode, rememberMachineMesh } from '../../node/local/machine-mesh.ts';
 import { setTitle } from '../../node/local/own-command.ts';
+import { hasLowMemory, shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
@@ -100,6 +101,7 @@ async function runNode(given: Record<string, unknown>): Promise<void> {
     rememberMachineMesh({ mesh: values.mesh, data: values.data, config: file && resolve(file) });
   tuneCompiler();
   limitHeapGrowth();
+  if (hasLowMemory()) shrinkWhenIdle();
   if (
     values.bootstrap.length === 0 &&
     !values.mdns &&

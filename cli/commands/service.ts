@@ -38,6 +38,10 @@ export function addServiceCommands(program: Command): void {
       '--config <file>',
       'keep running the node of this settings file (default: ./ampmesh.yaml, if it exists)',
     )
+    .option(
+      '--profile <file>',
+      'apply the parts and settings of this file, or of the built-in "linux-server" (see docs/cluster.md)',
+    )
     .option('--set <name=value>', 'set any setting of the node. You can repeat this flag', collect, [])
     .option(...envFlag, [])
     .option(
@@ -53,7 +57,9 @@ export function addServiceCommands(program: Command): void {
       new Option('--foreground', 'run until stopped, as in a container or a batch job').conflicts('detach'),
     )
     .option('--json', 'print JSON')
-    .action(async (link, flags) => (await import('../service/up.ts')).up(link, flags));
+    .action(async (link, flags) => {
+      await (await import('../service/up.ts')).up(link, flags);
+    });
   add(
     'down',
     'stop the service, also for later reboots. "ampmesh up" brings everything back',

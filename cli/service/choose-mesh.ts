@@ -17,7 +17,7 @@ import { acceptInvitation } from '../../server/accept-invitation.ts';
 import { isLoopbackAddress, type JoinFacts, readJoinLink } from '../../server/join-link.ts';
 import { settleNode, tryPort } from '../../server/joined-mesh.ts';
 import { toNodeVariables } from '../../server/service/node-settings.ts';
-import { serviceFile } from '../../server/service/service-client.ts';
+import { hasServiceRun, serviceFile } from '../../server/service/service-client.ts';
 import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import type { NodeSettings, ResolvedSettings } from '../../server/settings.ts';
 import { listenFor, toMultiaddr } from '../commands/init.ts';
@@ -46,8 +46,9 @@ export interface ChosenMesh {
 
 /** @throws AmpError before anything is stopped or changed */
 export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
-  const isFirstTime = !existsSync(serviceFile());
-  const earlier = isFirstTime ? await findEarlierNode(wish) : readServiceState().node;
+  const hasFile = existsSync(serviceFile());
+  const isFirstTime = !hasFile || !hasServiceRun();
+  const earlier = hasFile ? readServiceState().node : await findEarlierNode(wish);
   const node: Record<string, unknown> = { ...earlier, ...wish.settings };
   const settle = (link?: JoinFacts) => {
     const environment = { ...readServiceVariables(), ...wish.variables, ...toNodeVariables(node) };

@@ -38,6 +38,7 @@ import { exitCodes } from '../exit.ts';
 import { command, json, note, print } from '../screen.ts';
 import { type ChosenMesh, chooseMesh } from './choose-mesh.ts';
 import { printLogLine } from './logs.ts';
+import { awaitParts, type ClusterProfile, openProfile, type ProfileReport } from './open-profile.ts';
 import { saveVariables } from './save-variables.ts';
 
 export interface UpFlags {
@@ -45,6 +46,7 @@ export interface UpFlags {
   readonly mesh?: string;
   readonly address?: string;
   readonly config?: string;
+  readonly profile?: string;
   readonly set: readonly string[];
   readonly env: readonly string[];
   readonly switch?: boolean;
@@ -72,20 +74,27 @@ const connectMs = 20_000;
 const noManager =
   'It runs in the background, but no service manager starts it after a reboot or a crash. Run "ampmesh up" then, for example from an "@reboot" line of crontab.';
 
-export async function up(given: string | undefined, flags: UpFlags): Promise<void> {
+/** Resolves with what the profile has changed, if there is one. */
+export async function up(
+  given: string | undefined,
+  flags: UpFlags,
+  cluster?: ClusterProfile,
+): Promise<ProfileReport | undefined> {
   const link = given === undefined ? undefined : readJoinArgument(given);
   // Every user of a machine can read a command line, until the process writes over it.
   setTitle('up');
   if (flags.perHost === true || (hasNetworkHome() && !hasService() && !existsSync(homeFolder('node'))))
     mkdirSync(hostFolder(), { recursive: true, mode: 0o700 });
-  const { node: wanted, secrets } = readSettingFlags(flags);
+  const { node: typed, secrets } = readSettingFlags(flags);
+  const profile = await openProfile(flags.profile, cluster, typed);
+  const wanted = profile?.node ?? typed;
   const fromShell = Object.entries(process.env).filter(([name]) => savedVariables.test(name));
   const variables = { ...(Object.fromEntries(fromShell) as Record<string, string>), ...secrets };
   const { mesh, address, switch: maySwitch = false } = flags;
   if (flags.json !== true) note(link === undefined ? 'Starting the node…' : 'Joining the mesh…');
   if (existsSync(environmentFile()))
     for (const warning of readEnvFile(environmentFile()).warnings) note(`Warning: ${warning}`);
-  await saveVariables(flags.env);
+  await saveVariables([...flags.env, ...(profile?.secrets ?? [])]);
   const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode });
   await saveServiceVariables(variables);
   markHostUp();
@@ -96,20 +105,25 @@ export async function up(given: string | undefined, flags: UpFlags): Promise<voi
       if (value !== undefined && JSON.stringify(value) !== JSON.stringify(before[name]))
         document.setIn(['node', name], document.createNode(value));
   });
+  await profile?.apply();
+  if (profile !== undefined && flags.json !== true)
+    note(`Profile: ${profile.changes.join('; ') || 'no change'}.`, ...profile.skipped);
   if (flags.foreground === true) {
     if (chosen.notices.length > 0) note(...chosen.notices);
-    return (await import('../../server/service/run-service.ts')).runService(printLogLine);
+    await (await import('../../server/service/run-service.ts')).runService(printLogLine);
+    return profile;
   }
   const startup = await start(flags);
   const status = await awaitNode(chosen.how === 'joined' || link?.invitation !== undefined);
   if (status.isRemoved || (chosen.how === 'joined' && status.peerCount === 0))
     process.exitCode = exitCodes.failure;
+  if (profile !== undefined) await awaitParts(profile);
   const { name, did, addresses, peerCount } = status;
   const problems = [...listServiceFaults(await askService()), ...(status.problems ?? [])].filter(
     ({ level }) => level === 'fault',
   );
   if (flags.json === true)
-    return print(
+    print(
       json({
         name,
         did,
@@ -120,11 +134,13 @@ export async function up(given: string | undefined, flags: UpFlags): Promise<voi
         startup,
         notices: chosen.notices,
         problems,
+        ...(profile && { changes: profile.changes, skipped: profile.skipped }),
       }),
     );
-  if (status.isRemoved) print(`${name} runs, but is not a member of the mesh "${status.mesh}".`);
+  else if (status.isRemoved) print(`${name} runs, but is not a member of the mesh "${status.mesh}".`);
   else printResult(chosen, status, startup);
-  printProblems(problems);
+  if (flags.json !== true) printProblems(problems);
+  return profile;
 }
 
 /** Stops the service and unregisters it. Returns whether there was anything to do. */

@@ -7,6 +7,8 @@ import type { ServiceState } from './service-file.ts';
 export interface HostOrder extends Pick<ServiceState, 'parts' | 'indexProcesses'> {
   readonly node: LocalNode;
   readonly owner: string;
+  /** A running service of an earlier release sends none. */
+  readonly cpuPercent?: number;
   /** The node's `keepHistoryDays`, which also applies to the agents' records. */
   readonly keepDays: number;
   readonly variables: Readonly<Record<string, string>>;

@@ -10,11 +10,11 @@ import { resolveStatePath, type ServiceState } from './service-file.ts';
 type Variables = Readonly<Record<string, string>>;
 
 /** @throws AmpError AMP-1501 for an unknown or invalid setting */
-export function toNodeVariables(node: ServiceState['node']): Variables {
+export function toNodeVariables(node: ServiceState['node'], file = serviceFile()): Variables {
   const variables: Record<string, string> = {};
   for (const [name, value] of Object.entries(node).filter((one) => one[1] !== undefined)) {
     const fail = (what: string): never => {
-      throw new AmpError('AMP-1501', `${serviceFile()}: node: ${what}`);
+      throw new AmpError('AMP-1501', `${file}: node: ${what}`);
     };
     if (name !== 'config' && !settingNames.includes(name as SettingName))
       fail(`"${name}" is not a setting.${suggest(name, settingNames)}`);

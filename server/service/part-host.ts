@@ -3,10 +3,12 @@
  * An uncaught error restarts only the part in whose calls it occurred.
  */
 import module from 'node:module';
+import { cpuBudget } from '../../apps/sources/scan/cpu-budget.ts';
 import { indexing } from '../../node/adapters/embedders/indexing-policy.ts';
 import { followSupervisor } from '../../node/local/follow-supervisor.ts';
 import { accessOf } from '../../node/local/local-nodes.ts';
 import { setTitle } from '../../node/local/own-command.ts';
+import { hasLowMemory, shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { currentPart, HostedPart } from './hosted-part.ts';
 
@@ -20,10 +22,12 @@ function follow({
   keepDays,
   variables,
   indexProcesses,
+  cpuPercent = Infinity,
   isRetry,
 }: HostOrder): void {
   Object.assign(process.env, variables);
   indexing.processesMax = indexProcesses;
+  cpuBudget.percent = cpuPercent;
   for (const name of Object.keys(entries))
     if (!parts.has(name)) parts.set(name, new HostedPart(name, accessOf(node, 'agent', undefined), send));
   for (const [name, part] of parts)
@@ -49,5 +53,6 @@ process.on('SIGTERM', async () => {
 });
 process.on('message', (order: HostOrder | string) => typeof order === 'object' && follow(order));
 followSupervisor();
+if (hasLowMemory()) shrinkWhenIdle();
 process.channel?.ref();
 send({ type: 'ready' });

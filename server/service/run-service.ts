@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { setTitle } from '../../node/local/own-command.ts';
+import { shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
@@ -23,6 +24,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
     throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
   const lock = takeLock();
   setTitle('service');
+  shrinkWhenIdle();
   // Commands wait for the node from now on.
   markStarting();
   const log = openServiceLog(onLine);

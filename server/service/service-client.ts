@@ -76,6 +76,8 @@ export const logFile = () => homeFolder('service', 'log');
 export const controlSocket = () => prepareSocket(homeFolder(), 'service', 'control');
 /** Whether `ampmesh up` has run on this machine. */
 export const hasService = () => existsSync(serviceFile()) || existsSync(logFile());
+/** False while the state file has only been written, as by cloud-init. A restored backup has agents, but no log. */
+export const hasServiceRun = () => existsSync(logFile()) || existsSync(homeFolder('agents'));
 
 const answerMs = { usual: 10_000, stop: 90_000 };
 

@@ -11,7 +11,7 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { describeYamlProblem, parseYamlFile } from '../../protocol/text/yaml-file.ts';
-import { environmentFile, serviceFile } from './service-client.ts';
+import { environmentFile, hasServiceRun, serviceFile } from './service-client.ts';
 
 /** One field names the part's kind and holds its target, as in `{ folder: '/srv/docs', with: ['legal'] }`. */
 export type PartEntry = Readonly<Record<string, unknown>>;
@@ -23,6 +23,10 @@ export interface ServiceState {
   readonly owner?: string | undefined;
   /** How many processes embed the passages of a large folder. */
   readonly indexProcesses: number;
+  /** The share of one core that the scans and queries of sources may take on average. */
+  readonly cpuPercent: number;
+  /** The node and the parts give up some speed for less memory. */
+  readonly lowMemory: boolean;
   /** Each part gets only the secrets that its entry lists. In the file, this is `secrets: own`. */
   readonly hasOwnSecrets: boolean;
   readonly parts: Readonly<Record<string, PartEntry>>;
@@ -32,8 +36,8 @@ export const partNamePattern = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
 /** `ampmesh logs` uses these for the service's own processes. */
 export const reservedNames = ['node', 'service', 'parts'];
 
-const fields = ['node', 'owner', 'indexProcesses', 'secrets', 'parts'];
-const fileBytesMax = 2 ** 20;
+const fields = ['node', 'owner', 'indexProcesses', 'cpuPercent', 'lowMemory', 'secrets', 'parts'];
+export const fileBytesMax = 2 ** 20;
 /** How long an edit waits for those of other commands. */
 const lockMs = 120_000;
 const sqliteBusy = 5;
@@ -44,16 +48,18 @@ parts: {}
 `;
 
 /** @throws AmpError AMP-1501 with line and column. The settings of each part are checked when it starts. */
-export function readServiceState(text = readServiceText()): ServiceState {
-  const yaml = parse(text);
+export function readServiceState(text = readServiceText(), file = serviceFile()): ServiceState {
+  const yaml = parseStateText(text, file);
   const fail = (path: readonly string[], what: string): never => {
-    throw new AmpError('AMP-1501', describeYamlProblem(serviceFile(), yaml.locate(path, what)));
+    throw new AmpError('AMP-1501', describeYamlProblem(file, yaml.locate(path, what)));
   };
   const state = yaml.toJson();
   if (!isRecord(state)) return fail([], 'The file must have the fields "node" and "parts".');
   for (const field of Object.keys(state))
     if (!fields.includes(field)) fail([field], `"${field}" is not a field.${suggest(field, fields)}`);
-  const { node, owner, indexProcesses = 1, secrets = 'all' } = state;
+  const { owner, indexProcesses = 1, cpuPercent = 100, lowMemory = false, secrets = 'all' } = state;
+  // Once the service has run, this section names its data folder.
+  const node = state.node ?? (file === serviceFile() && hasServiceRun() ? undefined : {});
   // A file that was cut short must not remove every part.
   const parts = 'parts' in state ? (state.parts ?? {}) : undefined;
   if (!isRecord(node)) return fail(['node'], '"node" must hold settings, as "name: value" lines.');
@@ -63,6 +69,9 @@ export function readServiceState(text = readServiceText()): ServiceState {
     return fail(['owner'], '"owner" must be a name of up to 32 characters, without "/".');
   if (typeof indexProcesses !== 'number' || !Number.isInteger(indexProcesses) || indexProcesses < 1)
     return fail(['indexProcesses'], '"indexProcesses" must be 1 or more.');
+  if (typeof cpuPercent !== 'number' || !Number.isFinite(cpuPercent) || cpuPercent <= 0)
+    return fail(['cpuPercent'], '"cpuPercent" must be a number above 0.');
+  if (typeof lowMemory !== 'boolean') return fail(['lowMemory'], '"lowMemory" must be true or false.');
   if (secrets !== 'all' && secrets !== 'own') return fail(['secrets'], '"secrets" must be all or own.');
   for (const [name, entry] of Object.entries(parts)) {
     if (!partNamePattern.test(name) || reservedNames.includes(name))
@@ -73,6 +82,8 @@ export function readServiceState(text = readServiceText()): ServiceState {
     node,
     owner,
     indexProcesses,
+    cpuPercent,
+    lowMemory,
     hasOwnSecrets: secrets === 'own',
     parts: parts as ServiceState['parts'],
   };
@@ -99,9 +110,10 @@ export async function editServiceFile<Result>(
   const unlock = await lock();
   try {
     const text = existsSync(serviceFile()) ? readServiceText() : template;
-    const { document } = parse(text);
+    const { document } = parseStateText(text);
     const state = readServiceState(text);
-    if (!isMap(document.get('parts'))) document.set('parts', document.createNode({}));
+    for (const field of ['node', 'parts'])
+      if (!isMap(document.get(field))) document.set(field, document.createNode({}));
     const result = change(document, state);
     for (const map of [document.get('node'), document.get('parts')])
       if (isMap(map)) map.flow = map.items.length === 0;
@@ -147,11 +159,12 @@ export function resolveStatePath(path: string): string {
   );
 }
 
-function parse(text: string) {
+/** @throws AmpError AMP-1501 */
+export function parseStateText(text: string, file = serviceFile()) {
   return parseYamlFile(text.replace(/^\ufeff/, ''), {
     textKeys: ['run', 'env', 'swarmKey', 'mesh'],
     fail(problem) {
-      throw new AmpError('AMP-1501', describeYamlProblem(serviceFile(), problem));
+      throw new AmpError('AMP-1501', describeYamlProblem(file, problem));
     },
   });
 }

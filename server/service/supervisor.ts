@@ -19,8 +19,9 @@ import { languageOf } from '../../apps/launch/host/host-protocol.ts';
 import { SupervisedHost } from '../../apps/launch/host/supervised-host.ts';
 import { homeFolder, machineName } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
-import { commandArguments, commandFlags, ownProgram } from '../../node/local/own-command.ts';
+import { commandArguments, commandFile, commandFlags, ownProgram } from '../../node/local/own-command.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
+import { lowMemoryLaunch } from '../../node/local/shrink-when-idle.ts';
 import { markStarted } from '../../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import type { LocalNode } from '../../protocol/local-node.ts';
@@ -208,10 +209,13 @@ export class Supervisor {
   }
 
   #launch(key: string): Launch {
-    const { node, parts } = this.#state!;
+    const { node, parts, lowMemory } = this.#state!;
+    const tuning = lowMemory ? lowMemoryLaunch : undefined;
+    const flags = [...commandFlags(), ...(tuning?.flags ?? [])];
     const settings = toNodeVariables(node);
     const [cwd, shared] = [homeFolder(), { ...process.env, ...this.#variables }];
-    if (key === 'node') return { args: commandArguments('node'), cwd, env: { ...shared, ...settings } };
+    if (key === 'node')
+      return { args: [...flags, commandFile, 'node'], cwd, env: { ...tuning?.env, ...shared, ...settings } };
     const { AMPMESH_EMBEDDER_MODELS_FOLDER: models } = settings;
     const env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !(name in this.#variables))),
@@ -223,7 +227,7 @@ export class Supervisor {
     if (name !== undefined)
       return withCommandRule(launchCommand(parts[name]!, env), parts[name]!, this.#node!);
     const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
-    return { args: [...commandFlags(), program], cwd, env };
+    return { args: [...flags, program], cwd, env: { ...tuning?.env, ...env } };
   }
 
   #partVariables(key: string): Readonly<Record<string, string>> {
@@ -319,13 +323,14 @@ export class Supervisor {
 
   #order(key: string, isRetry: boolean): void {
     if (key !== sharedHost && !key.startsWith('host ')) return;
-    const { owner = defaultOwner(), indexProcesses, node } = this.#state!;
+    const { owner = defaultOwner(), indexProcesses, cpuPercent, node } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
     const order = {
       parts: this.#partsOf(key),
       node: this.#node!,
       variables: this.#partVariables(key),
+      cpuPercent,
       isRetry,
     };
     this.#processes.get(key)?.send({ ...order, owner, keepDays, indexProcesses } satisfies HostOrder);

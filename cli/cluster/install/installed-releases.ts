@@ -1,0 +1,59 @@
+/** The releases that `cluster up --install` has put on a host. Hosts may share their home folder, so each has its own links. */
+import {
+  globSync,
+  lstatSync,
+  mkdirSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { homedir, hostname } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { commandFlags } from '../../../node/local/own-command.ts';
+
+const place = '.local/share/ampmesh-releases';
+
+/** These are words of the host's shell. */
+export const releasesWord = `"$HOME"/${place}`;
+export const currentWord = `${releasesWord}/"current-$(uname -n)"`;
+export const toCommand = (folderWord: string) =>
+  `${folderWord}/node ${commandFlags().join(' ')} ${folderWord}/ampmesh/cli/ampmesh.js`;
+
+const readLink = (path: string) => lstatSync(path, { throwIfNoEntry: false }) && readlinkSync(path);
+
+/** Makes this release the host's own. The previous one stays, for processes that still run from it, and for a rollback. */
+export function selectRelease(id: string): void {
+  const folder = join(homedir(), place);
+  const current = join(folder, `current-${hostname()}`);
+  const previous = join(folder, `previous-${hostname()}`);
+  const replaced = readLink(current);
+  const outdated = readLink(previous);
+  if (replaced === id) return;
+
+  if (replaced !== undefined) relink(previous, replaced);
+  relink(current, id);
+  writeLauncher(id);
+
+  const used = globSync('{current,previous}-*', { cwd: folder }).map((link) => readLink(join(folder, link)));
+  if (outdated !== undefined && !used.includes(outdated))
+    rmSync(join(folder, basename(outdated)), { recursive: true, force: true });
+}
+
+function relink(path: string, target: string): void {
+  if (readLink(path) !== undefined) unlinkSync(path);
+  symlinkSync(target, path);
+}
+
+/** The user's own `ampmesh` is never replaced. */
+function writeLauncher(id: string): void {
+  const file = join(homedir(), '.local/bin/ampmesh');
+  if (lstatSync(file, { throwIfNoEntry: false }) !== undefined) return;
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(
+    file,
+    `#!/bin/sh\nrelease=${currentWord}\n[ -e "$release" ] || release=${releasesWord}/${id}\nexec ${toCommand('"$release"')} "$@"\n`,
+    { mode: 0o755 },
+  );
+}

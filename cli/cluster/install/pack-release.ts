@@ -1,0 +1,128 @@
+/** Packs this installation with its libraries and its Node.js, for hosts that have neither. */
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { readPackageInfo } from '../../../node/package-info.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+
+export interface Release {
+  /** The version, and a digest of the program. */
+  readonly id: string;
+  /** Resolves with the path of a tar.gz file, which has `ID/node` and `ID/ampmesh/`. It is made at the first call. */
+  pack(): Promise<string>;
+}
+
+const ownEntries = [
+  'package.json',
+  'cli/ampmesh.js',
+  'dist',
+  'deploy',
+  'protocol/schema',
+  'python/ampmesh',
+  'python/pyproject.toml',
+  'LICENSE',
+];
+/** ONNX Runtime and libsodium have binaries for all of these. */
+const platforms = ['android', 'darwin', 'ios', 'linux', 'win32'];
+
+const readManifest = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+
+/** `scratch` is an empty folder, which the caller removes. */
+export async function prepareRelease(scratch: string): Promise<Release> {
+  const { root, version } = readPackageInfo();
+  const built = await buildIfClone(root, join(scratch, 'build'));
+  const libraries = placeLibraries(root);
+  const id = `${version}-${digestProgram(join(built, 'dist'), [...libraries.values()])}`;
+
+  /** tar follows the links, so nothing is copied twice. */
+  function link(target: string, ...place: readonly string[]): void {
+    const path = join(scratch, id, ...place);
+    mkdirSync(dirname(path), { recursive: true });
+    if (existsSync(target)) symlinkSync(target, path);
+  }
+
+  async function pack(): Promise<string> {
+    link(process.execPath, 'node');
+    for (const entry of ownEntries) link(join(entry === 'dist' ? built : root, entry), 'ampmesh', entry);
+    for (const [place, folder] of libraries)
+      for (const entry of readdirSync(folder))
+        if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);
+
+    const foreign = platforms
+      .filter((one) => one !== process.platform)
+      .flatMap((one) => [`prebuilds/${one}-*`, `napi-v3/${one}`]);
+    const unused = ['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules', ...foreign];
+    const archive = join(scratch, 'release.tar.gz');
+    const options = ['--use-compress-program=gzip -1', ...unused.map((one) => `--exclude=${one}`)];
+    await promisify(execFile)('tar', ['-chf', archive, ...options, '-C', scratch, id]);
+    return archive;
+  }
+
+  let packed: Promise<string> | undefined;
+  return { id, pack: () => (packed ??= pack()) };
+}
+
+/** Returns the folder that has `dist`: `root` itself for an installed package, and `folder` for a clone. */
+export async function buildIfClone(root: string, folder: string): Promise<string> {
+  const script = join(root, 'scripts/build-command.ts');
+  if (!existsSync(script)) return root;
+  const { buildCommand } = await import(pathToFileURL(script).href);
+  await buildCommand(folder, true);
+  return folder;
+}
+
+/**
+ * The installed folder of each library that the package needs, by its place in a flat `node_modules`. So the layout of the
+ * package manager does not matter.
+ * @throws AmpError AMP-1502 if one is missing
+ */
+export function placeLibraries(root: string): Map<string, string> {
+  const places = new Map<string, string>();
+  // `owners` are the places in whose `node_modules` Node.js looks, the nearest first.
+  const packages = [{ folder: root, owners: [''] }];
+
+  for (const { folder, owners } of packages)
+    for (const [name, installed] of findDependencies(folder)) {
+      const visible = owners.map((owner) => places.get(join(owner, 'node_modules', name))).find(Boolean);
+      if (visible === installed) continue;
+
+      const above = visible === undefined ? [''] : owners;
+      const place = join(above[0]!, 'node_modules', name);
+      places.set(place, installed);
+      packages.push({ folder: installed, owners: [place, ...above] });
+    }
+  return places;
+}
+
+function* findDependencies(folder: string): Generator<[name: string, folder: string]> {
+  const {
+    dependencies = {},
+    optionalDependencies = {},
+    peerDependencies = {},
+    peerDependenciesMeta = {},
+  } = readManifest(folder);
+  const peers = Object.keys(peerDependencies).filter((name) => !peerDependenciesMeta[name]?.optional);
+  const searched = createRequire(join(folder, 'package.json')).resolve.paths('library')!;
+
+  for (const name of [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers]) {
+    const found = searched.find((one) => existsSync(join(one, name, 'package.json')));
+    if (found !== undefined) yield [name, realpathSync(join(found, name))];
+    else if (name in dependencies && !(name in optionalDependencies))
+      throw new AmpError('AMP-1502', `This installation cannot be copied, because ${folder} lacks ${name}.`);
+  }
+}
+
+function digestProgram(dist: string, libraries: readonly string[]): string {
+  const digest = createHash('sha256').update(`${process.version} ${process.platform} ${process.arch}`);
+  for (const { name, version } of libraries.map(readManifest)) digest.update(`${name}@${version}`);
+
+  const files = readdirSync(dist, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name));
+  for (const file of files.sort()) digest.update(relative(dist, file)).update(readFileSync(file));
+  return digest.digest('hex').slice(0, 12);
+}
