@@ -59,7 +59,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmarks "ask", "calls" and "links" measure in the same run',
+      'clone or installed package of another release, which the benchmarks "ask", "calls", "footprint" and "links" measure in the same run',
     )
     .option(
       '--part <names>',

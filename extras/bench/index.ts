@@ -112,6 +112,22 @@ export const benches: Readonly<Record<string, Bench>> = {
     about: "CPU time of a node's start, against bare libp2p, and of --help and --version",
     run: async (flags) => (await import('./start.ts')).runStartBench(flags),
   },
+  footprint: {
+    about: 'memory and CPU time of a host with 20 logs, against another release and node-exporter',
+    run: async (flags) =>
+      (await import('./hosts/footprint.ts')).runFootprintBench({
+        ...flags,
+        ...ifTiny(flags, { logCount: 2, settleMs: 15_000 }),
+      }),
+  },
+  fleet: {
+    about: 'a count over the logs of 20 sshd hosts in network namespaces, against clush with grep',
+    run: async (flags) =>
+      (await import('./hosts/fleet.ts')).runFleetBench({
+        ...flags,
+        ...ifTiny(flags, { hostCount: 2, logBytes: 1e6, roundCount: 1, settleMs: 0 }),
+      }),
+  },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
     run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),
