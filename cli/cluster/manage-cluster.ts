@@ -6,6 +6,7 @@ import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { foldNames } from '../../protocol/machines/index.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { toNodeVariables } from '../../server/service/node-settings.ts';
 import {
@@ -308,7 +309,12 @@ function printGrouped(
 ): void {
   const lines = hosts.flatMap((health) => listLines(health).map((line) => ({ host: health.host, line })));
   for (const [line, all] of Map.groupBy(lines, (one) => one.line))
-    print(`${title}  ${all.map(({ host }) => host).join(', ')}: ${line}`);
+    print(
+      `${title}  ${foldNames(
+        all.map(({ host }) => host),
+        Infinity,
+      )}: ${line}`,
+    );
 }
 
 /** Named hosts leave the plan, even if they do not answer. Without names, those that were never reached leave it. */

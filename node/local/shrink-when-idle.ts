@@ -1,6 +1,6 @@
 /** Returns the memory of a start or a burst of work to the system. V8 keeps it for as long as any timer fires. */
 import { flushCompileCache } from 'node:module';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import { releaseFreePages } from '../blobs/collect-buffers.ts';
 
 /** How the service starts its node and its parts, if the state file has `lowMemory`. */
@@ -32,18 +32,9 @@ export function shrinkWhenIdle(): void {
 
     if (isIdle && hasGrown && heap.used_heap_size < heapBytesMax) {
       flushCompileCache();
-      if (shrunkBytes === 0) dropCompiledCode();
       releaseFreePages();
       shrunkBytes = getHeapStatistics().total_physical_size;
     }
     usage = process.cpuUsage();
   }, checkMs).unref();
-}
-
-/** Most code runs only during the start, and V8 compiles the rest again on demand. The flag is known to work in V8 13. */
-function dropCompiledCode(): void {
-  if (!process.versions.v8.startsWith('13.')) return;
-  setFlagsFromString('--stress-flush-code');
-  releaseFreePages();
-  setFlagsFromString('--no-stress-flush-code');
 }

@@ -7,6 +7,7 @@ import {
   documentsCapability,
   documentsTag,
   embedderFeature,
+  noDocumentsTag,
   noSummaryTag,
 } from '../../../protocol/own-marks.ts';
 import { epochTag, privacyGuarantee, toAudienceTags } from '../../../protocol/privacy/index.ts';
@@ -19,6 +20,8 @@ export type SummaryKind = (typeof summaryKinds)[number];
 
 /** Characters of a passage that are enough to identify its topic. */
 const wordVectorChars = 500;
+/** Of a capability record. A long audience may take all of them. */
+const tagsMax = 32;
 /** Names of the records that nodes hold. */
 const announcedBucket = 'documents-announced';
 
@@ -33,12 +36,14 @@ export interface SummaryInit {
   readonly isEmbedding?: boolean;
   /** It also has logs, rows or commits. */
   readonly hasRecords?: boolean | undefined;
+  /** It has no document, not even an unread one, so a search for documents may skip it. */
+  readonly hasOnlyRecords?: boolean | undefined;
 }
 
 /** The owner's own record first, then one for each topic. */
 export async function describeDocuments(
   index: PassageIndex,
-  { kind, audience, epoch = 0, space, isEmbedding, hasRecords }: SummaryInit,
+  { kind, audience, epoch = 0, space, isEmbedding, hasRecords, hasOnlyRecords }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
     kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
@@ -52,7 +57,7 @@ export async function describeDocuments(
   );
   return [
     describeOwner(
-      { audience, epoch, hasRecords },
+      { audience, epoch, hasRecords, hasOnlyRecords },
       `${index.version()}${isEmbedding ? '-partial' : ''}${hasRecords ? '-records' : ''}`,
       topics.length > 0 && !isEmbedding,
     ),
@@ -67,14 +72,15 @@ export async function describeDocuments(
 
 /** The record by which an owner is found. A private folder's record is public too, and tells nodes its epoch. */
 export function describeOwner(
-  { audience, epoch = 0, hasRecords }: Pick<SummaryInit, 'audience' | 'epoch' | 'hasRecords'>,
+  { audience, epoch = 0, hasRecords, hasOnlyRecords }: Omit<SummaryInit, 'kind' | 'space'>,
   version: string,
   hasTopics: boolean,
 ): CapabilityAnnouncement {
   const privacy = audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)];
+  const tags = [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy];
   return {
     ...documentsCapability,
-    tags: [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy],
+    tags: hasOnlyRecords && tags.length < tagsMax ? [...tags, noDocumentsTag] : tags,
     guarantees: [privacyGuarantee, ...(hasRecords ? [recordsTag] : []), ...operationTags],
     // The answer cache drops an agent's answers when its version changes.
     version: { name: version, trafficShare: 1 },

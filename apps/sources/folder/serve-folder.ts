@@ -144,6 +144,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
         space,
         isEmbedding,
         hasRecords: records?.hasRecords(),
+        hasOnlyRecords:
+          hasRead && records?.hasRecords() && index.size + unread.length + folderIndex.pendingCount === 0,
       }),
     );
     if (!hasRead) return;

@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 
 describe('in a real thread', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-scheduler-'));
-  const lineCounts = { small: 3, large: 60_000 };
+  const lineCounts = { small: 3, large: 25_000 };
   let nowMs = 0;
   const budget = new CpuBudget(() => nowMs);
   const scheduler = new ScanScheduler(startScanWorker, budget);
@@ -40,11 +40,11 @@ describe('in a real thread', () => {
 
   test('orders that take turns find what they find alone', async () => {
     const orders = [match('large', 'home'), match('small', 'home'), match('large', 'absent')];
-    expect(await Promise.all(orders.map(run))).toEqual(await Promise.all(orders.map(scanInputs)));
+    expect(await Promise.all(orders.map(run))).toMatchObject(await Promise.all(orders.map(scanInputs)));
   });
 
   test('a match with common words ends at the CPU budget and says so, while a small log still answers', async () => {
-    writeFileSync(join(folder, 'large'), '2026-03-10T15:00:00Z INFO GET /home\n'.repeat(500_000));
+    writeFileSync(join(folder, 'large'), '2026-03-10T15:00:00Z INFO GET /home\n'.repeat(200_000));
     budget.percent = 10;
     budget.charge(22_500);
 

@@ -31,7 +31,12 @@ export function serveShare(
   });
 
   function announce(): void {
-    const facts = { audience: rule().audience, epoch: audience.epoch(), hasRecords: true };
+    const facts = {
+      audience: rule().audience,
+      epoch: audience.epoch(),
+      hasRecords: true,
+      hasOnlyRecords: true,
+    };
     announceRecords(agent, store, [describeOwner(facts, version, false)]);
     seat.onHealth?.({ summary: `The source ${describeRule(rule())}` });
   }

@@ -23,6 +23,7 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
+import { labelsCapability } from '../../../protocol/machines/index.ts';
 import { noSummaryTag } from '../../../protocol/own-marks.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, PresenceModule } from '../presence/index.ts';
@@ -163,8 +164,9 @@ export class OwnRecords {
       return accept(capability);
     }
     this.#host.step({ type: 'announce', entry: { capability: opened.value }, atMs });
-    // A source without topics is found by its tags, so a host that shares only logs never loads the model.
-    if (opened.value.body.tags?.includes(noSummaryTag)) return accept(capability);
+    // These records are found by their tags, so a host that shares only logs never loads the model.
+    if (opened.value.body.tags?.includes(noSummaryTag) || capability === labelsCapability)
+      return accept(capability);
     // The record goes out at once; its dense vector follows when the model has answered.
     this.#host.dense?.annexFor(opened.value, (annex) =>
       this.#host.step({
