@@ -23,6 +23,7 @@ import { maskCredentials } from '../../host/release/credentials.ts';
 import { hasLogName } from '../../host/release/rotations.ts';
 import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
+import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
 import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
 import { openFolderHistories } from './folder-histories.ts';
@@ -109,12 +110,12 @@ export function openFolderRecords(
 
   async function listRecords(request: SourceRequest, { path, skipsIndexed, deadlineAtMs }: ShareScope) {
     const identifiers = request.kind === 'lookup' ? (request.identifiers ?? []) : undefined;
-    const history = await histories.read({ identifiers, deadlineAtMs }, (file) =>
-      matchesFilter({ file }, { path }),
-    );
     // Without a window, the index finds the words of a file that it has.
     const isByWords =
       request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
+    const words = isByWords ? createWordMatcher(request.text ?? '').prefixes : undefined;
+    const wanted = { identifiers, skipsDiffsFor: request.skipsDiffsFor, words, deadlineAtMs };
+    const history = await histories.read(wanted, (file) => matchesFilter({ file }, { path }));
     const isForIndex = (file: string) => skipsIndexed || (isByWords && !hasLogName(file));
     const chosen = files
       .filter((file) => !(file.isIndexed && isForIndex(file.file)))

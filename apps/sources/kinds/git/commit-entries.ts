@@ -1,13 +1,13 @@
 /** Shows commits as records. */
 import { hasWhole, isInWindow, showTime } from '../../../../protocol/sources/index.ts';
 import type { Entry, Scan } from '../../scan/scan.ts';
+import { describeCommit, hashCharsMin } from './describe-commit.ts';
 import type { GitInput } from './git-input.ts';
 import { maskDiffs } from './mask-diffs.ts';
 import { type Diff, readDiffs } from './read-diffs.ts';
 import type { Commit } from './read-history.ts';
 
 const commitCharsMax = 16_000;
-const hashCharsMin = 7;
 /** A later arrival is mentioned. */
 const delayMsMin = 60_000;
 const recentMax = 1_000;
@@ -23,17 +23,13 @@ export function toEntry(
   scan: Scan,
   diffs?: ReadonlyMap<string, string>,
 ): Entry {
-  const { hash, at, arrivedAt, message, changes } = commit;
+  const { hash, at, arrivedAt } = commit;
   const short = scan.collector.needles?.find(
     (one) => one.length >= hashCharsMin && hash.startsWith(one.toLowerCase()),
   );
-  const files = changes.map(({ status, file, oldFile }) => {
-    const rename = status === 'R' ? ` renamed${oldFile ? ` from ${prefix}${oldFile}` : ''}` : '';
-    return `${prefix}${file}:${rename}${diffs?.get(file) ?? ''}`;
-  });
 
   return {
-    text: [`commit ${short ?? hash.slice(0, hashCharsMin)}: ${message}`, ...files].join('\n'),
+    text: describeCommit(commit, prefix, short, diffs),
     file: name,
     place:
       placeOf(commit) +
@@ -52,7 +48,9 @@ export async function readEntries(
 ): Promise<Entry[]> {
   const repository = { folder: input.folder, deadlineAtMs: scan.deadlineAtMs };
   const isWanted = ({ text }: { readonly text: string }) => identifiers.some((one) => hasWhole(text, one));
-  const keyOf = (hash: string) => JSON.stringify([hash, input.folder, input.rules, scan.unmask]);
+  // Only a lookup chooses among the lines of a long commit.
+  const isLookup = identifiers.length > 0;
+  const keyOf = (hash: string) => JSON.stringify([hash, isLookup, input.folder, input.rules, scan.unmask]);
   const shown = new Map(
     commits.map(({ hash }) => [hash, recent.get(keyOf(hash)) ?? new Map<string, string>()]),
   );
@@ -88,6 +86,6 @@ export async function readEntries(
 
   if (recent.size > recentMax) recent.clear();
   for (const { hash } of missing) recent.set(keyOf(hash), shown.get(hash)!);
-  for (const { hash } of tooLong) recent.delete(keyOf(hash));
+  if (isLookup) for (const { hash } of tooLong) recent.delete(keyOf(hash));
   return commits.map((commit) => toEntry(input, commit, scan, shown.get(commit.hash)));
 }

@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import type { Gap } from '../../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
+import { withLinesMax } from './describe-commit.ts';
 import type { GitInput } from './git-input.ts';
+import { narrowCommits } from './narrow-commits.ts';
 import { readArrivals } from './read-arrivals.ts';
 import { type Commit, commitsMax, type Head, readHead, readHistory, readTags } from './read-history.ts';
 import { judgePaths, listPaths, selectShared, type Verdict } from './select-shared.ts';
@@ -15,6 +17,8 @@ import { createWordIndex } from './word-index.ts';
 export const historyName = 'git history';
 /** One lookup reads new diffs for this share of its time, so that it still has time to answer. */
 const indexingShare = 0.6;
+/** The lookups of one question share the verdicts on all paths. A new listing of the folder ends them at once. */
+const verdictAgeMsMax = 3_000;
 
 export interface FolderHistoryInit extends SendingShare, MaskInit {
   readonly folder: string;
@@ -26,9 +30,21 @@ export interface FolderHistoryInit extends SendingShare, MaskInit {
 export interface HistoryRequest {
   /** Those of a lookup. */
   readonly identifiers?: readonly string[] | undefined;
+  readonly skipsDiffsFor?: readonly string[] | undefined;
+  /** Those of a match in the whole history. */
+  readonly words?: readonly string[] | undefined;
   /** That of a query. */
   readonly sql?: string | undefined;
   readonly deadlineAtMs: number;
+}
+
+/** What the rules allow of these commits, while these files are served. */
+interface Selection {
+  readonly commits: readonly Commit[];
+  readonly listed: ReadonlySet<string>;
+  readonly rules: string;
+  readonly shared: ReturnType<typeof selectShared>;
+  readonly judgedAtMs: number;
 }
 
 /** `prefix` is empty, or the repository's path in the folder with a final `/`. */
@@ -48,6 +64,7 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
   } as const;
   let known: { readonly key: string; readonly history: ReturnType<typeof load> } | undefined;
   let index: { readonly key: string; readonly find: ReturnType<typeof createWordIndex> } | undefined;
+  let selected: Selection | undefined;
   let nextHead: Promise<Head> | undefined;
   let latest: readonly Commit[] = [];
 
@@ -74,9 +91,25 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     };
   }
 
+  function select(
+    history: Awaited<ReturnType<typeof load>>,
+    head: Head,
+    listed: ReadonlySet<string>,
+  ): Selection {
+    const earlier = selected?.commits === history.commits ? selected : undefined;
+    if (earlier?.listed === listed && performance.now() - earlier.judgedAtMs < verdictAgeMsMax)
+      return earlier;
+
+    const leftOut = judgePaths(history.paths, createJudge(listed), init.wantsDeleted);
+    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries]));
+    const shared = earlier?.rules === rules ? earlier.shared : selectShared(history.commits, leftOut);
+    selected = { commits: history.commits, listed, rules, shared, judgedAtMs: performance.now() };
+    return selected;
+  }
+
   async function read(
     listed: ReadonlySet<string>,
-    { identifiers, sql, deadlineAtMs }: HistoryRequest,
+    { identifiers, skipsDiffsFor = [], words, sql, deadlineAtMs }: HistoryRequest,
   ): Promise<GitInput> {
     // Another query needs only the names of the tables.
     if (sql !== undefined && !/commit|diffs/i.test(sql)) return { ...empty, gaps: [] };
@@ -93,17 +126,26 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
       return { ...empty, gaps: [], problem: 'its commits are still being listed. Ask again' };
 
     const { paths, moves, gaps } = history;
-    const leftOut = judgePaths(paths, createJudge(listed), init.wantsDeleted);
-    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries]));
-    const shared = selectShared(history.commits, leftOut);
+    const { rules, shared } = select(history, head, listed);
     const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
     if (sql !== undefined) return { ...input, tags: await readTags(repository) };
+    if (words !== undefined)
+      return { ...input, commits: narrowCommits(input, words, (_, at) => at < withLinesMax) };
     if (identifiers === undefined) return input;
 
     if (index?.key !== rules) index = { key: rules, find: createWordIndex() };
     const turn = { ...repository, deadlineAtMs: Date.now() + indexingShare * (deadlineAtMs - Date.now()) };
-    const candidates = await index.find(turn, shared.commits, identifiers);
-    return { ...input, candidates, files: [...paths.keys()].filter((file) => listed.has(prefix + file)) };
+    const inDiffs = identifiers.filter((one) => !skipsDiffsFor.includes(one));
+    const candidates = await index.find(turn, inDiffs.length === 0 ? [] : shared.commits, inDiffs);
+    // Any commit may have written the line of a stack frame.
+    const hasFrame = identifiers.some((one) => /:\d+$/.test(one));
+    const commits = narrowCommits(input, identifiers, (one) => hasFrame || candidates.byHash.has(one.hash));
+    return {
+      ...input,
+      commits,
+      candidates,
+      files: [...paths.keys()].filter((file) => listed.has(prefix + file)),
+    };
   }
 
   /** `listed` are the files that the share serves now. */

@@ -2,12 +2,11 @@
 import { hasWhole, isIdentifier, isInWindow, rareHitsMax } from '../../../../protocol/sources/index.ts';
 import type { Scan } from '../../scan/scan.ts';
 import { readEntries, toEntry } from './commit-entries.ts';
+import { withLinesMax } from './describe-commit.ts';
 import type { GitInput } from './git-input.ts';
 import type { Commit } from './read-history.ts';
 import type { Candidates } from './word-index.ts';
 
-/** In a match, older commits have only their messages and file names. */
-const withLinesMax = 100;
 /** A common clue gets only its count and its newest commits, because reading a commit costs most. */
 const sampleCounts = { alone: 10, amongMany: 1 } as const;
 /** Among many clues, a word is common sooner than an identifier. */
