@@ -64,7 +64,7 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
     const [first] = inside.splice(0, 1);
     const base = first === undefined ? 'nothing was compared' : 'it was compared with the first one inside';
     gaps.push({
-      severity: 'assumed',
+      severity: 'cut',
       text: `${file}: there is no snapshot from before the window, so ${base}.`,
     });
     if (first === undefined) return { records: [], read: [], gaps };
@@ -78,6 +78,13 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
     past.flatMap((lines) => [...lines.keys()].filter((one) => !isStable(one)).map(labelOf)),
   );
   const found = new Map<string, Found['records'][number]>();
+
+  // Without a past, a failure that was there from the start would never be reported.
+  for (const [state, { text, line }] of isInWindow(before[0]!.at, window) ? past[0]! : []) {
+    if (!failureMark.test(state)) continue;
+    const change = 'Failure in the window, with no earlier state to compare';
+    found.set(state, { file, at: before[0]!.at, isLog: true, line, text, change, score: scores.added });
+  }
 
   for (const snapshot of inside.toReversed()) {
     const lines = listStateLines(snapshot);
