@@ -7,6 +7,7 @@ import {
   ask,
   connectAgent,
   createAgentKey,
+  type JobOffer,
   type JobResult,
   type ResourceNeeds,
   type Spending,
@@ -37,6 +38,8 @@ export interface AskCommandInit {
   /** Receives the timeline's lines; `undefined` with `--json`. */
   readonly write: ((line: Line) => void) | undefined;
   readonly isColoured: boolean;
+  /** For demos, which show how a team forms. Otherwise `ampmesh why` explains that. @default false */
+  readonly showsOffers?: boolean;
   /** Characters in a line of the screen; timeline lines are cut to it. */
   readonly columns?: number | undefined;
   /** Ends the job early and delivers the partial result. */
@@ -109,13 +112,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       review: init.review === true,
       firstOfferMs: Math.max(offerMs.first, tolerance.firstOffer * joinedMs),
       offerWindowMs: Math.max(offerMs.others, tolerance.otherOffers * joinedMs),
-      onOffer: (offer) =>
-        timeline.say(
-          offer.name,
-          offer.bid === undefined
-            ? `offers (${Math.round(offer.confidence * 100)} % sure): ${offer.offer}`
-            : `bids: ${offer.offer}`,
-        ),
+      ...(init.showsOffers && { onOffer: (offer) => timeline.say(offer.name, describeOffer(offer)) }),
       onJudging: (name, doing = 'is deciding whether it can help') => timeline.say(name, doing),
       onProblem: (problem) =>
         timeline.say('asker', problem instanceof Error ? problem.message : String(problem)),
@@ -134,6 +131,10 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     await agent.flush();
     agent.close();
   }
+}
+
+function describeOffer({ bid, confidence, offer }: JobOffer): string {
+  return bid === undefined ? `offers (${Math.round(confidence * 100)} % sure): ${offer}` : `bids: ${offer}`;
 }
 
 /** Shows the answer below the timeline while it is written. */

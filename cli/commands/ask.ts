@@ -313,6 +313,7 @@ export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolea
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
+  if (error.facts.isUncovered === true) return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
   const what = `${error.what} To ask a specific agent, use --agent NAME. If you ask about a file, attach your file with --attach FILE.`;
@@ -362,6 +363,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
+  const isFromSources = result.view.team?.checked !== undefined || isPassagesOnly(answer);
   const verdict = {
     failed: 'Not answered, because an agent or its LLM failed:',
     'not-found': 'Not found.',
@@ -378,7 +380,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
     // An answer from sources is never cached, which `why` explains.
-    ...(result.end === 'needs-input' || (result.view.team?.checked?.hasRecords && !('remembered' in result))
+    ...(result.end === 'needs-input' || (isFromSources && !('remembered' in result))
       ? []
       : describeRemembered(result)),
     ...(result.end === 'incomplete' ? [verdict] : []),

@@ -48,6 +48,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 2, warmUpCount: 1 }),
       }),
   },
+  precision: {
+    about:
+      'recall, precision and CPU time of answers without an LLM beside unrelated sources (--data), against another release',
+    run: async (flags) => (await import('./precision/index.ts')).runPrecisionBench(flags),
+  },
   assistants: {
     about:
       "recall and hints on duplicate bug reports, and the CPU time of an assistant's hook against an empty process",

@@ -64,12 +64,14 @@ export function cpuSeconds(since: NodeJS.CpuUsage): number {
 }
 
 /** The CPU time of the processes, which other load distorts less than latency. It is 0 except on Linux. */
-export function readCpuMs(pids: readonly number[]): number {
+export function readCpuMs(pids: readonly number[], { withChildren = false } = {}): number {
   if (process.platform !== 'linux') return 0;
   const tickMs = 10;
   return pids.reduce((sum, pid) => {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
-    // Fields 14 and 15 of proc(5): user and system time.
-    return sum + (Number(fields[11]) + Number(fields[12])) * tickMs;
+    // Fields 14 and 15 of proc(5): user and system time. The next two are those of children that have ended.
+    return fields
+      .slice(11, withChildren ? 15 : 13)
+      .reduce((total, ticks) => total + Number(ticks) * tickMs, sum);
   }, 0);
 }

@@ -229,6 +229,7 @@ async function runJob(
   say(`\n> ampmesh ask ${describeQuestion(job)}\n`);
   const folder = join(out, job.name);
   const outcome = await runAsk({
+    showsOffers: true,
     intent: job.intent,
     attach: job.files,
     team: { vote: job.vote },

@@ -61,6 +61,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
     const interrupted = new AbortController();
     void stopped?.then(() => interrupted.abort());
     const { result, answer, files } = await runAsk({
+      showsOffers: true,
       ...{
         intent: question,
         attach: [],

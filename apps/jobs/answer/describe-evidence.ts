@@ -10,7 +10,7 @@ import { cutToMatch } from './cut-to-match.ts';
 export const evidenceHeading =
   'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
 
-const shownMax = { items: 6, nearest: 3, names: 8, gaps: 3 } as const;
+const shownMax = { items: 6, chars: 4_500, nearest: 3, names: 8, gaps: 3 } as const;
 
 const cite = ({ by, place }: Evidence) => (place === undefined ? by : `${by}: ${place}`);
 
@@ -35,26 +35,59 @@ export function describeEvidence(found: Found, question = ''): readonly string[]
   const admission = question === '' ? [] : describeShortfall(checked);
   if (facts.length === 0) return [...admission, ...quoted];
 
-  const listBelow = (from: number | undefined): PooledFact[] =>
-    facts.flatMap((fact, at) => (fact.clue === from ? [fact, ...listBelow(at)] : []));
-  const chain = listBelow(undefined).map((fact) => {
+  function quote(fact: PooledFact): string {
     const { link, clue = -1 } = fact;
     const word = link === undefined ? 'a note' : isIdentifier(link) ? link : `“${link}”`;
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
     return quotePassage(cut(fact), oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
-  });
+  }
+  // In a window, each item has all findings of one file, and the cause is often not in the first ones.
+  const charsMax = checked?.hasRecords && checked.window === undefined ? shownMax.chars : Infinity;
+  const chain = quoteBest(facts, quote, charsMax);
+  const restCount = facts.length - chain.length;
+
   return [
     ...admission,
     evidenceHeading,
     ...chain,
+    ...(restCount > 0
+      ? [`Not shown: ${countOf(restCount, 'further item')}. \`ampmesh why\` and the job’s page show all.`]
+      : []),
     ...(shown.length > 0 ? ['Other passages that match the question:'] : []),
     ...quoted,
   ];
 }
 
+/** Quotes the facts that fit a screen, one chain after the other. Asides get only the places that remain. */
+function quoteBest(
+  facts: readonly PooledFact[],
+  quote: (fact: PooledFact) => string,
+  charsMax: number,
+): string[] {
+  const listBelow = (from: number | undefined): PooledFact[] =>
+    facts.flatMap((fact, at) => (fact.clue === from ? [fact, ...listBelow(at)] : []));
+  const ordered = listBelow(undefined);
+  const { main = [], aside = [] } = Object.groupBy(ordered, ({ isAside }) => (isAside ? 'aside' : 'main'));
+
+  // A guess that leads on is likelier than one that ends.
+  const depthOf = ({ clue }: PooledFact): number => (clue === undefined ? 0 : 1 + depthOf(facts[clue]!));
+  const reachOf = (fact: PooledFact) => Math.max(...[fact, ...listBelow(facts.indexOf(fact))].map(depthOf));
+  aside.sort((a, b) => reachOf(b) - reachOf(a));
+
+  const quoted = new Map<PooledFact, string>();
+  let chars = 0;
+  for (const fact of [...main, ...aside].slice(0, shownMax.items)) {
+    const text = quote(fact);
+    chars += text.length;
+    if (chars > charsMax && quoted.size > 0) break;
+    quoted.set(fact, text);
+  }
+  return ordered.flatMap((fact) => quoted.get(fact) ?? []);
+}
+
 /** Beside records, the facts already have the passages that cover the question. */
 function countOthers({ facts = [], checked }: Found): number {
-  if (!checked?.hasRecords) return facts.length === 0 ? Infinity : Math.max(1, shownMax.items - facts.length);
+  if (!checked?.hasRecords) return facts.length === 0 ? Infinity : shownMax.items - facts.length;
   return checked.shortfall?.isUnknown === false ? shownMax.nearest - facts.length : 0;
 }
 

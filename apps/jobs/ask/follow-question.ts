@@ -32,8 +32,10 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   for (const { result } of searches) sources.noteSearch(result);
 
   const used = searches.flatMap((search) => search.used);
+  // Beside records, the follower ranks the passages again.
+  const scoreMin = sources.hasRecords ? 0 : weakScoreMin;
   const nearest = first.result.passages
-    .filter(({ score, agent: owner }) => score >= weakScoreMin && (among?.includes(owner) ?? true))
+    .filter(({ score, agent: owner }) => score >= scoreMin && (among?.includes(owner) ?? true))
     .filter((one) => one.via === undefined && !used.some(({ text }) => text === one.text))
     .map(toBriefed);
   const passages = used.filter(({ via }) => via === undefined).map(toBriefed);

@@ -10,8 +10,17 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { graphName } from '../client/graph-source.ts';
 import { groupRecords, rankChanges, type SourceAnswer } from '../client/index.ts';
-import { type Find, findInPassage, findInRecords, foldRecord, isSameFile, keyOf } from './find.ts';
-import { listClues, shapeOf } from './list-clues.ts';
+import {
+  type Find,
+  findInPassage,
+  findInRecords,
+  foldRecord,
+  isLongDocument,
+  isSameFile,
+  isShortDocument,
+  keyOf,
+} from './find.ts';
+import { listClues, noteCharsMax, shapeOf } from './list-clues.ts';
 import { listTerms } from './match-clue.ts';
 import type { JobSources } from './open-sources.ts';
 import { weighQuestion } from './weigh-question.ts';
@@ -21,6 +30,8 @@ export interface Start {
   readonly strength: number;
   /** It counts only if it leads to something: it matches weakly, or the team has it anyway. */
   readonly isTentative: boolean;
+  /** If it leads to nothing, it is still shown, as an aside. */
+  readonly isNearest?: boolean;
 }
 
 export interface FirstTexts {
@@ -41,15 +52,16 @@ interface Candidate {
 }
 
 const startsMax = { matches: 3, exact: 5, changes: 9 } as const;
-/** The share of the question that a text needs to be tried, to be quoted, and to count as an answer. */
-const coverMin = { tried: 0.15, quoted: 0.4, answer: 0.6 } as const;
+/** The share of the question that a text needs to be tried, to be shown as an aside, to be quoted, and to count as an answer. */
+const coverMin = { tried: 0.15, nearest: 0.25, quoted: 0.4, answer: 0.6 } as const;
 const shareOfBestMin = 0.8;
-const ticketPassagesMax = 3;
+const weakShareOfBestMin = 0.7;
+const bulkFactor = 0.5;
 const unmatchedMax = 4;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
 const exampleCharsMax = 500;
-const changeStrength = 0.4;
+const weakStrength = 0.4;
 
 export async function findStarts(sources: JobSources, question: string, first: FirstTexts) {
   const [{ candidates, weights, codes }, changes] = await Promise.all([
@@ -72,7 +84,9 @@ export async function findStarts(sources: JobSources, question: string, first: F
   }
   const ranked = candidates
     .map((one) => ({ ...one, cover: rate(one) }))
-    .filter(({ cover, record }) => cover >= coverMin[record ? 'quoted' : 'tried'])
+    .filter(
+      (one) => one.cover >= coverMin[!one.record ? 'tried' : sources.isPrivate(one) ? 'quoted' : 'nearest'],
+    )
     .sort((a, b) => b.cover - a.cover);
 
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
@@ -82,9 +96,13 @@ export async function findStarts(sources: JobSources, question: string, first: F
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
     const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
-    const near = league.filter(({ cover }) => cover >= shareOfBestMin * best);
+    const isWeak =
+      sources.hasRecords && !isTimed(league[0]!) && !sources.isPrivate(league[0]!) && best < coverMin.answer;
+    const near = isWeak ? chooseWeak(league) : league.filter(({ cover }) => cover >= shareOfBestMin * best);
+    const strengthOf = (one: (typeof near)[number]) =>
+      isWeak ? (isBulk(one) ? weakStrength : 1) : one.cover / best;
     const distinct = withoutRepeats(
-      near.map((one) => ({ ...one, find: one.read(), strength: one.cover / best })),
+      near.map((one) => ({ ...one, find: one.read(), strength: strengthOf(one) })),
     );
     further.push(
       ...distinct.splice(startsMax[wanted.length > 0 ? 'exact' : 'matches']).map(({ find }) => find),
@@ -100,7 +118,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
       isExact(text),
     );
   function isSure(one: (typeof chosen)[number]): boolean {
-    if (one.passage === undefined) return true;
+    if (one.passage === undefined) return one.cover >= coverMin.quoted;
     if (!sources.hasRecords || isUnknown || first.claims.includes(one.passage)) return false;
     return isVisible(one) && one.cover >= coverMin.quoted;
   }
@@ -109,14 +127,16 @@ export async function findStarts(sources: JobSources, question: string, first: F
     findInRecords(answer, records, listTerms(question)),
   );
   further.push(...changed.splice(startsMax.changes));
+  const isClaim = (fact: Evidence) => first.claims.includes(fact);
   const toStart = (one: (typeof chosen)[number]) => ({
     find: one.find,
     strength: one.strength,
     isTentative: !isSure(one),
+    isNearest: sources.hasRecords && !isClaim(one.find.fact) && one.cover >= coverMin.nearest,
   });
   const starts: Start[] = [
     ...chosen.filter(isTimed).map(toStart),
-    ...changed.map((find) => ({ find, strength: changeStrength, isTentative: false })),
+    ...changed.map((find) => ({ find, strength: weakStrength, isTentative: false })),
     ...chosen.filter((one) => !isTimed(one)).map(toStart),
   ];
 
@@ -126,17 +146,19 @@ export async function findStarts(sources: JobSources, question: string, first: F
   if (!isCovered && byMeaning !== undefined && !isAboutAnother(byMeaning.text))
     starts.push({
       find: findInPassage(byMeaning, listTerms(question)),
-      strength: shareOfBestMin,
+      strength: sources.hasRecords && isLongDocument(byMeaning) ? weakStrength : shareOfBestMin,
       isTentative: true,
     });
 
   const names = new Set(
     further.filter(({ fact }) => fact.isRecord && !sources.isPrivate(fact)).map(({ fact }) => fact.by),
   );
+  const isLookAlike = ({ isTentative, find: { fact } }: Start) =>
+    sources.hasRecords && isUnknown && isTentative && !isExact(fact.text) && !isClaim(fact);
   return {
-    starts: starts.filter(
-      ({ find }, at) => starts.findIndex((one) => one.find.fact.text === find.fact.text) === at,
-    ),
+    starts: starts
+      .filter(({ find }, at) => starts.findIndex((one) => one.find.fact.text === find.fact.text) === at)
+      .filter((start) => !isLookAlike(start)),
     notices: names.size === 0 ? [] : [`Weaker evidence is not shown from ${[...names].join(', ')}.`],
     shortfall: isCovered
       ? undefined
@@ -146,8 +168,10 @@ export async function findStarts(sources: JobSources, question: string, first: F
 
 async function gatherCandidates(sources: JobSources, question: string, first: FirstTexts) {
   const terms = listTerms(question);
-  const lookUp = async (identifiers: string[]) =>
-    identifiers.length === 0 ? [] : sources.ask({ kind: 'lookup', identifiers }, undefined, true);
+  const lookUp = async (identifiers: string[], skipsDiffsFor: string[] = []) =>
+    identifiers.length === 0
+      ? []
+      : sources.ask({ kind: 'lookup', identifiers, skipsDiffsFor }, undefined, true);
   const toCandidates = (answers: readonly SourceAnswer[]) =>
     answers.flatMap((answer) =>
       groupRecords(answer.records).map((records): Candidate => {
@@ -165,8 +189,12 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
   /** A ticket may name its host in another passage than its complaint. */
   function readPassage(passage: Evidence): Find {
     const find = findInPassage(passage, terms);
-    const isShort = (passage.passageCount ?? Infinity) <= ticketPassagesMax;
-    if (!sources.hasRecords || !isShort || find.clues.some(({ kind }) => kind === 'identifier')) return find;
+    if (
+      !sources.hasRecords ||
+      !isShortDocument(passage) ||
+      find.clues.some(({ kind }) => kind === 'identifier')
+    )
+      return find;
     const further = [...first.passages, ...first.nearest]
       .filter((one) => one !== passage && one.owner === passage.owner && isSameFile(one, passage))
       .flatMap((one) => findInPassage(one, terms).clues.filter(({ kind }) => kind !== 'phrase'));
@@ -204,10 +232,23 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     const words = (question.match(/[\p{L}\p{M}]{3,64}/gu) ?? []).filter((word) =>
       unmatched.includes(word.toLowerCase()),
     );
-    const named = (await lookUp(words.slice(0, unmatchedMax))).filter(({ name }) => name !== graphName);
+    const names = words.slice(0, unmatchedMax);
+    const named = (await lookUp(names, names)).filter(({ name }) => name !== graphName);
     candidates.push(...toCandidates(named).filter(({ record }) => (record!.count ?? 1) <= rareHitsMax));
   }
   return { candidates, weights: weigh(), codes };
+}
+
+/** Manuals, diffs and large tables have a few words of any question, so a short note or a lone record comes first. */
+function chooseWeak<One extends Candidate & { readonly cover: number }>(league: readonly One[]): One[] {
+  const rate = (one: One) => one.cover * (isBulk(one) ? bulkFactor : 1);
+  const ranked = league.toSorted((a, b) => rate(b) - rate(a));
+  return ranked.filter((one) => rate(one) >= weakShareOfBestMin * rate(ranked[0]!));
+}
+
+function isBulk({ passage, record, text }: Candidate): boolean {
+  if (passage !== undefined) return isLongDocument(passage);
+  return !record!.isLog && (text.length > noteCharsMax || (record!.count ?? 1) > 1);
 }
 
 function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]): One[] {

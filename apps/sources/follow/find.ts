@@ -8,7 +8,16 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { tableName } from '../../documents/client/index.ts';
 import { citeRecords, type SourceAnswer } from '../client/index.ts';
-import { type Clue, focusOn, isCommit, listClues, listPhrases, listValues, subjectOf } from './list-clues.ts';
+import {
+  type Clue,
+  focusOn,
+  isCommit,
+  listClues,
+  listPhrases,
+  listValues,
+  noteCharsMax,
+  subjectOf,
+} from './list-clues.ts';
 import { listFurtherNames, listTerms, scoreNote, type Terms } from './match-clue.ts';
 
 export interface Find {
@@ -21,6 +30,7 @@ export interface Find {
   readonly isLog?: boolean | undefined;
 }
 
+const ticketPassagesMax = 3;
 const shownMax = { records: 10, alike: 3, chars: 2_400 } as const;
 
 export function findInPassage(fact: PooledFact, question: Terms): Find {
@@ -87,6 +97,13 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
   if (record === all.at(-1) && failureMark.test(text)) return clues;
   return clues.filter((clue) => alike.every((one) => one.text.includes(clue.text)));
 }
+
+/** A ticket or a memo, unlike a manual or code. */
+export const isShortDocument = ({ passageCount = Infinity }: Evidence) => passageCount <= ticketPassagesMax;
+
+export const isLongDocument = ({ passageCount = 0 }: Evidence) => passageCount > ticketPassagesMax;
+
+export const isShortNote = (fact: Evidence) => isShortDocument(fact) && fact.text.length <= noteCharsMax;
 
 /** Records with the same result count once. */
 export const foldRecord = ({ text, isLog }: SourceRecord) => (isLog ? toTemplate(text) : text);

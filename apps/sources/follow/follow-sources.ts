@@ -104,7 +104,7 @@ export async function followSources(
 
 /**
  * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * or links three sources, is kept as an aside, which a small LLM does not get, and which never makes a job private.
+ * or continues a chain of notes, is kept as an aside, which a small LLM does not get, and which never makes a job private.
  */
 function discardGuesses(
   facts: readonly PooledFact[],
@@ -119,10 +119,15 @@ function discardGuesses(
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
       : !search.isGuess(fact);
 
+  const isNearest = (fact: PooledFact) => starts.some((one) => one.isNearest && one.find.fact === fact);
+  const isChainOfNotes = (path: readonly PooledFact[]) =>
+    path.every(({ isRecord }) => !isRecord) &&
+    (main.has(path[0]!) || new Set(path.map(({ by }) => by)).size > 2);
+
   const paths = facts.map(pathTo);
   const main = new Set(paths.filter((path) => isSure(path.at(-1)!)).flat());
   const asides = paths
-    .filter((path) => main.has(path.at(-2)!) || new Set(path.map(({ by }) => by)).size > 2)
+    .filter((path) => main.has(path.at(-2)!) || isNearest(path.at(-1)!) || isChainOfNotes(path))
     .filter((path) => path.every((fact) => main.has(fact) || !sources.isPrivate(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };

@@ -7,14 +7,23 @@ import type { PooledFact } from '../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, toTemplate } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
 import { narrowToRows, type SourceAnswer } from '../client/index.ts';
-import { type Find, findInPassage, findInRecords, isSameFile, keyOf } from './find.ts';
-import { findValues } from './find-values.ts';
+import {
+  type Find,
+  findInPassage,
+  findInRecords,
+  isLongDocument,
+  isSameFile,
+  isShortNote,
+  keyOf,
+} from './find.ts';
 import {
   countHits,
   filesMax,
   hasValue,
   hitsMax,
+  isNamedInLogs,
   isRepeatedCell,
+  isWord,
   listHits,
   selectRecords,
 } from './judge-clue.ts';
@@ -33,7 +42,7 @@ const factors = {
   compound: 0.8,
   value: 0.7,
   phrase: 0.7,
-  guess: 0.5,
+  guess: 0.55,
   sameFile: 0.4,
   knownFile: 0.6,
 } as const;
@@ -124,20 +133,16 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const found = [...byOwner].map(async ([owner, all]) => {
       const own = owner === undefined ? await dropCommon(facts, all) : all;
       if (own.length === 0) return [];
-      const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
+      const identifiers = own.map(({ text }) => text);
+      const skipsDiffsFor = own.filter(isWord).map(({ text }) => text);
+      // The wording of a guess is not worth reading every log and table.
+      const skipsRecords = own.every(({ kind, from }) => kind === 'phrase' && guesses.has(facts[from]!.text));
+      const answers = await sources.ask({ kind: 'lookup', identifiers, skipsDiffsFor, skipsRecords }, owner);
       if (owner !== undefined)
         for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
 
       // What a private source has must not decide what an open job shows, not even as a count.
       const open = answers.filter((answer) => answer.owner === owner || !sources.isPrivate(answer));
-      const words = own.filter(
-        ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
-      );
-      const values = await findValues(
-        sources,
-        words.map(({ text }) => text),
-        open,
-      );
       return own
         .filter((lead) => !isRepeatedCell(lead, recall(facts[lead.from]!), open))
         .flatMap((lead) => {
@@ -145,7 +150,11 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
           if (openHits.passages > hitsMax[lead.kind]) drop(facts, lead, 'too common in the documents');
           return answers.flatMap((answer) => {
             const hits = open.includes(answer) ? openHits : countHits([...open, answer], lead.text);
-            const judged = { ...lead, hits, isValue: values.has(lead.text) };
+            const judged = {
+              ...lead,
+              hits,
+              isValue: lead.kind === 'phrase' && isNamedInLogs(open, lead.text),
+            };
             return [...listPassages(facts, judged, answer), ...listRecords(facts, judged, answer)];
           });
         });
@@ -171,7 +180,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
     return answer.passages
       .filter((passage) => passage.link === link)
-      .map((passage) => {
+      .flatMap((passage) => {
         const fact = { ...narrowToRows(toBriefed(passage), link), link };
         const isKnown = () =>
           shown.has(fact.text) || shown.has(passage.text) || facts[lead.from]!.text.includes(fact.text);
@@ -179,6 +188,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         const isCell =
           fact.isRecord && listClues(fact.text.split('\n').at(-1)!, 'row').some(({ text }) => text === link);
         const isGuess = kind !== 'identifier' && !/[./]/.test(link) && !isCell;
+        // A manual has most words somewhere.
+        if (isGuess && sources.hasRecords && /^\p{L}+$/u.test(link) && isLongDocument(fact) && count > 2)
+          return [];
         return { lead, origin: fact, strength: weigh(lead, count), isGuess, read };
       });
   }
@@ -207,6 +219,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
       }
       const isValue = (isLog && lead.isValue) || records.some((one) => hasValue(one, lead.text));
+      // Large tables and histories have most words somewhere.
+      const isLoneWord = lead.kind === 'phrase' && !isValue && !isLog && !lead.text.includes(' ');
+      if (isLoneWord && (lead.hits.texts > 2 || all[0]!.place?.startsWith('table '))) return [];
       return {
         lead,
         origin,
@@ -217,7 +232,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     });
   }
 
-  /** For each fact: the records that have one of its phrases as a value, or else the texts that share the most words. */
+  /** For each fact: the records that have one of its phrases as a value, and the texts that share the most words. */
   function choosePhrases(candidates: readonly Candidate[]): Candidate[] {
     const fresh = candidates.flatMap((one) => {
       const fact = one.read()?.fact;
@@ -226,16 +241,24 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const groups = Map.groupBy(fresh, ({ lead, fact }) => `${lead.from} ${sources.isPrivate(fact)}`);
 
     return [...groups.values()].flatMap((own) => {
-      const sure = own.filter(({ isGuess }) => !isGuess);
-      if (sure.length > 0 || !mayGuess) return sure;
-      return [...Map.groupBy(own, ({ fact }) => fact.text).values()]
+      // A cell that has only one word of a longer name is about something else.
+      const isPartOfName = ({ lead, fact }: (typeof own)[number]) =>
+        own.some((other) => hasWhole(other.lead.text, lead.text) && !hasWhole(fact.text, other.lead.text));
+      const sure = own.filter((one) => !one.isGuess && !isPartOfName(one));
+      if (!mayGuess) return sure;
+
+      const others = own.filter(({ isGuess, fact }) => isGuess && (sure.length === 0 || isShortNote(fact)));
+      const best = [...Map.groupBy(others, ({ fact }) => fact.text).values()]
         .map((same) => ({
           ...same.at(-1)!,
           words: new Set(same.flatMap(({ lead }) => lead.text.split(' '))).size,
         }))
         .filter(({ words, fact }) => words > 1 || fact.text.length <= noteCharsMax)
         .sort((a, b) => b.words - a.words || b.strength - a.strength)
-        .filter(({ words }, at, [best]) => at < guessesMax && words === best!.words);
+        .filter(
+          ({ words, lead }, _, [first]) => words === first!.words || hasWhole(first!.fact.text, lead.text),
+        );
+      return [...sure, ...best.slice(0, guessesMax)];
     });
   }
 
@@ -252,7 +275,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
           : isKnownFile
             ? factors.knownFile
             : 1;
-        const strength = candidate.strength * factor * (candidate.isGuess ? factors.guess : 1);
+        // Two short notes seldom share several words in a row by chance.
+        const doubt = isShortNote(find.fact) && /[ \d-]/.test(lead.text) ? 1 : factors.guess;
+        const strength = candidate.strength * factor * (candidate.isGuess ? doubt : 1);
         return { candidate, find, strength };
       });
       const [best] = rated.sort((a, b) => b.strength - a.strength);

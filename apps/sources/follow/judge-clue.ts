@@ -1,5 +1,11 @@
 /** Decides which hits of a clue are worth following. Only rarity counts, because a cause rarely resembles the question. */
-import { hasWhole, rareHitsMax, type SourceRecord } from '../../../protocol/sources/index.ts';
+import {
+  failureMark,
+  hasWhole,
+  indexOfWhole,
+  rareHitsMax,
+  type SourceRecord,
+} from '../../../protocol/sources/index.ts';
 import { groupRecords, type SourceAnswer } from '../client/index.ts';
 import { type Find, foldRecord, isSameFile } from './find.ts';
 import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
@@ -7,6 +13,11 @@ import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
 /** The text that has the clue counts too. */
 export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as const;
 export const filesMax = 4;
+/** The character before a field, and those after it: `=x`, `"x"`, `(x)`, `[x]`, `/x/` and `x[12]`. */
+const fieldDelimiters = /^(?:=|(["'])\1(?!:)|\(\)|\[\]|\/\/| \[\d)/;
+
+/** Such a clue leads to a commit only by its subject, because diffs have most words. */
+export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
 
 export const listHits = ({ records }: SourceAnswer, clue: string) =>
   groupRecords(records.filter(({ identifier }) => identifier === clue));
@@ -25,6 +36,17 @@ export function countHits(answers: readonly SourceAnswer[], clue: string) {
 
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
+
+/** Whether a log has the phrase as a whole field, or in a rare failure. In other lines it may be their fixed wording. */
+export function isNamedInLogs(answers: readonly SourceAnswer[], phrase: string): boolean {
+  const lines = answers.flatMap((answer) => listHits(answer, phrase).flat()).filter(({ isLog }) => isLog);
+  return lines.some(({ text, count = 1 }) => {
+    const start = indexOfWhole(text, phrase);
+    const end = start + phrase.length;
+    const isField = fieldDelimiters.test(text.charAt(start - 1) + text.slice(end, end + 2));
+    return isField || (count <= rareHitsMax && failureMark.test(text));
+  });
+}
 
 /** A cell that other rows of its table have too, such as a status, does not identify its row. */
 export function isRepeatedCell(
@@ -52,9 +74,8 @@ export function selectRecords(
   const isMeant = !parent.isLog && (isLog || !parent.fact.isRecord);
   if (count > rareHitsMax && !isMeant) return [];
 
-  const isWord = kind === 'phrase' || kind === 'value';
   const named = records.filter((one) => !isCommit(one.text) || hasWhole(subjectOf(one.text), text));
-  if (hits.texts <= hitsMax[kind]) return isWord ? named : records;
+  if (hits.texts <= hitsMax[kind]) return isWord({ kind }) ? named : records;
 
   // One request may write many kinds of line, in many logs.
   if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;

@@ -23,6 +23,9 @@ const field = /(?:\w=|": ?(?="))(?:"([^"\n]*)"|'([^'\n]*)'|([^\s,;&"']+))/g;
 const codeName = /(?<![\w.@-])[a-z][\w-]{1,62}(?:\.[a-z][\w-]{1,62}){1,8}(?![\w@-])/gi;
 const mixedCase = /(?<![\w.-])[A-Za-z]{0,30}(?:[a-z][A-Z]|[A-Za-z]_[A-Za-z])[A-Za-z_]{1,40}(?![\w=-]|":)/g;
 const absolutePath = /(?<![\w/:.])(?:\/[\w-]{1,40}(?:\.\w{1,12})?){2,8}/g;
+/** A MAC or IPv6 address. A time has fewer colons, or no letter. */
+const colonAddress =
+  /(?<![\w:])(?=[\d:]{0,38}[a-f]|(?:\d\d:){5})[\da-f]{2,4}(?::[\da-f]{0,4}){2,6}:[\da-f]{1,4}(?!\w)/gi;
 const frame =
   /(?<![\w./\\@-])([\w./\\@-]{1,180}\.(?:[cm]?[jt]sx?|py|go|rs|rb|php|java|kt|scala|cs|c|cc|cpp|exs?))(?::|", line |:line | on line )(\d{1,6})\b/g;
 const libraryPath = /node_modules|(?:site|dist)-packages|\/lib\/python|\/(?:vendor|gems|pkg\/mod)\//;
@@ -39,7 +42,10 @@ export const listValues = (text: string) =>
 
 /** The clues of a record, of a table's row, or of the matching part of a passage. The surest come first. */
 export function listClues(text: string, origin: 'log' | 'record' | 'row' | 'passage'): Clue[] {
-  const identifiers = findIdentifiers(text)
+  const identifiers = [
+    ...findIdentifiers(text.replaceAll(colonAddress, ' ')),
+    ...(text.match(colonAddress) ?? []),
+  ]
     .filter((one) => !ownAddress.test(one))
     .sort((a, b) => b.length - a.length);
   const frames = listFrames(text);

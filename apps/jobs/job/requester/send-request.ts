@@ -96,8 +96,8 @@ export async function nobodyOffered(
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
   const hasOwners =
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
+  const shortfall = describeShortfall(checked);
   const searched = [
-    ...describeShortfall(checked),
     ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
     ...(match && files.length === 0 && needs === undefined
       ? [
@@ -115,8 +115,18 @@ export async function nobodyOffered(
     files.length === 0 || troubles.length > 0
       ? ''
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
-  const opening = `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}`;
+  const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}`;
   const facts = { nearest, troubles, startable, ...(missing.size > 0 && { missing: [...missing.values()] }) };
+  const isAboutSources = needs === undefined && files.length + troubles.length + startable.length === 0;
+  if (shortfall.length > 0 && isAboutSources)
+    return new AmpError(
+      'AMP-1406',
+      [...shortfall, ...searched].join(' '),
+      { ...facts, isUncovered: true },
+      undefined,
+      'Ask in other words, or share the source that has the answer with `ampmesh add`.',
+    );
+
   const absence = troubles.length + startable.length === 0 ? await explainAbsence(agent) : undefined;
   if (absence !== undefined)
     return new AmpError(

@@ -38,6 +38,7 @@ const firstTokensMax = { usual: 4_000, small: 1_000 } as const;
 /** Models up to this size repeat their rules, call tools without need, and often run on a slow machine. */
 const smallSizeMax = 9e9;
 const weakPassagesMax = 3;
+const evidenceItemsMax = 6;
 /** Without it, a small LLM reports the failed call as its answer. */
 const afterFailure =
   'Correct the call and send it again, unless the sources above already answer the request.';
@@ -78,13 +79,12 @@ export async function listWeakPassages(member: Member): Promise<readonly Evidenc
 
 /** The requester's passages that fit this member's LLM, the best first. */
 export async function chooseFirstPassages(member: Member): Promise<readonly Evidence[]> {
-  const { research, passages = [] } = teamOf(member);
   let left = Math.min(
     firstTokensMax[(await isSmallLlm(member)) ? 'small' : 'usual'],
     (await readFreeTokens(member)) * shares.firstPassages,
   );
   // More rows of a long table only tempt an LLM to add up a sample.
-  const distinct = [...passages, ...(research?.passages ?? [])].filter(
+  const distinct = listCandidates(member).filter(
     (one, at, all) =>
       !isLongTable(one) ||
       at ===
@@ -94,6 +94,22 @@ export async function chooseFirstPassages(member: Member): Promise<readonly Evid
     left -= countTokens(labelOf(passage) + passage.text + (passage.opening ?? ''));
     return left >= 0 || at === 0;
   });
+}
+
+/** Beside records, the LLM starts from the short evidence and what may amend it, and asks for more itself. */
+function listCandidates(member: Member): readonly Evidence[] {
+  const { research, passages = [], facts = [], checked } = teamOf(member);
+  const all = [...passages, ...(research?.passages ?? [])];
+  if (research?.hasRecords !== true) return all;
+
+  const isNeeded = (one: Evidence) =>
+    one.isLikelyChange || one.isRecalled || facts.some(({ text }) => text === one.text);
+  // A question about documents may be answered, or changed, in other words than its own.
+  const isAboutRecords =
+    checked?.shortfall === undefined && facts.some((one) => one.isRecord && !one.isAside);
+  const room = isAboutRecords ? 0 : Math.max(0, evidenceItemsMax - facts.length);
+  const nearest = all.filter((one) => !isNeeded(one)).slice(0, room);
+  return all.filter((one) => isNeeded(one) || nearest.includes(one));
 }
 
 export const isLongTable = ({ file = '', passageCount = 0 }: Evidence) =>
