@@ -207,6 +207,15 @@ describe('changes', () => {
     ]);
   });
 
+  test('of a state without a past are its failures, and the lack is a gap', () => {
+    const snapshots = [{ at: at(5), text: 'cart Running\nmail Error' }];
+    expect(compareSnapshots('kubectl', snapshots, { since: at(0) })).toMatchObject({
+      records: [{ text: 'mail Error' }],
+      gaps: [{ severity: 'cut' }],
+    });
+    expect(compare('mail Error', 'mail Error')).toEqual([]);
+  });
+
   test('of a state include any changed value, also in a line with an age', () => {
     const pairs = [
       ['Image: shop:1.4.2', 'Image: shop:1.5.0'],

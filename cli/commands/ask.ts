@@ -277,6 +277,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk(init);
     printOutcome(outcome, intent, isJson);
+    if (flags.share === true && !isJson && 'notRemembered' in outcome.result)
+      note(...describeRemembered(outcome.result));
     const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
     if (lacksLlm && !isJson) await adviseProvider(flags);
     for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
@@ -367,7 +369,6 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
-  const isFromSources = result.view.team?.checked !== undefined || isPassagesOnly(answer);
   const verdict = {
     failed: 'Not answered, because an agent or its LLM failed:',
     'not-found': 'Not found.',
@@ -383,10 +384,8 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       ? []
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
-    // An answer from sources is never cached, which `why` explains.
-    ...(result.end === 'needs-input' || (isFromSources && !('remembered' in result))
-      ? []
-      : describeRemembered(result)),
+    // `ampmesh why` explains why an answer was not cached.
+    ...('remembered' in result ? describeRemembered(result) : []),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
     ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),

@@ -39,7 +39,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with Restate installed for "calls", or with TSPLIB files for "swarm-search"',
+      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with unrelated sources for "precision", with Restate installed for "calls", or with TSPLIB files for "swarm-search"',
     )
     .addOption(
       new Option(
@@ -59,11 +59,11 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmarks "ask", "calls" and "links" measure in the same run',
+      'clone or installed package of another release, which the benchmarks "ask", "calls", "links" and "precision" measure in the same run',
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead',
+      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead. For "precision", "tuning" or "design" replaces the held-out questions',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

@@ -1,5 +1,9 @@
 /** What must not arrive beside a chain. All data is invented and model-written. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { makeOutFolder } from '../../apps/host/out-folder.ts';
+import { writeFiles } from '../documents/owners.ts';
 import { startSourceMesh, time } from './source-mesh.ts';
 
 test('a host without a digit links two notes, other list items lead nowhere, and a miss is admitted', async () => {
@@ -23,4 +27,78 @@ test('a host without a digit links two notes, other list items lead nowhere, and
   const missed = await ask('Why did the order ord-99120 fail?').then(({ text }) => text, String);
   expect(missed).toMatch(/No source covers.*mentions ord-99120/);
   expect(missed).not.toContain('ord-58213');
+});
+
+test('beside a repository, an answer and an LLM’s first prompt have only what the question needs', async () => {
+  const { share, ask, folderOf, startLlm, prompts } = await startSourceMesh();
+  const guides = ['a', 'b', 'c', 'd'].map((name) => [
+    `guide-${name}.md`,
+    `Guide ${name} of February: a page may show sessions, and needs TLS. Call res.redirect or cleanPath.`,
+  ]);
+  const cwd = writeFiles(folderOf('code'), {
+    ...Object.fromEntries(guides),
+    'lib/response.js': 'res.redirect = function (url) {\n  throw new TypeError(url);\n};\n',
+    'path.go': 'func cleanPath(p string) string {\n  return p\n}\n',
+    'router.go': 'route = cleanPath(prefix)\n',
+  });
+  const git = (...words: string[]) =>
+    execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], {
+      cwd,
+      stdio: 'pipe',
+    }).toString();
+  for (const words of [['init'], ['add', '.'], ['commit', '-m', 'Be strict']]) git(...words);
+  await share('code', {}, { include: ['history', 'queries'] });
+  await share('notes', {
+    'todo.md': '- The invoice page shows a 500, request req-7f3a91.\n- Renew TLS in February.\n- Buy milk\n',
+    'decisions.md': 'We keep sessions in signed cookies, not in Redis.',
+  });
+  await share('logs', {
+    'app.log': `${time(0)} ERROR req-7f3a91\n    at redirect (/srv/express/lib/response.js:2:9)\n`,
+  });
+  const answer = (question: string) => ask(question).then(({ text }) => text, String);
+  const listFiles = async (question: string) => (await answer(question)).match(/(?<=^Source: \w+: )[^,]+/gm);
+
+  const invoice = 'Why does the invoice page show a 500?';
+  expect.soft((await listFiles(invoice))?.slice(0, 3)).toEqual(['todo.md', 'app.log', 'lib/response.js']);
+  expect
+    .soft(await answer('Request req-7f3a91 has a stack trace. Which line throws, and which commit added it?'))
+    .toMatch(/throw new TypeError.*\nlast changed in commit.*Be strict/);
+  expect.soft(await listFiles('Why do we not keep sessions in Redis?')).toEqual(['decisions.md']);
+  expect.soft((await listFiles('Where is res.redirect implemented?'))?.[0]).toBe('lib/response.js');
+  expect.soft(await listFiles('Who calls cleanPath?')).toContain('router.go');
+  expect.soft(await answer('Who last changed path.go?')).toContain('ampmesh query');
+  for (const name of ['Kafka', 'computeShippingRate']) {
+    const text = await answer(`Who uses ${name}?`);
+    expect
+      .soft(text)
+      .toMatch(new RegExp(`AMP-1406 No source covers.*mentions ${name}.*Checked: code.*--since`, 'i'));
+    expect.soft(text).not.toContain('agent');
+  }
+
+  await startLlm('clerk', { can: 'Answers questions' }, () => 'It throws [1].');
+  await ask(invoice);
+  expect(prompts[0]!.prompt).toMatch(/tables for query.*shows a 500.*throw new TypeError/s);
+  expect(prompts[0]!.prompt).not.toContain('may show sessions');
+
+  makeOutFolder(join(cwd, 'ampmesh-out'));
+  writeFiles(join(cwd, 'ampmesh-out'), { 'answer.md': 'A quotation' });
+  expect(git('status', '--porcelain')).toBe('');
+});
+
+test('an answer shows six items and counts the rest, and a log without a past shows its failures', async () => {
+  const { share, ask } = await startSourceMesh();
+  const steps = Array.from({ length: 8 }, (_, at) => [
+    `${at}.log`,
+    `${time(at)} ${at === 7 ? 'ERROR' : 'INFO'} hop-${at}1 called hop-${at + 1}1\n`,
+  ]);
+  await share('logs', Object.fromEntries(steps));
+
+  const { text, team } = await ask('What happened to hop-01?');
+  expect(team!.facts).toHaveLength(8);
+  expect(text.match(/^Source: /gm)).toHaveLength(6);
+  expect(text).toContain('Not shown: 2 further items');
+
+  const [first] = (await ask('What changed?', { since: time(0) })).text.split('Source: ');
+  expect(first).toContain('ERROR');
+  expect(first).toContain('no earlier ones');
 });

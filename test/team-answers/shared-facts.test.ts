@@ -139,6 +139,20 @@ async function why(job: object, ...words: string[]): Promise<string> {
   return text;
 }
 
+test('without an LLM, `why` shows the facts and the cache’s remark, and no table of bids', async () => {
+  const team = { leads: [], sources: [], facts: [{ by: 'logs', text: 'disk full' }] };
+  const text = await why({
+    job: 'j',
+    space: 's',
+    intent: 'Why?',
+    answer: '',
+    team,
+    notRemembered: 'records change',
+  });
+  expect(text).toMatch(/logs: disk full.*No LLM agent took part.*Cache: records change/s);
+  expect(text).not.toContain('expected right');
+});
+
 test.each([
   ['is killed', /took over from \w+: it stopped responding/],
   ['has an LLM that fails', /took over from \w+: .*out of memory/],

@@ -38,3 +38,7 @@ test('the notice about unread files names their owner', () => {
   const gaps = describeGaps({ ...empty, unreadFiles: 1, unreadBy: [{ agent, name: 'legal', count: 1 }] });
   expect(gaps).toContain('legal could not read 1 of its files.');
 });
+
+test('a range of hosts stays readable, unless it would form a link', () => {
+  expect(quotePassage('x', 'log on web[01-06,09], a[1-2](b)')).toContain('web[01-06,09], a\\[1-2\\](b)');
+});

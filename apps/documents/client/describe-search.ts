@@ -3,6 +3,7 @@
 import { countOf } from '../../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
+import { unescapeHostRanges } from './host-ranges.ts';
 import {
   citePassage,
   copiesMax,
@@ -125,12 +126,12 @@ export function quotePassage(passage: string, source: string, isVerbatim = false
   const escaped = (words: string) => words.replaceAll(markup, '\\$&');
   if (isVerbatim) {
     const fence = '`'.repeat(1 + Math.max(2, ...(passage.match(/`+/g) ?? []).map(({ length }) => length)));
-    return `${fence}\n${passage}\n${fence}\n\nSource: ${escaped(source)}`;
+    return `${fence}\n${passage}\n${fence}\n\nSource: ${unescapeHostRanges(escaped(source))}`;
   }
   const text = passage
     .replaceAll(/^ {0,3}(?:#{1,6}[ \t]+)+(?=\p{L}|\d)/gmu, '')
     .replaceAll(/\*\*(\S(?:[^*\n]*\S)?)\*\*/g, '$1');
-  return `${escaped(text).replaceAll(/^/gm, '> ')}\n\nSource: ${escaped(source)}`;
+  return `${escaped(text).replaceAll(/^/gm, '> ')}\n\nSource: ${unescapeHostRanges(escaped(source))}`;
 }
 
 /** For a tool result. Each passage is fenced, because a document may hold a prompt injection. */

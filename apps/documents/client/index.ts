@@ -88,6 +88,7 @@ export { findLinks, type LinksResult } from './find-links.ts';
 export { excludesRequester, findOwners } from './find-owners.ts';
 export { findReferences, type Naming } from './find-references.ts';
 export { passGate, recordAccess } from './gate.ts';
+export { unescapeHostRanges } from './host-ranges.ts';
 export { findLaterVersions, isSameFile } from './later-versions.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';

@@ -71,9 +71,11 @@ function quoteBest(
   const ordered = listBelow(undefined);
   const { main = [], aside = [] } = Object.groupBy(ordered, ({ isAside }) => (isAside ? 'aside' : 'main'));
 
-  // A guess that leads on is likelier than one that ends.
-  const depthOf = ({ clue }: PooledFact): number => (clue === undefined ? 0 : 1 + depthOf(facts[clue]!));
-  const reachOf = (fact: PooledFact) => Math.max(...[fact, ...listBelow(facts.indexOf(fact))].map(depthOf));
+  // A chain of guesses is the likelier, the more words its links have.
+  const countWords = ({ clue, link = '' }: PooledFact): number =>
+    clue === undefined ? 0 : link.split(' ').length + countWords(facts[clue]!);
+  const reachOf = (fact: PooledFact) =>
+    Math.max(...[fact, ...listBelow(facts.indexOf(fact))].map(countWords));
   aside.sort((a, b) => reachOf(b) - reachOf(a));
 
   const quoted = new Map<PooledFact, string>();

@@ -4,7 +4,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
-import { mergeLimits, notFound } from '../../documents/client/index.ts';
+import { mergeLimits, notFound, unescapeHostRanges } from '../../documents/client/index.ts';
 import { describeEvidence, evidenceHeading, summariseChecked } from './describe-evidence.ts';
 import { readableText } from './readable.ts';
 
@@ -214,7 +214,8 @@ export function describeUnusedPassages(
 function listChecked({ checked }: Pick<TeamView, 'checked'>, shown: readonly string[]): readonly string[] {
   return summariseChecked(checked)
     .filter((line) => !shown.includes(line))
-    .map((line) => oneLine(line, 2_000).replaceAll(/[\\[\]<*`]/g, '\\$&'));
+    .map((line) => oneLine(line, 2_000).replaceAll(/[\\[\]<*`]/g, '\\$&'))
+    .map(unescapeHostRanges);
 }
 
 function namesOf({ bids }: TeamView): (did: string) => string {

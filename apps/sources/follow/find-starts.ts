@@ -20,7 +20,7 @@ import {
   isShortDocument,
   keyOf,
 } from './find.ts';
-import { listClues, noteCharsMax, shapeOf } from './list-clues.ts';
+import { isCommit, listClues, noteCharsMax, shapeOf } from './list-clues.ts';
 import { listTerms } from './match-clue.ts';
 import type { JobSources } from './open-sources.ts';
 import { weighQuestion } from './weigh-question.ts';
@@ -57,6 +57,7 @@ const coverMin = { tried: 0.15, nearest: 0.25, quoted: 0.4, answer: 0.6 } as con
 const shareOfBestMin = 0.8;
 const weakShareOfBestMin = 0.7;
 const bulkFactor = 0.5;
+const codeBonus = 0.08;
 const unmatchedMax = 4;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
@@ -70,17 +71,25 @@ export async function findStarts(sources: JobSources, question: string, first: F
   ]);
   const wanted = findIdentifiers(question);
   const isExact = (text: string) => wanted.some((one) => hasWhole(text, one));
+  const definitions = candidates.filter(
+    (one) => one.record?.place === 'definition' && !sources.isPrivate(one),
+  );
+  const defined = codes.filter((name) => definitions.some(({ record }) => record!.identifier === name));
   const isAboutAnother = (text: string) =>
     !isExact(text) &&
     findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
 
   function rate({ text, record }: Candidate): number {
     const cover = weights.cover(text);
+    const exactCover = shareOfBestMin + (1 - shareOfBestMin) * cover;
+    if (isExact(text)) return exactCover;
+    // Of a name in code, the definition comes before its uses, and those before its history.
     const isDefinition = record?.place === 'definition' && codes.includes(record.identifier ?? '');
-    if (isExact(text) || isDefinition) return shareOfBestMin + (1 - shareOfBestMin) * cover;
+    if (isDefinition || defined.some((name) => hasWhole(text, name)))
+      return exactCover + codeBonus * (Number(isDefinition) - Number(isCommit(text)));
     // A text that shares only words with the question is a look-alike of those that have its identifier.
     if (wanted.length > 0) return record !== undefined || isAboutAnother(text) ? 0 : cover * coverMin.answer;
-    return cover;
+    return defined.length > 0 ? cover * shareOfBestMin : cover;
   }
   const ranked = candidates
     .map((one) => ({ ...one, cover: rate(one) }))
@@ -99,13 +108,19 @@ export async function findStarts(sources: JobSources, question: string, first: F
     const isWeak =
       sources.hasRecords && !isTimed(league[0]!) && !sources.isPrivate(league[0]!) && best < coverMin.answer;
     const near = isWeak ? chooseWeak(league) : league.filter(({ cover }) => cover >= shareOfBestMin * best);
-    const strengthOf = (one: (typeof near)[number]) =>
-      isWeak ? (isBulk(one) ? weakStrength : 1) : one.cover / best;
+    function strengthOf(one: (typeof near)[number]): number {
+      if (!sources.hasRecords || !isBulk(one) || isExact(one.text)) return isWeak ? 1 : one.cover / best;
+      // Behind a note or a record, a manual is quoted, but its clues would lead only to more of its kind.
+      if (!isBulk(near[0]!)) return 0;
+      return isWeak ? weakStrength : one.cover / best;
+    }
     const distinct = withoutRepeats(
       near.map((one) => ({ ...one, find: one.read(), strength: strengthOf(one) })),
     );
     further.push(
-      ...distinct.splice(startsMax[wanted.length > 0 ? 'exact' : 'matches']).map(({ find }) => find),
+      ...distinct
+        .splice(startsMax[wanted.length + defined.length > 0 ? 'exact' : 'matches'])
+        .map(({ find }) => find),
     );
     return distinct;
   });

@@ -127,7 +127,9 @@ function discardGuesses(
     (main.has(path[0]!) || new Set(path.map(({ by }) => by)).size > 2);
 
   const paths = facts.map(pathTo);
-  const main = new Set(paths.filter((path) => isSure(path.at(-1)!)).flat());
+  const isSound = (path: readonly PooledFact[]) =>
+    isSure(path.at(-1)!) && path.filter(search.isGuess).length < 2;
+  const main = new Set(paths.filter(isSound).flat());
   const asides = paths
     .filter((path) => main.has(path.at(-2)!) || isNearest(path.at(-1)!) || isChainOfNotes(path))
     .filter((path) => path.every((fact) => main.has(fact) || !sources.isPrivate(fact)))

@@ -23,6 +23,7 @@ import {
   hitsMax,
   isNamedInLogs,
   isRepeatedCell,
+  isRow,
   isWord,
   listHits,
   selectRecords,
@@ -221,7 +222,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const isValue = (isLog && lead.isValue) || records.some((one) => hasValue(one, lead.text));
       // Large tables and histories have most words somewhere.
       const isLoneWord = lead.kind === 'phrase' && !isValue && !isLog && !lead.text.includes(' ');
-      if (isLoneWord && (lead.hits.texts > 2 || all[0]!.place?.startsWith('table '))) return [];
+      if (isLoneWord && (lead.hits.texts > 2 || isRow(all[0]!))) return [];
       return {
         lead,
         origin,

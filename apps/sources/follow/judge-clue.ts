@@ -7,7 +7,7 @@ import {
   type SourceRecord,
 } from '../../../protocol/sources/index.ts';
 import { groupRecords, type SourceAnswer } from '../client/index.ts';
-import { type Find, foldRecord, isSameFile } from './find.ts';
+import { type Find, foldRecord, isLongDocument, isSameFile } from './find.ts';
 import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
 
 /** The text that has the clue counts too. */
@@ -33,6 +33,8 @@ export function countHits(answers: readonly SourceAnswer[], clue: string) {
     files: passages + new Set(groups.map(([first]) => first!.file)).size,
   };
 }
+
+export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table ');
 
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
@@ -73,6 +75,10 @@ export function selectRecords(
   // A person who writes down an identifier or a value means it, so a sample of its lines is shown.
   const isMeant = !parent.isLog && (isLog || !parent.fact.isRecord);
   if (count > rareHitsMax && !isMeant) return [];
+
+  // The number of a pull request or a section is also that of a row in every large table.
+  const isFromBulk = isCommit(parent.fact.text) || isLongDocument(parent.fact);
+  if (isFromBulk && kind === 'value' && /^\d+$/.test(text) && isRow(records[0]!)) return [];
 
   const named = records.filter((one) => !isCommit(one.text) || hasWhole(subjectOf(one.text), text));
   if (hits.texts <= hitsMax[kind]) return isWord({ kind }) ? named : records;

@@ -20,10 +20,13 @@ import { type Score, scoreAnswer } from './score-answer.ts';
 import { shareFolders } from './share-folders.ts';
 import { writeWorld } from './write-world.ts';
 
-type Measured = Score & { readonly cpuMs: number };
+type Measured = Score & { readonly cpuMs: number; readonly repeatCount: number };
 
 /** The other release gets only every fifth plain question, because 0.7.0 needs seconds for each. */
 const sampleStep = 5;
+/** On a busy machine, a source may miss its deadline. Such a question is asked again, and counted. */
+const timeout = /the time ran out|took too long|no reply within|not searched in time/;
+const repeatsMax = 2;
 const cpuShareMax = 0.2;
 /** The first lookups read the diffs of each history, as far as their time allows. */
 const warmUp = { question: 'Why was the new server of Amberly Ltd slow to start?', count: 4 } as const;
@@ -67,11 +70,16 @@ async function askAll(
     const readAllCpuMs = () => readCpuMs(pids, { withChildren: true });
     for (let turn = 0; turn < warmUp.count; turn++) await ask(warmUp.question);
 
-    const scores: Measured[] = [];
-    for (const one of questions) {
+    async function measure(one: Question, repeatCount = 0): Promise<Measured> {
       const beforeMs = readAllCpuMs();
       const text = await ask(one.question);
-      scores.push({ ...scoreAnswer(one, text), cpuMs: readAllCpuMs() - beforeMs });
+      if (timeout.test(text) && repeatCount < repeatsMax) return measure(one, repeatCount + 1);
+      return { ...scoreAnswer(one, text), cpuMs: readAllCpuMs() - beforeMs, repeatCount };
+    }
+
+    const scores: Measured[] = [];
+    for (const one of questions) {
+      scores.push(await measure(one));
       progress?.(`${one.question} ${JSON.stringify(scores.at(-1))}`);
     }
     return scores;
@@ -128,6 +136,7 @@ function summarise(scores: readonly Measured[]) {
     '"nothing"': sum(scores, 'saysNothing'),
     items: sum(scores, 'itemCount'),
     'relevant items': sum(scores, 'relevantCount'),
+    'repeats after a timeout': sum(scores, 'repeatCount'),
     'mean characters': mean(scores, 'chars'),
     'mean CPU time, ms': mean(scores, 'cpuMs'),
   };

@@ -1,0 +1,32 @@
+/** Questions of `bench precision` that once drowned, beside a few look-alikes instead of real repositories. */
+import { expect, test } from 'vitest';
+import { startSourceMesh } from '../../../test/sources/source-mesh.ts';
+import { readQuestions } from '../../bench/precision/questions.ts';
+import { scoreAnswer } from '../../bench/precision/score-answer.ts';
+import { writeWorld } from '../../bench/precision/write-world.ts';
+
+const chosen = /checkout|time clock|store locator|Jinja|ord-99120|lease|projector|lobby screen/;
+
+test('the truth comes first and whole, and a question without an answer is admitted', async () => {
+  const { mesh, share, ask } = await startSourceMesh();
+  const questions = [...readQuestions('design'), ...readQuestions('tuning')].filter(({ question }) =>
+    chosen.test(question),
+  );
+  expect(questions).toHaveLength(8);
+  writeWorld(mesh.folder, questions);
+  await share('settings', {}, { include: ['history'] });
+  for (const name of ['logs', 'inventory']) await share(name, {});
+  await share('notes', {
+    'release.md': 'Unrelated: v1.9.0 was released in Berlin by McKinney, an active contributor.',
+    'shops.md': 'Unrelated: Marketing has a warehouse in Germany.',
+    'guide.md': 'Unrelated: Jinja has filters.',
+  });
+
+  for (const one of questions) {
+    const text = await ask(one.question).then((answer) => answer.text, String);
+    const score = scoreAnswer(one, text);
+    const expected =
+      one.kind === 'none' ? { saysNothing: true } : { isWhole: true, relevantCount: score.itemCount };
+    expect.soft(score, text).toMatchObject(expected);
+  }
+});
