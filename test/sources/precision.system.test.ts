@@ -33,7 +33,7 @@ test('beside a repository, an answer and an LLM’s first prompt have only what 
   const { share, ask, folderOf, startLlm, prompts } = await startSourceMesh();
   const guides = ['a', 'b', 'c', 'd'].map((name) => [
     `guide-${name}.md`,
-    `Guide ${name} of February: a page may show sessions, and needs TLS. Call res.redirect or cleanPath.`,
+    `Guide ${name} of February: a page may show sessions, and needs TLS. Call res.redirect.`,
   ]);
   const cwd = writeFiles(folderOf('code'), {
     ...Object.fromEntries(guides),

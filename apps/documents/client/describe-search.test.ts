@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Did } from '../../../protocol/brand.ts';
-import { describeGaps, notFound } from './describe-search.ts';
+import { describeGaps, notFound, quotePassage } from './describe-search.ts';
 
 const agent = 'did:key:a' as Did;
 const offline = [{ agent, name: 'archive', reason: 'it is offline' }];

@@ -57,7 +57,7 @@ const coverMin = { tried: 0.15, nearest: 0.25, quoted: 0.4, answer: 0.6 } as con
 const shareOfBestMin = 0.8;
 const weakShareOfBestMin = 0.7;
 const bulkFactor = 0.5;
-const codeBonus = 0.08;
+const codeBonus = 0.12;
 const unmatchedMax = 4;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;

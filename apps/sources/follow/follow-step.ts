@@ -16,12 +16,12 @@ import {
   isShortNote,
   keyOf,
 } from './find.ts';
+import { findValues } from './find-values.ts';
 import {
   countHits,
   filesMax,
   hasValue,
   hitsMax,
-  isNamedInLogs,
   isRepeatedCell,
   isRow,
   isWord,
@@ -144,6 +144,14 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
       // What a private source has must not decide what an open job shows, not even as a count.
       const open = answers.filter((answer) => answer.owner === owner || !sources.isPrivate(answer));
+      const words = own.filter(
+        ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
+      );
+      const values = await findValues(
+        sources,
+        words.map(({ text }) => text),
+        open,
+      );
       return own
         .filter((lead) => !isRepeatedCell(lead, recall(facts[lead.from]!), open))
         .flatMap((lead) => {
@@ -151,11 +159,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
           if (openHits.passages > hitsMax[lead.kind]) drop(facts, lead, 'too common in the documents');
           return answers.flatMap((answer) => {
             const hits = open.includes(answer) ? openHits : countHits([...open, answer], lead.text);
-            const judged = {
-              ...lead,
-              hits,
-              isValue: lead.kind === 'phrase' && isNamedInLogs(open, lead.text),
-            };
+            const judged = { ...lead, hits, isValue: values.has(lead.text) };
             return [...listPassages(facts, judged, answer), ...listRecords(facts, judged, answer)];
           });
         });

@@ -1,11 +1,5 @@
 /** Decides which hits of a clue are worth following. Only rarity counts, because a cause rarely resembles the question. */
-import {
-  failureMark,
-  hasWhole,
-  indexOfWhole,
-  rareHitsMax,
-  type SourceRecord,
-} from '../../../protocol/sources/index.ts';
+import { hasWhole, rareHitsMax, type SourceRecord } from '../../../protocol/sources/index.ts';
 import { groupRecords, type SourceAnswer } from '../client/index.ts';
 import { type Find, foldRecord, isLongDocument, isSameFile } from './find.ts';
 import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
@@ -13,8 +7,6 @@ import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
 /** The text that has the clue counts too. */
 export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as const;
 export const filesMax = 4;
-/** The character before a field, and those after it: `=x`, `"x"`, `(x)`, `[x]`, `/x/` and `x[12]`. */
-const fieldDelimiters = /^(?:=|(["'])\1(?!:)|\(\)|\[\]|\/\/| \[\d)/;
 
 /** Such a clue leads to a commit only by its subject, because diffs have most words. */
 export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
@@ -38,17 +30,6 @@ export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table '
 
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
-
-/** Whether a log has the phrase as a whole field, or in a rare failure. In other lines it may be their fixed wording. */
-export function isNamedInLogs(answers: readonly SourceAnswer[], phrase: string): boolean {
-  const lines = answers.flatMap((answer) => listHits(answer, phrase).flat()).filter(({ isLog }) => isLog);
-  return lines.some(({ text, count = 1 }) => {
-    const start = indexOfWhole(text, phrase);
-    const end = start + phrase.length;
-    const isField = fieldDelimiters.test(text.charAt(start - 1) + text.slice(end, end + 2));
-    return isField || (count <= rareHitsMax && failureMark.test(text));
-  });
-}
 
 /** A cell that other rows of its table have too, such as a status, does not identify its row. */
 export function isRepeatedCell(

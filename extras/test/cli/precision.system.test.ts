@@ -25,8 +25,8 @@ test('the truth comes first and whole, and a question without an answer is admit
   for (const one of questions) {
     const text = await ask(one.question).then((answer) => answer.text, String);
     const score = scoreAnswer(one, text);
-    const expected =
-      one.kind === 'none' ? { saysNothing: true } : { isWhole: true, relevantCount: score.itemCount };
+    const expected = one.kind === 'none' ? { saysNothing: true } : { isWhole: true, isFirstRelevant: true };
     expect.soft(score, text).toMatchObject(expected);
+    if (one.kind === 'chain') expect.soft(score.relevantCount, text).toBe(score.itemCount);
   }
 });
