@@ -65,7 +65,7 @@ test('beside a repository, an answer and an LLM’s first prompt have only what 
     .toMatch(/throw new TypeError.*\nlast changed in commit.*Be strict/);
   expect.soft(await listFiles('Why do we not keep sessions in Redis?')).toEqual(['decisions.md']);
   expect.soft((await listFiles('Where is res.redirect implemented?'))?.[0]).toBe('lib/response.js');
-  expect.soft(await listFiles('Who calls cleanPath?')).toContain('router.go');
+  expect.soft(await answer('Who calls cleanPath?')).toMatch(/router.go, line 1.*search --grep/s);
   expect.soft(await answer('Who last changed path.go?')).toContain('ampmesh query');
   for (const name of ['Kafka', 'computeShippingRate']) {
     const text = await answer(`Who uses ${name}?`);

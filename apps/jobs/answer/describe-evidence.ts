@@ -153,5 +153,7 @@ export function adviseOnRecords(
   if (checked?.hasRecords !== true) return [];
   const needsWindow = checked.window === undefined && !facts.some(({ isRecord }) => isRecord);
   const since = needsWindow ? ' To see what changed in the logs, ask with `--since 1h`.' : '';
-  return [`Nothing was computed. To count, sum or rank records, use \`ampmesh query\`.${since}`];
+  const hasDefinition = facts.some(({ place }) => place?.endsWith(', definition'));
+  const uses = hasDefinition ? ' For every use of a name, run `ampmesh search --grep NAME`.' : '';
+  return [`Nothing was computed. To count, sum or rank records, use \`ampmesh query\`.${since}${uses}`];
 }
