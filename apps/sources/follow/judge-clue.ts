@@ -1,12 +1,15 @@
 /** Decides which hits of a clue are worth following. Only rarity counts, because a cause rarely resembles the question. */
 import { hasWhole, rareHitsMax, type SourceRecord } from '../../../protocol/sources/index.ts';
 import { groupRecords, type SourceAnswer } from '../client/index.ts';
-import { type Find, foldRecord, isSameFile } from './find.ts';
+import { type Find, foldRecord, isLongDocument, isSameFile } from './find.ts';
 import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
 
 /** The text that has the clue counts too. */
 export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as const;
 export const filesMax = 4;
+
+/** Such a clue leads to a commit only by its subject, because diffs have most words. */
+export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
 
 export const listHits = ({ records }: SourceAnswer, clue: string) =>
   groupRecords(records.filter(({ identifier }) => identifier === clue));
@@ -22,6 +25,8 @@ export function countHits(answers: readonly SourceAnswer[], clue: string) {
     files: passages + new Set(groups.map(([first]) => first!.file)).size,
   };
 }
+
+export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table ');
 
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
@@ -52,9 +57,12 @@ export function selectRecords(
   const isMeant = !parent.isLog && (isLog || !parent.fact.isRecord);
   if (count > rareHitsMax && !isMeant) return [];
 
-  const isWord = kind === 'phrase' || kind === 'value';
+  // The number of a pull request or a section is also that of a row in every large table.
+  const isFromBulk = isCommit(parent.fact.text) || isLongDocument(parent.fact);
+  if (isFromBulk && kind === 'value' && /^\d+$/.test(text) && isRow(records[0]!)) return [];
+
   const named = records.filter((one) => !isCommit(one.text) || hasWhole(subjectOf(one.text), text));
-  if (hits.texts <= hitsMax[kind]) return isWord ? named : records;
+  if (hits.texts <= hitsMax[kind]) return isWord({ kind }) ? named : records;
 
   // One request may write many kinds of line, in many logs.
   if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;
