@@ -48,6 +48,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 2, warmUpCount: 1 }),
       }),
   },
+  precision: {
+    about:
+      'recall, precision and CPU time of answers without an LLM beside unrelated sources (--data), against another release',
+    run: async (flags) => (await import('./precision/index.ts')).runPrecisionBench(flags),
+  },
   assistants: {
     about:
       "recall and hints on duplicate bug reports, and the CPU time of an assistant's hook against an empty process",
@@ -111,6 +116,22 @@ export const benches: Readonly<Record<string, Bench>> = {
   start: {
     about: "CPU time of a node's start, against bare libp2p, and of --help and --version",
     run: async (flags) => (await import('./start.ts')).runStartBench(flags),
+  },
+  footprint: {
+    about: 'memory and CPU time of a host with 20 logs, against another release and node-exporter',
+    run: async (flags) =>
+      (await import('./hosts/footprint.ts')).runFootprintBench({
+        ...flags,
+        ...ifTiny(flags, { logCount: 2, settleMs: 15_000 }),
+      }),
+  },
+  fleet: {
+    about: 'a count over the logs of 20 sshd hosts in network namespaces, against clush with grep',
+    run: async (flags) =>
+      (await import('./hosts/fleet.ts')).runFleetBench({
+        ...flags,
+        ...ifTiny(flags, { hostCount: 2, logBytes: 1e6, roundCount: 1, settleMs: 0 }),
+      }),
   },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
