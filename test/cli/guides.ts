@@ -367,7 +367,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['joined', '^6$'],
   },
   'operating#monitoring': { typed: { 'http://127.0.0.1:4318': ollama }, shows: ['"ready"'] },
-  'trust#tokens-and-permissions': { typed: { '2027-01-31': '30d' }, shows: ['ask, ?watch', 'revoked'] },
+  'trust#tokens-and-permissions': { shows: ['ask, ?watch', 'revoked'] },
   queues: {
     before: ['ampmesh queue add thumbnails a.png'],
     // A queue that is empty and has no settings disappears by itself.

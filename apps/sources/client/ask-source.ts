@@ -25,7 +25,7 @@ import {
   unwatchedAwayMs,
 } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
-import type { FoldedRecord } from './fold-peers.ts';
+import type { FoldedRecord } from './folded-record.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
 export interface SourceAnswer {

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { tableName } from '../../documents/client/file-schemas.ts';
 import type { SourceAnswer } from './ask-source.ts';
-import type { FoldedRecord } from './fold-peers.ts';
+import type { FoldedRecord } from './folded-record.ts';
 
 /** The records that one file has for one identifier or one set of words. */
 export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][] {

@@ -13,11 +13,6 @@ import {
 import type { SourceAnswer } from './ask-source.ts';
 import { rateOutliers } from './rate-outliers.ts';
 
-export interface FoldedRecord extends SourceRecord {
-  /** For example `60 of 200 machines: web[001-060]`. */
-  readonly spread?: string | undefined;
-}
-
 /** Each machine's records of one kind. */
 type Finding = Map<SourceAnswer, SourceRecord[]>;
 

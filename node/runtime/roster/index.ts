@@ -6,4 +6,5 @@
  */
 export { listMachines } from './list-machines.ts';
 export { listOffers } from './list-offers.ts';
-export { type RosterInit, RosterService } from './roster-service.ts';
+export type { RosterInit } from './roster-components.ts';
+export { RosterService } from './roster-service.ts';

@@ -1,4 +1,5 @@
 /** Answers the query `machines`. The gossip index adds what the roster lacks: older nodes, and records for certain agents. */
+
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
@@ -10,8 +11,9 @@ import {
   type MachinesExplain,
   nameMachines,
 } from '../../../protocol/machines/index.ts';
+import type { RosterComponents } from './roster-components.ts';
 import { isOwnerRecord, isSourceRecord } from './roster-entry.ts';
-import type { RosterComponents, RosterService } from './roster-service.ts';
+import type { RosterService } from './roster-service.ts';
 
 type Parts = RosterComponents & { readonly roster: RosterService };
 type KnownSource = Omit<MachineSource, 'isOnline'> & { readonly node: NodeId; readonly tags: string[] };

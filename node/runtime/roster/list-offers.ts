@@ -1,7 +1,9 @@
 /** The shared models and tool servers of other machines. They are listed in full, which the DHT cannot do. */
+
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { openEntries } from '../../../discovery/index-messages.ts';
-import type { RosterComponents, RosterService } from './roster-service.ts';
+import type { RosterComponents } from './roster-components.ts';
+import type { RosterService } from './roster-service.ts';
 
 /** Returns the valid records with this tag that the gossip index lacks. */
 export function listOffers(

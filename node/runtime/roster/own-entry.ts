@@ -10,6 +10,7 @@ import {
   rosterFeature,
 } from '../../../protocol/machines/index.ts';
 import { deployHostPrefix } from '../../../protocol/own-marks.ts';
+import type { RosterComponents, RosterInit } from './roster-components.ts';
 import {
   entryBytesMax,
   isOfferRecord,
@@ -17,7 +18,6 @@ import {
   type ListedSource,
   type RosterEntry,
 } from './roster-entry.ts';
-import type { RosterComponents, RosterInit } from './roster-service.ts';
 
 export type OwnState = Omit<RosterEntry, 'record' | 'mesh' | 'node' | 'seq' | 'at' | 'sig'>;
 

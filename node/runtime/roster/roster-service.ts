@@ -1,4 +1,5 @@
 /** Publishes this machine's entry, takes in those of the others, and knows which machines are out of reach. */
+
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { sealRecord } from '../../../discovery/signed-record.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -12,30 +13,13 @@ import {
   selectorCharsMax,
 } from '../../../protocol/machines/index.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
-import { hasRows, type PeerCore } from '../core/index.ts';
-import type { CapabilityService } from '../discovery/index.ts';
-import type { PresenceModule } from '../presence/index.ts';
-import type { TokenService } from '../tokens/index.ts';
+import { hasRows } from '../core/index.ts';
 import { Absences } from './absences.ts';
 import { hasOlderNeighbour, isOutdated, listOwnOffers, type OwnState, readOwnState } from './own-entry.ts';
+import type { RosterComponents, RosterInit } from './roster-components.ts';
 import { entryForm, isOfferRecord, isSourceRecord, type RosterEntry } from './roster-entry.ts';
 import { RosterSync } from './roster-sync.ts';
 import { type HeldEntry, RosterTable, rosterBucket } from './roster-table.ts';
-
-export interface RosterComponents {
-  readonly core: PeerCore;
-  readonly tokens: TokenService;
-  readonly presence: PresenceModule;
-  readonly capabilities: CapabilityService;
-}
-
-export interface RosterInit {
-  readonly nodeName: string;
-  /** Selectors choose machines by these. @default none */
-  readonly labels?: readonly string[] | undefined;
-  /** The machine is not missed once it has ended. @default false */
-  readonly isEphemeral?: boolean | undefined;
-}
 
 interface RosterState {
   readonly table: RosterTable;
