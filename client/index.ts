@@ -290,6 +290,8 @@ export {
   defineTopic,
   type GraphClaim,
   type KeyedWork,
+  type RecordBatch,
+  type RecordFollower,
   type RunningAgent,
   type Self,
   type Skill,

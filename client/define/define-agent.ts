@@ -1,5 +1,6 @@
 /** Checks an agent's definition, and marks it so that commands and the simulator find it among a file's exports. */
 import * as z from 'zod';
+import { lineFilterShape } from '../../protocol/sources/index.ts';
 import { agentMark } from '../../protocol/study.ts';
 import { description } from './define-skill.ts';
 import { aFunction, checkOptions, fail } from './options.ts';
@@ -18,6 +19,17 @@ const handlers = (kind: string) =>
     ),
   );
 
+const selector = z.string().min(1).max(1_000).optional();
+const followerShape = {
+  ...lineFilterShape,
+  on: selector,
+  owner: selector,
+  path: selector,
+  handle: aFunction,
+};
+const followerForm =
+  "expected { name: { text: 'ERROR', handle } }, with a name of up to 48 letters, digits, _ and -";
+
 const shape = {
   name: z
     .string()
@@ -33,6 +45,9 @@ const shape = {
   onClaim: aFunction.optional(),
   onFact: aFunction.optional(),
   onTrace: z.record(z.string().min(1), aFunction, "expected { 'prefix/': handler }").optional(),
+  onRecord: z
+    .record(z.string().regex(/^[\w-]{1,48}$/), z.looseObject({}, followerForm), followerForm)
+    .optional(),
   runOnce: z.array(z.enum(['topics', 'onFact', 'onTrace'])).optional(),
   onMessage: aFunction.optional(),
 } satisfies Record<keyof AgentDefinition, z.ZodType>;
@@ -45,6 +60,8 @@ export function defineAgent(definition: AgentDefinition): AgentDefinition {
   checkOptions('defineAgent', definition, shape);
   for (const prefix of Object.keys(definition.onTrace ?? {}))
     checkOptions('onTrace', { prefix }, { prefix: traceLocation });
+  for (const [name, follower] of Object.entries(definition.onRecord ?? {}))
+    checkOptions(`onRecord.${name}`, follower, followerShape);
   const names = definition.skills?.map(({ skill }) => skill.name) ?? [];
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice !== undefined) fail(`The agent ${definition.name} has two skills named ${twice}.`);

@@ -22,6 +22,8 @@ export type {
   Graph,
   GraphClaim,
   KeyedWork,
+  RecordBatch,
+  RecordFollower,
   Self,
   Skill,
   SkillWork,

@@ -11,17 +11,19 @@ import { CastBallots } from './lost-voters.ts';
 import { checkOptions, fail } from './options.ts';
 import { isOwnTurn } from './run-once.ts';
 import { parse } from './schema.ts';
-import { type ServeSkillsInit, serveSkills } from './serve-skills.ts';
+import { type ServeFollowersInit, serveFollowers } from './serve-followers.ts';
+import { serveSkills } from './serve-skills.ts';
 import { watchClaims } from './shared-state.ts';
 import type { AgentDefinition, Ballot, GraphClaim, Self } from './types.ts';
 import { watchTraces } from './watch-traces.ts';
 
-export function serveHandlers(definition: AgentDefinition, self: Self, init: ServeSkillsInit) {
+export function serveHandlers(definition: AgentDefinition, self: Self, init: ServeFollowersInit) {
   const { note, onError } = init;
   const { onBallot, onBroadcast, onClaim, onFact, onMessage, onTrace = {}, topics = [] } = definition;
   const { runOnce = [] } = definition;
   const { agent } = self;
   const skills = serveSkills(definition, self, init);
+  const followers = definition.onRecord && serveFollowers(definition, self, init);
   const ballots = new CastBallots<Promise<readonly string[] | undefined>>();
   const running = new Set<Promise<unknown>>();
 
@@ -133,13 +135,17 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     /** Call once the other agents have joined. Resolves when `onStart` has ended. */
     async start(): Promise<void> {
       for (const prefix of Object.keys(onTrace)) void followTraces(prefix);
+      followers?.start();
       await (async () => definition.onStart?.(self))().catch(onError);
     },
     /** Takes no more events, and waits for the running handlers. */
     async drain(): Promise<void> {
       for (const end of endings.splice(0)) end();
-      await Promise.all([skills.drain(), ...running]);
+      await Promise.all([skills.drain(), followers?.stop(false), ...running]);
     },
-    stop: skills.stop,
+    stop(): void {
+      skills.stop();
+      void followers?.stop(true);
+    },
   };
 }

@@ -168,6 +168,8 @@ async function join(
     ...{ note, hint, stateKey, onError: report },
     isOnTrial: init.isOnTrial,
     version: init.version ?? globalThis.process?.env?.AMPMESH_AGENT_VERSION?.slice(0, 64),
+    quietSelfIn: (context) =>
+      createSelf(definition, agent, { ...selfInit, note: () => undefined, track: undefined }, context),
     selfIn: (context) => (hasAmbientContext ? self : createSelf(definition, agent, selfInit, context)),
   });
   names.set(agent.did, name);
@@ -211,7 +213,8 @@ async function join(
   return { running, start, check };
 }
 
-export const hasState = ({ skills = [] }: AgentDefinition) => skills.some(({ skill }) => skill.state);
+export const hasState = ({ skills = [], onRecord }: AgentDefinition) =>
+  onRecord !== undefined || skills.some(({ skill }) => skill.state);
 
 /** The node embeds capabilities in the background. Until then, a search would miss the agent or prefer another. */
 async function untilIndexed(agent: Agent): Promise<void> {

@@ -3,7 +3,7 @@
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';
-import type { Sources } from '../../protocol/sources/index.ts';
+import type { FollowRequest, FoundRecord, MeshCoverage, Sources } from '../../protocol/sources/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
 import type { ErasedClaim, Listed, SensedMark } from '../graph/index.ts';
@@ -175,6 +175,19 @@ export interface Ballot {
   readonly from: Did;
 }
 
+export interface RecordBatch {
+  /** Those of one log are in order. */
+  readonly records: readonly FoundRecord[];
+  /** The new gaps. With the severity `cut`, lines may be lost. With `failed` or `unread`, they are delayed. */
+  readonly gaps: MeshCoverage['gaps'];
+}
+
+/** Which log lines an agent follows, and what it does with them. */
+export interface RecordFollower extends Omit<FollowRequest, 'cursor' | 'waitMs' | 'timeoutMs'> {
+  /** Gets one batch at a time. If it throws, it gets those records again. */
+  readonly handle: (batch: RecordBatch, self: Self) => unknown;
+}
+
 export interface AgentDefinition {
   /** The agent keeps its identity and reputation under this name. */
   readonly name: string;
@@ -203,6 +216,8 @@ export interface AgentDefinition {
   readonly onFact?: (claim: GraphClaim, self: Self) => unknown;
   /** By prefix of the location: gets each trace that exists at the start, appears or grows. At most once a second. */
   readonly onTrace?: Readonly<Record<string, (trace: SensedMark, self: Self) => unknown>>;
+  /** By the name of its stored cursor: gets each new log line that matches, at least once and on one replica. */
+  readonly onRecord?: Readonly<Record<string, RecordFollower>>;
   /** With several replicas, these handlers run on one of them for each event, instead of on all. */
   readonly runOnce?: readonly ('topics' | 'onFact' | 'onTrace')[];
   /** Gets every protocol message. With this handler, the agent joins the spaces that it is invited to. */

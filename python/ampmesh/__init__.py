@@ -14,6 +14,7 @@ from .asking import Answer, Budget
 from .board import Board, BoardTask, HeldTask
 from .calls import Coalition, Offer
 from .directory import Peer
+from .followers import RecordBatch
 from .graph import Claim, Trace
 from .jobs import Job
 from .memory import Memory
@@ -57,6 +58,7 @@ __all__ = [
     "Peer",
     "Queue",
     "QueuedTask",
+    "RecordBatch",
     "SearchResult",
     "Skill",
     "SourceTable",

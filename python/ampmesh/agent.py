@@ -19,6 +19,7 @@ from .connection import Connection
 from .directory import AgentRef, Peer, find_by_meaning, resolve, until_indexed
 from .dispatch import take_call, take_task, take_tool_task
 from .environment import qualify, qualify_topic, read_address
+from .followers import Followers
 from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
@@ -281,7 +282,9 @@ class Agent(Handlers, Steps):
         connection.on_reconnect.append(outgoing.reconnected)
         self._bidder = Bidder(connection, mesh_name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
-        state_workers = list_state_workers(connection, self._typed)
+        self._following = Followers(self.name, self._followers, connection, self.sources)
+        turns = [self._following.handler] if self._followers else []
+        state_workers = list_state_workers(connection, self._typed + turns)
         await connection.open()
         self._joined = connection
         if self._certify:
@@ -294,6 +297,10 @@ class Agent(Handlers, Steps):
         await self._subscribe(connection)
         for record in describe_tools(mesh_name, self.did, self._typed):
             await connection.announce(record)
+
+    def _start(self, connection: Connection) -> None:
+        self._following.start(self.call)
+        super()._start(connection)
 
     @property
     def did(self) -> str:

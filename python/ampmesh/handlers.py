@@ -2,12 +2,14 @@
 
 import asyncio
 import inspect
+import re
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
 from .calls import Offer
 from .connection import Connection
 from .environment import qualify_topic
+from .followers import Follower, RecordBatch
 from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
 from .instances import is_own_turn
 from .running import call
@@ -22,6 +24,7 @@ Voter = TypeVar("Voter", bound=Callable[[Ballot], Any])
 Bid = TypeVar("Bid", bound=Callable[[CallForBids], float | None | Awaitable[float | None]])
 Offerer = TypeVar("Offerer", bound=Callable[[Broadcast], Offer | None | Awaitable[Offer | None]])
 ClaimListener = TypeVar("ClaimListener", bound=Callable[[Claim], Any])
+RecordListener = TypeVar("RecordListener", bound=Callable[[RecordBatch], Any])
 TraceListener = TypeVar("TraceListener", bound=Callable[[Trace], Any])
 Listener = TypeVar("Listener", bound=Callable[[Message], Any])
 
@@ -44,6 +47,7 @@ class Handlers:
         self._handlers: dict[str, Callable[..., Any]] = {}
         self._listeners: list[tuple[str, Callable[[Message], Any]]] = []
         self._topics: list[tuple[Topic[Any], Callable[[Any], Any]]] = []
+        self._followers: dict[str, Follower] = {}
         self._trace_listeners: list[tuple[str, Callable[[Trace], Any]]] = []
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -91,6 +95,36 @@ class Handlers:
 
         def add(function: TraceListener) -> TraceListener:
             self._trace_listeners.append((prefix, function))
+            return function
+
+        return add
+
+    def on_record(
+        self,
+        name: str,
+        *,
+        text: str | None = None,
+        pattern: str | None = None,
+        ignore_case: bool = False,
+        on: str | None = None,
+        owner: str | None = None,
+        path: str | None = None,
+    ) -> Callable[[RecordListener], RecordListener]:
+        """Gets each new log line that matches in a `RecordBatch`, at least once and on one replica.
+
+        The cursor is stored under `name`. If the handler raises an error, it gets those records again.
+        """
+        is_name = isinstance(name, str) and re.fullmatch(r"[\w-]{1,48}", name, re.ASCII)
+        if not is_name or name in self._followers or self._joined:
+            raise misuse('Before the agent joins, write @agent.on_record("name", text="ERROR") once for each name.')
+
+        texts = {"text": text, "pattern": pattern, "on": on, "owner": owner, "path": path}
+        for option, value in texts.items():
+            if value is not None and not (isinstance(value, str) and value):
+                raise misuse(f"`on_record` takes a text as `{option}`, not {value!r}.")
+
+        def add(function: RecordListener) -> RecordListener:
+            self._followers[name] = Follower({**texts, "ignore_case": ignore_case}, function)
             return function
 
         return add
