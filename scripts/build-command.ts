@@ -266,7 +266,7 @@ export function copyAssets(folder: string): void {
       recursive: true,
       filter: (path) =>
         !/\.(ts|md)$/.test(path) ||
-        /\/(data|examples\/(team|company))\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(
+        /\/(data|examples\/(team|company|on-call))\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(
           path.replaceAll('\\', '/'),
         ),
     });

@@ -43,6 +43,7 @@ export const slowFiles = [
   'extras/test/sim/enterprise.test.ts',
   'node/adapters/libp2p-transport.test.ts',
   'protocol/coalition/choose-team.test.ts',
+  'test/agents/on-call.test.ts',
   'sim/behaviour/behaviour.test.ts',
   'sim/calibrate/calibration.test.ts',
   'sim/kademlia/kademlia.test.ts',

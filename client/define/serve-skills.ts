@@ -246,9 +246,14 @@ export function serveSkills(
     }
   }
 
-  async function confidenceOf({ skill }: SkillRunner, from: Work['from']): Promise<number | undefined> {
+  async function confidenceOf(
+    { skill }: SkillRunner,
+    from: Work['from'],
+    goal: string,
+  ): Promise<number | undefined> {
     try {
-      const said = onBid === undefined ? plainConfidence : await onBid({ skill: skill.name, from }, self);
+      const said =
+        onBid === undefined ? plainConfidence : await onBid({ skill: skill.name, from, goal }, self);
       if (said === undefined || (typeof said === 'number' && said >= 0 && said <= 1)) return said;
       return fail(`\`onBid\` must return a number from 0 to 1, or undefined, not ${JSON.stringify(said)}.`);
     } catch (error) {
@@ -257,12 +262,12 @@ export function serveSkills(
   }
 
   async function consider({ skills: labels, content, team }: WorkCall, from: Work['from']) {
-    const asked =
-      labels.length > 0 ? labels : [typeof content === 'string' ? content : JSON.stringify(content)];
+    const goal = typeof content === 'string' ? content : JSON.stringify(content);
+    const asked = labels.length > 0 ? labels : [goal];
     const bids: { label: string; own: SkillRunner | undefined; confidence: number }[] = [];
     for (const label of asked) {
       const own = await match(label);
-      const confidence = own && !own.limiter.isFull ? await confidenceOf(own, from) : undefined;
+      const confidence = own && !own.limiter.isFull ? await confidenceOf(own, from, goal) : undefined;
       if (confidence !== undefined) bids.push({ label, own, confidence });
     }
     // Outside a team, one handler does the whole task.

@@ -200,7 +200,12 @@ export interface AgentDefinition {
   readonly onStop?: (self: Self) => unknown;
   /** Returns a confidence from 0 to 1, or `undefined` to stay out. @default 0.6 for each of its skills */
   readonly onBid?: (
-    call: { readonly skill: string; readonly from: Did },
+    call: {
+      readonly skill: string;
+      readonly from: Did;
+      /** The goal of the coalition, or else the content of the task as text. */
+      readonly goal: string;
+    },
     self: Self,
   ) => Maybe<number | undefined>;
   /** Returns an option, a list for the rules `approval` and `ranked`, or `undefined` to abstain. */

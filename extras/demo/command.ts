@@ -20,6 +20,7 @@ import { runLatencyDemo } from '../demo/latency-demo.ts';
 import { type AppCheck, startAndCall } from '../demo/run-app.ts';
 import { runCompanyDemo } from './company-demo.ts';
 import { runIncidentDemo } from './incident-demo.ts';
+import { runOnCallDemo } from './on-call-demo.ts';
 import { runSwarmDemo } from './swarm-demo.ts';
 
 interface DemoFlags {
@@ -62,6 +63,7 @@ const jobs: Readonly<Record<string, DemoJob>> = {
 const starters = new Map([
   ['company', runCompanyDemo],
   ['incident', runIncidentDemo],
+  ['on-call', runOnCallDemo],
   ['swarm', runSwarmDemo],
 ]);
 
@@ -73,7 +75,8 @@ export function addCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh demo swarm            five nodes shorten a tour, reject false scores and survive a crash. Needs no LLM
-  ampmesh demo incident         one question leads through notes, a log, a database and git history on three nodes. Needs no LLM (npm start)
+  ampmesh demo incident         one question leads through notes, a log, a database and git history on three nodes. Needs no LLM
+  ampmesh demo on-call          that question, an exact query, and agents that repair a bad release on four nodes. Needs no LLM (npm start)
   ampmesh demo company          a company's files on three nodes, with a link to the chat
   ampmesh demo                  the data, SaaS and team jobs; stays up for your own "ampmesh ask"
   ampmesh demo saas --once      only the SaaS job, then exit
@@ -120,7 +123,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
     if (job === undefined)
       throw new AmpError(
         'AMP-1502',
-        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, incident, latency, swarm.`,
+        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, incident, latency, on-call, swarm.`,
       );
     return job;
   });

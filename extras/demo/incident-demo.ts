@@ -19,12 +19,28 @@ import { startLog, writeInventory, writeNotes, writeRepository } from './inciden
 
 type Summary = ReturnType<typeof summariseJob>;
 
+export type Machines = ReturnType<typeof openMachines>;
+type Shares = Readonly<Record<string, readonly string[]>>;
+
+/** A second part, which runs on the same mesh after the question. */
+export interface Sequel {
+  readonly introduction: string;
+  /** Further machines, with their folders. */
+  readonly shares: Shares;
+  /** Returns its summary for `--json`. */
+  run(machines: Machines, show: (text: string) => void, signal: AbortSignal): Promise<object>;
+  stop(): Promise<void>;
+}
+
 const question = 'Why does checkout keep failing with a timeout?';
-const shares = { office: ['notes'], shop: ['logs'], ops: ['inventory', 'network'] } as const;
+const ownShares = { office: ['notes'], shop: ['logs'], ops: ['inventory', 'network'] } as const;
 /** Announcements travel by gossip, which has no event for "known everywhere". */
 const announced = { everyMs: 300, timesMax: 50 } as const;
 
-export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promise<void> {
+export async function runIncidentDemo(
+  { out, isJson, stopped }: DemoInit,
+  openSequel?: (root: string) => Promise<Sequel>,
+): Promise<void> {
   const show = (text: string) => void (isJson || print(block(text)));
   const root = mkdtempSync(join(tmpdir(), 'ampmesh-demo-'));
   const interrupted = new AbortController();
@@ -33,15 +49,19 @@ export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promi
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupt);
   const machines = openMachines(root, show, interrupted.signal);
   const stopLog = startLog(join(root, 'shop/logs'));
+  let sequel: Sequel | undefined;
 
   try {
+    sequel = await openSequel?.(root);
+    const shares = { ...ownShares, ...sequel?.shares };
     writeNotes(join(root, 'office/notes'));
     writeInventory(join(root, 'ops/inventory'));
     writeRepository(join(root, 'ops/network'));
     show(
-      'Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n',
+      sequel?.introduction ??
+        'Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n',
     );
-    await startMesh(machines);
+    await startMesh(machines, shares);
 
     const model = await findLocalModel();
     if (model !== undefined) await machines.type('office', ['add', model.url], ['--only', model.name]);
@@ -51,11 +71,14 @@ export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promi
       ['--json', '--out', resolve(out, 'incident')],
     );
     const summary: Summary = JSON.parse(asked);
-    if (isJson) print(json({ nodes: 3, jobs: [{ name: 'incident', ...summary }] }));
     show(['', showMarkdown(summary.answer, process.stdout), ...summary.open].join('\n'));
     show(['', question, ...drawChain(summary.team?.facts ?? []), ''].join('\n'));
     if (model === undefined)
       show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
+
+    const more = await sequel?.run(machines, show, interrupted.signal);
+    const jobs = [{ name: 'incident', ...summary }];
+    if (isJson) print(json({ nodes: Object.keys(shares).length, jobs, ...more }));
     if (stopped === undefined) return;
 
     const home = `AMPMESH_HOME="${machines.homeOf('office')}"`;
@@ -67,12 +90,12 @@ export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promi
     if (!interrupted.signal.aborted) throw error;
   } finally {
     stopLog();
-    await machines.stop();
+    await Promise.all([sequel?.stop(), machines.stop()]);
     rmSync(root, { recursive: true, force: true });
   }
 }
 
-async function startMesh({ type, run, homeOf }: ReturnType<typeof openMachines>): Promise<void> {
+async function startMesh({ type, run, homeOf }: Machines, shares: Shares): Promise<void> {
   async function start(machine: string, link: readonly string[] = []): Promise<void> {
     const settings = ['port=0', 'embedder=builtin'].flatMap((one) => ['--set', one]);
     const address = `127.0.0.1:${await findFreePort()}`;
@@ -82,7 +105,8 @@ async function startMesh({ type, run, homeOf }: ReturnType<typeof openMachines>)
   }
 
   await start('office');
-  const link = /ampmesh:join#[\w-]+/.exec(await type('office', ['invite', '--uses', '2']))![0];
+  const uses = String(Object.keys(shares).length - 1);
+  const link = /ampmesh:join#[\w-]+/.exec(await type('office', ['invite', '--uses', uses]))![0];
   const joined = await Promise.allSettled(
     Object.entries(shares).map(async ([machine, folders]) => {
       if (machine !== 'office') await start(machine, [link]);
@@ -106,9 +130,11 @@ async function startMesh({ type, run, homeOf }: ReturnType<typeof openMachines>)
 /** Each machine is a folder with its own `AMPMESH_HOME`. */
 function openMachines(root: string, show: (text: string) => void, signal: AbortSignal) {
   const homeOf = (machine: string) => join(root, machine, '.ampmesh');
+  const used = new Set<string>();
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('AMPMESH_'));
 
   async function run(machine: string, words: readonly string[]): Promise<string> {
+    used.add(machine);
     const cwd = join(root, machine);
     mkdirSync(cwd, { recursive: true });
     const env = { ...Object.fromEntries(inherited), AMPMESH_HOME: homeOf(machine) };
@@ -136,7 +162,7 @@ function openMachines(root: string, show: (text: string) => void, signal: AbortS
       show(`${machine}$ ampmesh ${shown.join(' ')}`);
       return run(machine, [...words, ...flags]);
     },
-    stop: () => Promise.allSettled(Object.keys(shares).map((machine) => run(machine, ['down']))),
+    stop: () => Promise.allSettled([...used].map((machine) => run(machine, ['down']))),
   };
 }
 

@@ -3,7 +3,7 @@
 import hashlib
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +12,7 @@ from .directory import discover_all
 from .running import call
 from .serving import SkillHandler
 from .typed import misuse, read_input, read_label, suggest
-from .wire import AmpError, Content, Message, log, new_id, remember
+from .wire import AmpError, Content, Message, as_text, log, new_id, remember
 
 DEFAULT_THRESHOLD = 0.25
 
@@ -21,6 +21,8 @@ DEFAULT_THRESHOLD = 0.25
 class CallForBids:
     skill: str
     sender: str
+    goal: str = field(default="", compare=False)
+    """The goal of the coalition, or else the content of the task as text."""
 
 
 @dataclass(frozen=True)
@@ -157,7 +159,7 @@ class Bidder:
         """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
         called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
         found = {text: own for text in called if (own := await self._find_allowed(text, self.workers))}
-        confidences = {text: await self._confidence(own, cfp["from"]) for text, own in found.items()}
+        confidences = {text: await self._confidence(own, cfp) for text, own in found.items()}
         found = {text: own for text, own in found.items() if confidences[text] is not None}
         is_whole = all(text in found for text in called)
         if not self.workers or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
@@ -169,11 +171,12 @@ class Bidder:
         confidence = min((confidences[text] or 0 for text in found), default=skill.confidence)
         await self._connection.send(type="bid", confidence=confidence, ext={"skills": list(found)}, **head)
 
-    async def _confidence(self, skill: Capability, sender: str) -> float | None:
+    async def _confidence(self, skill: Capability, cfp: Message) -> float | None:
         if self._on_bid is None:
             return skill.confidence
         try:
-            said = await call(self._on_bid, CallForBids(skill.id if skill.typed else skill.text, sender))
+            asked = CallForBids(skill.id if skill.typed else skill.text, cfp["from"], as_text(cfp.get("content", "")))
+            said = await call(self._on_bid, asked)
             if said is not None and (type(said) not in (int, float) or not 0 <= said <= 1):
                 raise misuse(f"`on_bid` must return a number from 0 to 1, or None, not {said!r}.")
             return None if said is None else float(said)

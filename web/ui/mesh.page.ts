@@ -164,7 +164,7 @@ function draw(): void {
 }
 
 async function followAddress(): Promise<void> {
-  const [, code, page = ''] = /^#code=([^&]*)(?:&page=([\w/]+))?/.exec(location.hash) ?? [];
+  const [, code, page = ''] = /^#code=([^&]*)(?:&page=([\w/-]+))?/.exec(location.hash) ?? [];
   if (code !== undefined) {
     history.replaceState(null, '', `#/${page}`);
     await enter(code).catch(({ message }: Error) => {

@@ -1,0 +1,53 @@
+/** What the sources show: whether a hypothesis holds, and whether the service is healthy. */
+import { AmpError, type GraphClaim, type Self } from 'ampmesh/client';
+import { type Evidence, Hypothesis, type Runbook } from './contracts.ts';
+
+const failedShareMax = 0.05;
+const healthSql = `SELECT count(*) AS total, count(*) FILTER (status >= 500) AS failed,
+  mode(status || ' ' || left(pattern(path), 60)) FILTER (status >= 500) AS symptom FROM requests`;
+
+/** Whether a query returns a row. It is `undefined` if a missing source might have one. */
+export async function hasRows(self: Self, { sql, since, on }: Evidence): Promise<boolean | undefined> {
+  try {
+    const { rows, coverage } = await self.sources.query({ sql, since, on });
+    if (rows.length > 0) return true;
+    return coverage.isComplete ? false : undefined;
+  } catch (error) {
+    if (!(error instanceof AmpError && error.code === 'AMP-1502')) throw error;
+    self.log(`cannot run "${sql}": the SQL is wrong, or nobody shares its table`);
+    return false;
+  }
+}
+
+/** Runs a claim's query again. Anybody can post `SELECT 1`, so the operator's condition for the remedy must hold too. */
+export async function verify(self: Self, { remedies }: Runbook, claim: GraphClaim) {
+  const hypothesis = Hypothesis.safeParse(claim.value).data;
+  if (hypothesis === undefined) return false;
+
+  const holds = await hasRows(self, hypothesis);
+  const required = remedies[hypothesis.remedy ?? '']?.requires;
+  if (!holds || required === undefined) return holds;
+
+  const isSame = (['sql', 'since', 'on'] as const).every((key) => required[key] === hypothesis[key]);
+  return isSame || hasRows(self, required);
+}
+
+export const remedyOf = (claim: GraphClaim) => Hypothesis.safeParse(claim.value).data?.remedy;
+
+/** The machines that have served requests since a time. One that is silent is in neither list. */
+export async function readHealth(self: Self, { on }: Runbook, sinceMs: number) {
+  const since = new Date(sinceMs).toISOString();
+  const { rows } = await self.sources.query({ sql: healthSql, on, since });
+  const logs = (rows as [string, string, number, number, string][])
+    .map(([machine, , total, failed, symptom]) => ({ machine, total, failed, symptom }))
+    .filter(({ total }) => total > 0)
+    .sort((a, b) => b.failed - a.failed);
+
+  const failing = logs.filter(({ total, failed }) => failed > 1 && failed / total > failedShareMax);
+  const healthy = logs.filter(({ total, failed }) => failed / total <= failedShareMax);
+  return {
+    symptom: failing[0]?.symptom,
+    failing: failing.map(({ machine }) => machine),
+    healthy: healthy.map(({ machine }) => machine),
+  };
+}

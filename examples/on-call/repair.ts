@@ -1,0 +1,57 @@
+/** Asks a person, applies a remedy once, checks that it helped, and undoes it otherwise. */
+import { hasRows, readHealth } from './evidence.ts';
+import { now, type OpenIncident, report } from './open-incident.ts';
+
+const approvalMs = 15 * 60_000;
+const checksMax = 3;
+
+export async function repair(incident: OpenIncident, remedy: string) {
+  const { self, runbook, symptom, tried } = incident;
+  const { requires, undo: reverse } = runbook.remedies[remedy]!;
+
+  const question = `Apply ${remedy} to ${runbook.service}, which fails with "${symptom}"?`;
+  await report(incident, `waits for a person to approve ${remedy}`);
+  if (!(await self.approval(question, { timeoutMs: approvalMs })).isApproved) return 'not approved';
+
+  // The approval may have taken minutes.
+  if (await isHealthy(incident)) return 'recovered';
+  if (!(await self.step('check the condition', () => hasRows(self, requires)))) {
+    await report(incident, `skips ${remedy}, because its condition is not seen to hold`);
+    return 'no help';
+  }
+
+  // The option `undo` runs if an operator cancels the incident. Both ways to undo use one key.
+  const undo = async (key: string) => reverse && runbook.act(reverse, `${key}-undo`);
+  try {
+    const key = await self.step(remedy, (step) => runbook.act(remedy, step.id).then(() => step.id), {
+      undo: (_, { stepId }) => undo(stepId),
+    });
+    await report(incident, `has applied ${remedy}, and watches the service`);
+
+    await self.sleep(runbook.settleMs);
+    for (let count = 0; count < checksMax; count++) {
+      await self.sleep(runbook.settleMs);
+      if (await isHealthy(incident)) return 'repaired';
+    }
+
+    await self.step(`undo ${remedy}`, () => undo(key));
+    await report(incident, `${remedy} did not help, and ${reverse ? 'is undone' : 'has no undo'}`);
+    return 'no help';
+  } catch (error) {
+    // Nobody knows the state of the service now, so no further remedy is tried.
+    tried.push(...Object.keys(runbook.remedies).filter((one) => !tried.includes(one)));
+    await report(incident, `${remedy}, its check or its undo failed: ${error}`);
+    return 'handed to a person';
+  }
+}
+
+/** Silence is no proof: at least half of the machines that failed must serve requests, and none may fail. */
+async function isHealthy(incident: OpenIncident): Promise<boolean> {
+  const { self, runbook, failing: before } = incident;
+  const { failing, healthy } = await readHealth(self, runbook, (await now(self)) - runbook.settleMs);
+  const unseen = before.filter((machine) => !healthy.includes(machine));
+  if (failing.length > 0 || unseen.length > before.length / 2) return false;
+
+  if (unseen.length > 0) await report(incident, `cannot check ${unseen.join(', ')}`);
+  return true;
+}

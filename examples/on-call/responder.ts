@@ -1,0 +1,105 @@
+/** Takes an incident from its alarm to its end. It chooses no remedy, and after a crash any replica continues its steps. */
+import { defineAgent, type KeyedWork, type Self } from 'ampmesh/client';
+import { Hypothesis, type Runbook, respond, type ServiceState } from './contracts.ts';
+import { readHealth, remedyOf } from './evidence.ts';
+import { now, type OpenIncident, report } from './open-incident.ts';
+import { repair } from './repair.ts';
+import { gatherHypotheses, holdVote } from './team.ts';
+
+const alarmAmountMin = 5;
+const alarmEveryMs = 10_000;
+/** An incident that a person has is investigated again this often, because a source may have come back. */
+const retryMs = 60_000;
+/** For this long, the person is not paged again, and no remedy is proposed twice. */
+const handoverMs = 3_600_000;
+
+export function defineResponder(runbook: Runbook) {
+  let raisedAt = -Infinity;
+
+  return defineAgent({
+    name: 'responder',
+    onTrace: {
+      [`alarm/${runbook.service}/`]: async ({ amount }, self) => {
+        if (amount < alarmAmountMin || Date.now() < raisedAt + alarmEveryMs) return;
+        raisedAt = Date.now();
+        await self.submit(respond, { raisedAt }, { key: runbook.service });
+      },
+    },
+    runOnce: ['onTrace'],
+    skills: [respond.handle((alarm, self, work) => takeAlarm(self, runbook, alarm.raisedAt, work))],
+  });
+}
+
+async function takeAlarm(self: Self, runbook: Runbook, raisedAt: number, work: KeyedWork<ServiceState>) {
+  const { state } = work;
+  if (work.key !== runbook.service) throw new Error(`This responder serves only ${runbook.service}`);
+  if (raisedAt < state.closedAt) return 'part of an earlier incident';
+
+  const sinceMs = Math.max(raisedAt - alarmEveryMs, state.closedAt);
+  const { symptom, failing } = await readHealth(self, runbook, sinceMs);
+  if (symptom === undefined) return 'no machine is seen to fail';
+
+  const isKnown = state.handover?.symptom === symptom && raisedAt < state.handover.at + handoverMs;
+  const handover = isKnown ? state.handover : undefined;
+  if (handover && raisedAt < state.closedAt + retryMs) return 'a person has it';
+
+  const id = `incident/${runbook.service}/${work.id}`;
+  const incident = { self, runbook, id, symptom, failing, tried: handover?.tried ?? [] };
+  await report(
+    incident,
+    `opens ${id}: the alarm's trace is strong, and "${symptom}" is on ${failing.join(', ')}`,
+  );
+
+  const outcome = await resolve(incident, state);
+  const isOver = outcome === 'repaired' || outcome === 'recovered';
+  if (!isOver && !handover) await page(incident);
+
+  state.closedAt = await now(self);
+  state.handover = isOver
+    ? undefined
+    : { symptom, at: handover?.at ?? state.closedAt, tried: incident.tried };
+  await report(incident, `closes ${id}: ${outcome}`);
+  return outcome;
+}
+
+async function resolve(incident: OpenIncident, { findings }: ServiceState) {
+  const { self, runbook, symptom, tried } = incident;
+
+  for await (const claims of gatherHypotheses(incident, findings[symptom])) {
+    for (let remedy = await holdVote(incident, claims); remedy; remedy = await holdVote(incident, claims)) {
+      tried.push(remedy);
+      const outcome = await repair(incident, remedy);
+      if (outcome === 'no help') continue;
+      if (outcome !== 'repaired') return outcome;
+
+      const [best] = claims.filter((one) => remedyOf(one) === remedy).sort((a, b) => b.support - a.support);
+      findings[symptom] = { cause: best!.text, ...Hypothesis.parse(best!.value) };
+      await self.graph.claim(`${remedy} repaired "${symptom}" of ${runbook.service}. ${best!.text}`);
+      return outcome;
+    }
+  }
+  return 'handed to a person';
+}
+
+async function page(incident: OpenIncident): Promise<void> {
+  const { self, runbook, id, symptom, failing, tried } = incident;
+  const claims = await self.graph.query({ subject: id });
+  const text = [
+    `${runbook.service} fails with "${symptom}" on ${failing.join(', ')}. Ruled out: ${tried.join(', ') || 'nothing'}.`,
+    ...claims.map(
+      (one) => `${one.support} for, ${one.dispute} against: ${JSON.stringify([one.text, one.value])}`,
+    ),
+    `History: ampmesh why ${id.split('/').at(-1)}`,
+  ].join('\n');
+
+  await report(incident, `pages a person: ${text}`);
+  for (let attempt = 0; attempt < 3; attempt++) {
+    try {
+      return await self.step('page', () => runbook.page(text, id));
+    } catch (error) {
+      // To throw would forget which remedies were tried.
+      await report(incident, `could not page: ${error}`);
+      await self.sleep(5_000);
+    }
+  }
+}

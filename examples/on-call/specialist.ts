@@ -1,0 +1,62 @@
+/** A specialist bids, posts hypotheses, checks those of the others, and votes. It believes only what it has queried itself. */
+import { type Ballot, defineAgent, type Self } from 'ampmesh/client';
+import { askLlm } from './ask-llm.ts';
+import { type Finding, type Incident, investigate, noRemedy, type Runbook } from './contracts.ts';
+import { hasRows, remedyOf, verify } from './evidence.ts';
+
+export function defineSpecialist(name: string, runbook: Runbook) {
+  const { symptoms, checks } = runbook.specialists[name]!;
+
+  return defineAgent({
+    name,
+    onBid({ goal }, self) {
+      const confidence = symptoms.test(goal) ? 0.8 : 0.4;
+      self.log(`bids ${confidence}`);
+      return confidence;
+    },
+
+    skills: [
+      investigate.handle(async (incident, self) => {
+        const findings: Finding[] = [];
+        for (const check of checks) if (await hasRows(self, check)) findings.push(check);
+        if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
+        if (findings.length === 0) self.log('finds nothing');
+
+        return { claims: await Promise.all(findings.map((one) => postFinding(self, incident, one))) };
+      }),
+    ],
+
+    async onClaim(claim, self) {
+      if (!claim.subject?.startsWith(`incident/${runbook.service}/`)) return undefined;
+      const holds = await verify(self, runbook, claim);
+      if (holds === undefined) return undefined;
+
+      const stance = holds ? 'support' : 'dispute';
+      self.log(`runs the query again, and ${stance}s "${claim.text}"`);
+      return stance;
+    },
+
+    onBallot: (ballot, self) => chooseRemedy(self, runbook, ballot),
+  });
+}
+
+export function postFinding(self: Self, { id }: Incident, { cause, ...value }: Finding): Promise<string> {
+  self.log(`claims "${cause}"`);
+  // Claims with one subject and predicate would contest each other, but an incident can have several causes.
+  return self.graph.claim(cause, { subject: id, predicate: `${self.name}: ${cause}`.slice(0, 60), value });
+}
+
+/** The first option for which a hypothesis holds. The question ends with the incident's id. */
+export async function chooseRemedy(
+  self: Self,
+  runbook: Runbook,
+  ballot: Pick<Ballot, 'question' | 'options'>,
+) {
+  if (!ballot.options.includes(noRemedy)) return undefined;
+  const claims = await self.graph.query({ subject: ballot.question.split(' ').at(-1)! });
+
+  for (const option of ballot.options)
+    for (const claim of claims)
+      if (remedyOf(claim) === option && (await verify(self, runbook, claim))) return option;
+  return noRemedy;
+}

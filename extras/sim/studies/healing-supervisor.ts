@@ -1,0 +1,50 @@
+/** The baseline: one program with the same runbook, which runs all queries itself. A standby takes over when it is silent. */
+import { defineAgent, defineTopic, type Self } from 'ampmesh/client';
+import type { Runbook } from '../../../examples/on-call/contracts.ts';
+import { hasRows, readHealth } from '../../../examples/on-call/evidence.ts';
+
+const heartbeat = defineTopic('supervisor/alive');
+const takeoverMs = 5_000;
+
+export function defineSupervisor(name: 'supervisor' | 'standby', runbook: Runbook) {
+  let heardAt = Date.now();
+
+  async function sendHeartbeats(self: Self) {
+    for (; ; await self.sleep(1_000)) await self.publish(heartbeat, 'alive');
+  }
+
+  async function watch(self: Self) {
+    for (;;) {
+      const pause = self.sleep(1_000);
+      const isActive = name === 'supervisor' || Date.now() > heardAt + takeoverMs;
+      await Promise.all([pause, isActive && repair(self, runbook)]);
+    }
+  }
+
+  return defineAgent({
+    name,
+    topics: [
+      heartbeat.handle(() => {
+        heardAt = Date.now();
+      }),
+    ],
+    onStart: (self) => Promise.all([watch(self), name === 'supervisor' && sendHeartbeats(self)]),
+  });
+}
+
+async function repair(self: Self, runbook: Runbook): Promise<void> {
+  const isFailing = async () =>
+    (await readHealth(self, runbook, Date.now() - runbook.settleMs)).failing.length > 0;
+  if (!(await isFailing())) return;
+
+  const remedies = Object.entries(runbook.remedies);
+  const holding = await Promise.all(remedies.map(([, { requires }]) => hasRows(self, requires)));
+  for (const [remedy, { undo }] of remedies.filter((_, at) => holding[at])) {
+    self.signal.throwIfAborted();
+    await runbook.act(remedy, crypto.randomUUID());
+    await self.sleep(2 * runbook.settleMs);
+    if (!(await isFailing())) return;
+    if (undo) await runbook.act(undo, crypto.randomUUID());
+  }
+  await runbook.page('No remedy helped.', self.name);
+}

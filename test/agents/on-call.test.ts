@@ -1,0 +1,127 @@
+/** The agents of examples/on-call in virtual time, with scripted sources for fifty hosts. */
+import { expect, test, vi } from 'vitest';
+import type { SourceQuery } from '../../client/index.ts';
+import type { Runbook } from '../../examples/on-call/contracts.ts';
+import { defineLiar } from '../../examples/on-call/liar.ts';
+import { defineResponder } from '../../examples/on-call/responder.ts';
+import { runbook as usual } from '../../examples/on-call/runbook.ts';
+import { defineSpecialist } from '../../examples/on-call/specialist.ts';
+import { defineWatcher } from '../../examples/on-call/watcher.ts';
+import { type TestMesh, type TestMeshInit, testMesh } from '../../testing/index.ts';
+
+const hosts = Array.from({ length: 50 }, (_, at) => `web${at}`);
+const coverage = { isComplete: true, gaps: [] };
+
+class Service {
+  /** The remedy that ends the fault, while there is one. */
+  cure: string | undefined;
+  /** The queries with these words return a row. */
+  evidence = ['SELECT 1', 'deploy.log'];
+  isSilent = false;
+  readonly actions = new Map<string, string>();
+  readonly pages: string[] = [];
+  onAction: () => unknown = () => undefined;
+
+  readonly sources = {
+    catalogue: () => ({ entries: [] }),
+    follow: () => ({ records: this.cure ? hosts : [], cursor: 'c', hasMore: false, coverage }),
+    query: ({ sql }: SourceQuery) => {
+      const health = hosts.map((host) => [host, 'logs', 20, this.cure ? 20 : 0, '500 /cart']);
+      if (`${sql}`.includes('FROM requests')) return { rows: this.isSilent ? [] : health, coverage };
+      return { rows: this.evidence.filter((words) => `${sql}`.includes(words)), coverage };
+    },
+  };
+
+  readonly runbook: Runbook = {
+    ...usual,
+    page: async (text) => void this.pages.push(text),
+    act: async (action, key) => {
+      if (this.actions.has(key)) return;
+      this.actions.set(key, action);
+      if (action === this.cure) this.cure = undefined;
+      await this.onAction();
+    },
+  };
+}
+
+async function startTeam(mesh: TestMesh, runbook: Runbook) {
+  const liar = defineLiar('databases', { cause: 'Locks', remedy: 'end-blockers' });
+  const honest = ['releases', 'resources', 'network'].map((name) => defineSpecialist(name, runbook));
+  await mesh.start(liar, ...honest, defineWatcher('watcher', runbook));
+  const responder = await mesh.deploy(defineResponder(runbook), { replicas: 1 });
+
+  const listEnds = () => mesh.logs.flatMap((line) => /closes \S+: (.+)/.exec(line)?.[1] ?? []);
+  return { ...mesh, responder, listEnds, end: (at = 0) => mesh.until(() => listEnds()[at]) };
+}
+
+type Scene = (service: Service, team: Awaited<ReturnType<typeof startTeam>>) => Promise<void>;
+
+function play(scene: Scene, llm?: TestMeshInit['llm']) {
+  const service = new Service();
+  vi.spyOn(console, 'warn').mockReturnValue();
+  return testMesh({ nodes: 4, sources: service.sources, llm }, async (mesh) =>
+    scene(service, await startTeam(mesh, { ...service.runbook, llmQueries: llm ? 3 : 0 })),
+  );
+}
+
+test('a fault on fifty hosts is repaired once despite a liar and a crash, and is recalled the next time', () =>
+  play(async (service, { answer, end, sleep, until, listEnds, logs, responder }) => {
+    service.onAction = () => new Promise((resolve) => setTimeout(resolve, 1_000));
+    service.cure = 'roll-back';
+    await sleep(30_000);
+    expect(service.actions.size).toBe(0);
+    await answer('approve');
+    await until(() => service.actions.size);
+    await responder.crash(responder.replicas[0]!);
+    await end();
+    await sleep(15_000);
+    expect(listEnds()).toEqual(['repaired']);
+    expect([...service.actions.values()]).toEqual(['roll-back']);
+    expect(logs).toEqual(expect.arrayContaining(['releases: bids 0.8', 'network: bids 0.4']));
+
+    const before = logs.length;
+    service.cure = 'roll-back';
+    await answer('approve');
+    expect(await end(1)).toBe('repaired');
+    expect(logs.slice(before).join()).not.toContain('bids');
+  }));
+
+test.each([false, true])('a remedy that is not seen to help is undone (silent hosts: %s)', (isSilent) =>
+  play(async (service, { answer, end }) => {
+    service.onAction = () => Object.assign(service, { isSilent });
+    service.cure = 'unknown';
+    await answer('approve');
+
+    expect(await end()).toBe('handed to a person');
+    expect([...service.actions.values()]).toEqual(['roll-back', 'roll-forward']);
+    expect(service.pages).toEqual([expect.stringContaining('deploy.log')]);
+  }),
+);
+
+test('a denied remedy is neither applied nor proposed again, and the person is paged once', () =>
+  play(async (service, { answer, end, sleep }) => {
+    service.cure = 'roll-back';
+    await answer('deny');
+    expect(await end()).toBe('not approved');
+
+    await sleep(60_000);
+    expect(await end(1)).toBe('handed to a person');
+    expect([service.actions.size, service.pages.length]).toEqual([0, 1]);
+  }));
+
+test('the finding of an LLM reaches the person, and its unlisted remedy does not run', () =>
+  play(
+    async (service, { end }) => {
+      service.evidence = ['expired'];
+      service.cure = 'unknown';
+
+      expect(await end()).toBe('handed to a person');
+      expect(service.pages).toEqual([expect.stringMatching(/[1-3] for.*A certificate has expired/)]);
+      expect(service.actions.size).toBe(0);
+    },
+    ({ prompt }) => {
+      if (!prompt.includes('That failed')) return 'Let me look.';
+      const cause = prompt.includes('Rows: ["expired"]') ? 'A certificate has expired' : undefined;
+      return JSON.stringify({ sql: "FROM lines WHERE text LIKE '%expired%'", cause, remedy: 'renew' });
+    },
+  ));
