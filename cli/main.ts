@@ -83,10 +83,11 @@ function createRoot(): Command {
   return program.addHelpText(
     'before',
     `Examples:
-  ampmesh demo swarm                          watch agents on several nodes improve one solution
-  ampmesh agent new my-agents --typescript    write an agent
   ampmesh up                                  create a mesh, and keep this machine in it
-  ampmesh sim new my-swarm                    write an experiment
+  ampmesh add /var/log                        share logs, documents, a repository or a database
+  ampmesh ask "what failed?" --since 1h       ask all machines
+  ampmesh query "SELECT count(*) FROM lines"  compute an exact answer on all machines
+  ampmesh agent new my-agents --typescript    write an agent
 `,
   );
 }
