@@ -1,11 +1,11 @@
 /** `ampmesh access`: who may use this machine's parts, who has done so, and changes to that. */
-
 import { type Command, Option } from 'commander';
 import { accessColumns, describeAccess, describeRule } from '../../apps/documents/client/index.ts';
 import { readAccess } from '../../apps/documents/host/access-log.ts';
 import {
   readAudienceFile,
   readAudienceFlag,
+  withTeam,
   writeAudienceFile,
 } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
@@ -16,6 +16,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { RequestRow } from '../../protocol/privacy/index.ts';
 import { isRemovedShare } from '../../server/access/list-resources.ts';
 import { describeRequests, requestColumns } from '../../server/web-api/browser/access-rows.ts';
+import { admitHosted } from '../access/hosted.ts';
 import { planAudience } from '../access/planned-changes.ts';
 import { refuseBreakingChange, show, test } from '../access/show.ts';
 import { tighten } from '../access/tighten.ts';
@@ -39,6 +40,7 @@ interface SetFlags extends NodeChoice {
   readonly readers?: string;
   readonly hosted?: 'allow' | 'forbid';
   readonly open?: boolean;
+  readonly team?: boolean;
 }
 
 export function addAccessCommand(program: Command): void {
@@ -76,7 +78,11 @@ export function addAccessCommand(program: Command): void {
     .option('--person <name>', 'show only the requests of this person')
     .option('--limit <count>', 'number of questions for each folder, and of rows for the other parts', '50')
     .action(showLog);
-  addNodeFlags(access.command('set <name>'))
+  withOperatorFlags(access.command('hosted [names...]'))
+    .summary('let the hosted models and assistants of these people, groups or machines read private sources')
+    .option('--undo', 'withdraw that')
+    .action(admitHosted);
+  addNodeFlags(access.command('set [name]'))
     .summary('change who may read a shared folder; it applies at once')
     .option('--with <names>', 'the people, groups and DIDs that may search the folder, separated by commas')
     .option(
@@ -86,8 +92,18 @@ export function addAccessCommand(program: Command): void {
     .addOption(
       new Option('--hosted <rule>', 'whether hosted models may read it').choices(['allow', 'forbid']),
     )
+    .option(
+      '--team',
+      'also admit you, the audience’s machines and the team’s servers, as a new share does. Without a name: for all private shares here',
+    )
+    .option('--no-team', 'admit only the LLMs and sources of you, of the person who asks, and of --readers')
     .addOption(
-      new Option('--open', 'let the whole mesh read the folder').conflicts(['with', 'readers', 'hosted']),
+      new Option('--open', 'let the whole mesh read the folder').conflicts([
+        'with',
+        'readers',
+        'hosted',
+        'team',
+      ]),
     )
     .option('--force', 'accept new names that the mesh does not know, or while no node is reachable')
     .action(set);
@@ -160,9 +176,21 @@ async function showLog(name: string | undefined, flags: LogFlags): Promise<void>
 
 const isRemoved = (owner: string) => isRemovedShare(folderOfAgent(owner));
 
-async function set(name: string, flags: SetFlags): Promise<void> {
+/** @throws AmpError AMP-1502 */
+function findChanged(name: string | undefined, flags: SetFlags): readonly string[] {
+  if (name !== undefined) return findFolders(name);
+  if (flags.team === undefined || (flags.with ?? flags.readers ?? flags.hosted) !== undefined)
+    throw new AmpError('AMP-1502', 'Name a share. Only --team applies to all.');
+  const all = listSharedFolders().filter(
+    (one) => !isRemoved(one) && readAudienceFile(folderOfAgent(one))!.rule.audience !== undefined,
+  );
+  if (all.length === 0) throw new AmpError('AMP-1502', 'This machine has no private share.');
+  return all;
+}
+
+async function set(name: string | undefined, flags: SetFlags): Promise<void> {
   const readers = await resolveMachines(flags.readers, flags);
-  for (const owner of findFolders(name)) {
+  for (const owner of findChanged(name, flags)) {
     if (isRemoved(owner) && flags.open !== true && flags.force !== true) {
       const others = listSharedFolders().filter((one) => !isRemoved(one));
       throw new AmpError(
@@ -172,9 +200,12 @@ async function set(name: string, flags: SetFlags): Promise<void> {
     }
     const { given, rule: before } = readAudienceFile(folderOfAgent(owner))!;
     const rule = {
-      audience: readAudienceFlag('--with', flags.with) ?? before.audience,
-      readers: readAudienceFlag('--readers', readers) ?? before.readers,
-      allowsHosted: flags.hosted === undefined ? before.allowsHosted : flags.hosted === 'allow',
+      ...withTeam(before, {
+        audience: readAudienceFlag('--with', flags.with) ?? before.audience,
+        readers: readAudienceFlag('--readers', readers) ?? before.readers,
+        allowsHosted: flags.hosted === undefined ? before.allowsHosted : flags.hosted === 'allow',
+      }),
+      ...(flags.team !== undefined && { admitsTeam: flags.team || undefined }),
     };
     if (rule.audience === undefined && flags.open !== true)
       throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);

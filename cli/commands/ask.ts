@@ -1,5 +1,4 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
-
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -45,6 +44,7 @@ interface AskFlags {
   readonly agent?: string;
   readonly folders?: string;
   readonly with?: readonly string[];
+  readonly release?: boolean;
   readonly since?: string;
   readonly until?: string;
   readonly maxAge?: string;
@@ -105,6 +105,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .option(
+      '--release',
+      'in a private conversation: your own questions hold nothing private, so every source may get them',
+    )
     .option(
       '--with <names>',
       'keep the question from other people: only these people and groups, you and the team’s servers get it',
@@ -190,6 +194,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     ...(since !== undefined && { since: new Date(since).toISOString() }),
     ...(until !== undefined && { until: new Date(until).toISOString() }),
     ...(flags.with && { audience: flags.with }),
+    ...(flags.release && { isReleased: true }),
     conversation: earlier?.conversation,
     vote,
     options: flags.options,

@@ -45,6 +45,10 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
       '--exchange <n>',
       'messages in a row without a person, after which the next is held (default: 16)',
     )
+    .option(
+      '--local-model',
+      'the assistant’s model runs on your team’s machines. Otherwise private sources count it as hosted',
+    )
     .addOption(
       new Option(
         '--tools <list>',

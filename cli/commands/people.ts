@@ -1,5 +1,4 @@
 /** `ampmesh people` and `group`: the names with which owners share private folders. */
-
 import type { Command } from 'commander';
 import type { PeopleChanged, ShownName } from '../../node/operator/index.ts';
 import { isDid } from '../../protocol/did.ts';
@@ -22,6 +21,7 @@ interface AddFlags extends OperatorFlags {
   readonly machine?: string;
   readonly key?: string;
   readonly until: string;
+  readonly reuse?: boolean;
 }
 
 const listedMax = 12;
@@ -49,6 +49,7 @@ See docs/private-folders.md.
     .option('--machine <node>', 'name or DID of a node that only this person uses. No token is created')
     .option('--key <did>', 'an id that "ampmesh whoami" prints. No token is created')
     .option('--until <when>', 'when the token expires: a date, or a duration such as 30d', '365d')
+    .option('--reuse', 'give a removed person their name back, with every audience that still has it')
     .action(add);
   withOperatorFlags(
     people
@@ -82,6 +83,7 @@ See docs/private-folders.md.
 
 async function add(name: string, flags: AddFlags): Promise<void> {
   const { machine, key } = flags;
+  if (flags.reuse === true) await callAsOperator(flags, 'POST /people', { change: 'reuse', name });
   if ((machine ?? key) === undefined) return createToken({ ...flags, name, may: 'join', person: name });
   if (key !== undefined && !isDid(key))
     throw new AmpError('AMP-1502', '--key takes a DID, as `ampmesh whoami` prints it.');
@@ -123,7 +125,7 @@ async function remove(
     );
   print(
     `${name} keeps the answers, passages and files that they received. To list those of a machine, run there: ampmesh access log --person ${name}`,
-    `Audiences that name ${name} are not changed, so a new person of that name would be in them. Give newcomers another name, or run "ampmesh access set" on the owners' machines.`,
+    `Audiences that name ${name} are not changed, so the name is retired, and no newcomer can get it.`,
   );
   for (const one of [...machines, ...kept]) {
     const work = trusted.some(({ did }) => did === one.did)

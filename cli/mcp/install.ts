@@ -1,5 +1,4 @@
 /** `ampmesh mcp install`: show what would change in the assistants' settings, and write it on consent. */
-
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
@@ -183,6 +182,7 @@ function entryOf(flags: InstallFlags): ServerEntry {
     'mcp',
     ...Object.entries(given).flatMap(([flag, value]) => (value ? [`--${flag}`, value] : [])),
     ...(flags.wakeAuto === true ? ['--wake-auto'] : []),
+    ...(flags.localModel === true ? ['--local-model'] : []),
   ];
   const program = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
   const { AMPMESH_HOME: own } = process.env;

@@ -1,5 +1,4 @@
 /** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
-
 import { existsSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
@@ -35,6 +34,7 @@ export interface McpFlags extends NodeChoice, ConsentFlags {
   readonly tools?: 'few' | 'all' | undefined;
   readonly name?: string;
   readonly files?: string;
+  readonly localModel?: boolean | undefined;
 }
 
 /** The number of characters of a message in a wake-up notification. `read_inbox` returns the whole message. */
@@ -81,6 +81,7 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
   const assistant = openAssistant(caller, {
     exchangeMax: consent.exchangeMax,
     hasShortList: flags.tools === 'few',
+    isLocal: flags.localModel === true,
     isAnsweredByNotes,
   });
   const hasNotes = workerName === undefined && (flags.assistant ?? flags.share ?? flags.tools) !== undefined;

@@ -1,5 +1,4 @@
 /** `ampmesh add` and `ampmesh remove`. */
-
 import { existsSync, statSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
 import { describeRule } from '../../apps/documents/client/index.ts';
@@ -9,7 +8,6 @@ import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { type Inclusion, inclusionWords } from '../../apps/sources/folder/inclusions.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { fetchModels } from '../../client/models/index.ts';
 import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -23,7 +21,6 @@ import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
@@ -110,7 +107,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
   if (included.length > 0)
     note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
-  await adviseOnReaders(added.name);
+  adviseOnTeam(added.name);
 }
 
 const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);
@@ -128,20 +125,12 @@ async function noteLeftOut(name: string, settings: FolderSettings): Promise<void
   for (const { text } of listGaps(undefined)) note(`Not read: ${text}`);
 }
 
-/** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */
-async function adviseOnReaders(name: string): Promise<void> {
+/** An earlier share admits no other machine, so its answers would be bare passages. */
+function adviseOnTeam(name: string): void {
   const rule = readAudienceFile(folderOfAgent(`${name}-0`))?.rule;
-  if (rule?.audience === undefined || rule.readers !== undefined) return;
-  const service = await askService();
-  if (service?.node.httpUrl === undefined || service.parts.some(({ kind }) => kind === 'models')) return;
-  const { httpUrl, token } = findNodes({ node: service.node.httpUrl }, 'agent')[0]!;
-  // This is only advice. The answer itself names the same remedy.
-  const models = await fetchModels({ baseURL: `${httpUrl}/v1`, apiKey: token }).catch(() => []);
-  const machines = [...new Set(models.map(({ machine }) => machine))];
-  if (machines.length > 0)
+  if (rule?.audience !== undefined && !rule.admitsTeam)
     note(
-      `The mesh's LLMs run on ${machines.join(' and ')}, so they may not read this folder, and answers will be bare passages.`,
-      `To allow it, run: ampmesh access set "${name}" --readers ${/^\w[\w.-]*$/.test(machines[0]!) ? machines[0] : models[0]!.node}`,
+      `To use it yourself, and with the team's servers and LLMs, run: ampmesh access set "${name}" --team`,
     );
 }
 

@@ -74,6 +74,24 @@ export async function identify(
   return items as Identity[];
 }
 
+/** The most agents that a node identifies in one query. */
+const identifiedMax = 64;
+
+/** For agents that have shown no credential: their nodes vouch for them. */
+export async function identifyByNodes(agent: Agent, dids: readonly string[]): Promise<readonly Identity[]> {
+  const identities: Identity[] = [];
+  for (let at = 0; at < dids.length; at += identifiedMax) {
+    const agents = dids.slice(at, at + identifiedMax).map((did) => ({ agent: did }));
+    const { items } = await agent.askNode({
+      type: 'query',
+      what: 'identify',
+      filter: { agents, asksNodes: true },
+    });
+    identities.push(...(items as Identity[]));
+  }
+  return identities;
+}
+
 async function askForCredential(
   agent: Agent,
   filter: { readonly grant?: Grant; readonly actsForOthers?: true },

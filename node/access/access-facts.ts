@@ -8,6 +8,7 @@ import {
   restrictedTag,
 } from '../../protocol/privacy/index.ts';
 import { modelOfferSchema } from '../../protocol/shared-models.ts';
+import { sourceSkill } from '../../protocol/sources/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
 
@@ -32,6 +33,8 @@ export interface AccessFacts {
   readonly subjects: readonly Subject[];
   readonly parts: readonly RunningPart[];
   readonly reserved: readonly Resource[];
+  /** The machines, people and groups whose hosted models are admitted. */
+  readonly hosted?: readonly string[];
   /** Asking for the queues of a mesh without any would start its keepers. */
   readonly hasQueues: boolean;
 }
@@ -45,8 +48,13 @@ export function readAccessFacts(peer: MeshPeer, machines: Machines): AccessFacts
   const online = peer.local.list().filter(({ link }) => link !== undefined);
   return {
     subjects: listSubjects(peer, machines),
-    parts: online.flatMap((agent) => listParts(agent, peer.capabilities.capabilitiesOf(agent.did))),
+    parts: online.flatMap((agent) => {
+      const signer = agent.link?.access?.openKey?.().did ?? peer.self;
+      const owner = peer.tokens.identities.resolve(agent.did, signer, peer.self);
+      return listParts(agent, peer.capabilities.capabilitiesOf(agent.did), owner);
+    }),
     reserved: peer.capabilities.names.list(),
+    hosted: peer.tokens.people.listHosted().map((one) => machines.nameOf(one) ?? one),
     hasQueues: peer.keeping.made?.machine.group !== undefined,
   };
 }
@@ -88,6 +96,7 @@ function listSubjects({ self, tokens }: MeshPeer, machines: Machines): readonly 
 function listParts(
   { name, did, link }: LocalAgent,
   records: readonly CapabilityRecord[],
+  owner: Identity,
 ): readonly RunningPart[] {
   const agent: Resource = { kind: 'agent', name, did, ...link?.access?.part };
   const hasSkills = records.some(({ tags }) => tags?.some((tag) => tag.startsWith('skill:')));
@@ -97,10 +106,12 @@ function listParts(
     const { audience } = readAudienceTags(tags, tags.includes(restrictedTag) ? 'with:' : 'for:');
     const isRuleUnknown = audience === undefined && tags.includes(restrictedTag);
     const add = (kind: Resource['kind'], own: string) =>
-      parts.set(`${kind} ${own}`, { kind, name: own, did, audience, isRuleUnknown, parent: agent });
+      parts.set(`${kind} ${own}`, { kind, name: own, did, owner, audience, isRuleUnknown, parent: agent });
     const skill = tags.find((tag) => tag.startsWith('skill:'))?.slice('skill:'.length);
 
-    if (skill !== undefined) add('skill', skill);
+    if (skill !== undefined && tags.includes(sourceSkill.tag) && agent.audience !== undefined)
+      parts.set(skill, { ...agent, kind: 'skill', name: skill, owner, admitsTeam: true });
+    else if (skill !== undefined) add('skill', skill);
     else if (tags.includes(documentsTag)) add('folder', name);
     else if (tags.includes(modelsTag))
       for (const model of modelOfferSchema.safeParse(input).data?.models ?? []) add('model', model.name);

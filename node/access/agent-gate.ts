@@ -3,11 +3,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Did } from '../../protocol/brand.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { type Decision, decide, Gate, type PartRule, type Resource } from '../../protocol/privacy/index.ts';
+import { isSourceSkill } from '../../protocol/sources/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
 import type { RequestLog } from './request-log.ts';
 import { type Incoming, isRequest, nameWork, writeRefusal } from './requests.ts';
 import type { Senders } from './senders.ts';
+import { findJobRequester } from './source-caller.ts';
 
 export interface AgentGateComponents {
   readonly peer: MeshPeer;
@@ -27,7 +29,7 @@ export function gateAgent(
   rule: PartRule,
   send: AgentLink['send'],
 ): AgentLink['send'] {
-  const resource: Resource = { kind: 'agent', name: agent.name, did: agent.did, ...rule };
+  const part: Resource = { kind: 'agent', name: agent.name, did: agent.did, ...rule };
   // The instances of one agent file share a budget.
   const key = agent.name.replace(/-\d+$/, '');
   const gate = new Gate({
@@ -54,7 +56,14 @@ export function gateAgent(
     if (isDeepStrictEqual(access?.part, rule) && access?.openKey?.().did === link?.access?.openKey?.().did)
       return undefined;
 
-    const who = await senders.identify(requester);
+    const isSource = message.type === 'call' && isSourceSkill(message.skill ?? '');
+    const signer = link?.access?.openKey?.().did ?? peer.self;
+    const source = isSource
+      ? { ...part, admitsTeam: true, owner: peer.tokens.identities.resolve(agent.did, signer, peer.self) }
+      : undefined;
+    const resource = source ?? part;
+    const who =
+      (source && findJobRequester(peer, agent, source, message)) ?? (await senders.identify(requester));
     const work = `${requester} ${team ?? message.id}`;
     if (charged.has(work) || link === undefined || agent.link !== link) return decide(who, 'use', resource);
 
@@ -67,7 +76,7 @@ export function gateAgent(
 
   async function pass(message: Incoming, text: string, mailId: string | undefined): Promise<void> {
     const decision = isRequest(message) ? await judge(message) : undefined;
-    if (decision?.isAllowed !== false) return send(text, mailId);
+    if (decision?.isAllowed !== false) return send(withoutDelegation(message, text), mailId);
     // The message is delivered again when the agent returns.
     if (agent.link === undefined) return;
 
@@ -89,4 +98,11 @@ export function gateAgent(
       .finally(() => lines.get(line) === passed && lines.delete(line));
     lines.set(line, passed);
   };
+}
+
+/** The delegation is for the node, and is no part of a source's request. */
+function withoutDelegation(message: Incoming, text: string): string {
+  if (!isSourceSkill(message.skill ?? '')) return text;
+  const { delegation, ...value } = Object(message.value);
+  return delegation === undefined ? text : JSON.stringify({ ...message, value });
 }

@@ -1,5 +1,6 @@
 /** The operator's changes to people and groups. */
 import * as z from 'zod';
+import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
@@ -17,6 +18,10 @@ export const peopleChangeSchema = z.discriminatedUnion('change', [
     machine: z.string().max(128).optional(),
   }),
   z.strictObject({ change: z.enum(['join', 'leave']), name: foldedName, members: names }),
+  /** Lets a removed person's name be used again. */
+  z.strictObject({ change: z.literal('reuse'), name: foldedName }),
+  /** Admits the hosted models and assistants of people, groups and machines, or withdraws that. */
+  z.strictObject({ change: z.literal('hosted'), names: z.array(f.name).max(64), isAdmitted: z.boolean() }),
   /** With `machines`, it ends all of a person's access. `false` leaves the person's machines in the mesh. */
   z.strictObject({ change: z.literal('remove'), name: foldedName, machines: z.boolean().optional() }),
 ]);
@@ -67,6 +72,9 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
     const known = people.find(name);
     if (known !== undefined && (known.kind === 'group' || Boolean(known.limits) !== Boolean(limits)))
       return refuse('AMP-1213', `"${name}" is the name of a ${known.limits ? 'guest' : known.kind}.`, 'name');
+    // A guest reaches only the folders that the new token names.
+    const free = people.checkNotRetired(name);
+    if (!free.ok && limits === undefined) return free;
     const taken = keys.map(({ did }) => people.ownerOf(did)).find((one) => one && one.name !== name);
     if (taken !== undefined) return refuse('AMP-1213', `That key belongs to ${taken.name}.`, 'keys');
     const kept = known === undefined || limits ? [] : people.validKeys(known);
@@ -74,7 +82,23 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
     return accept([{ name, kind: 'person', keys: all, members: [], ...(limits && { limits }) }]);
   }
 
+  function planHosted(given: readonly string[], isAdmitted: boolean): Checked<NameChange[]> {
+    const before = people.listHosted();
+    const unknown = given.find((one) =>
+      isAdmitted ? !isDid(one) && people.find(one) === undefined : !before.includes(one),
+    );
+    if (unknown !== undefined)
+      return refuse(
+        'AMP-1214',
+        `No ${isAdmitted ? '' : 'admitted '}person, group or machine is called "${unknown}".`,
+        'names',
+      );
+    const others = before.filter((one) => !given.includes(one));
+    return accept([people.planHosted(isAdmitted ? [...others, ...given] : others)]);
+  }
+
   function plan(wanted: z.infer<typeof peopleChangeSchema>): Checked<NameChange[]> {
+    if (wanted.change === 'hosted') return planHosted(wanted.names, wanted.isAdmitted);
     const { name } = wanted;
     if (wanted.change === 'add-keys')
       return planKeys(
@@ -82,6 +106,8 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
         wanted.keys.map((did) => ({ did })),
       );
     const known = people.find(name);
+    if (wanted.change === 'reuse')
+      return accept(known ? [] : [{ name, kind: 'person', keys: [], members: [] }]);
     if (known === undefined && wanted.change !== 'join')
       return refuse('AMP-1214', `There is no person or group "${name}".`, 'name');
     const without = (group: NameRecord, gone: readonly string[]) => ({

@@ -1,4 +1,4 @@
-/** The rule for who may read a private folder. Only the folder's owner applies it. */
+/** The rule for who may read a private folder. It also says where the folder's data may go next. */
 import type { Identity } from './identity.ts';
 
 export interface AudienceRule {
@@ -6,8 +6,10 @@ export interface AudienceRule {
   readonly audience?: readonly string[] | undefined;
   /** Whose LLM agents may read passages, besides the owner's and the requester's: people, groups, or DIDs of agents and nodes. */
   readonly readers?: readonly string[] | undefined;
-  /** Whether an agent with a hosted model may read passages. @default true */
+  /** Whether hosted models may read passages. @default with `admitsTeam`, those that an operator has admitted; otherwise all */
   readonly allowsHosted?: boolean | undefined;
+  /** Also admits the owner, the audience's own machines, and the trusted machines that belong to nobody. New shares do. */
+  readonly admitsTeam?: boolean | undefined;
 }
 
 export function isInAudience({ audience }: AudienceRule, requester: Identity): boolean {
@@ -17,17 +19,56 @@ export function isInAudience({ audience }: AudienceRule, requester: Identity): b
 /** Owners of every release send this text, so it must not change. */
 export const unlistedReader = 'is run by neither you nor the owner, and the owner has not listed it';
 
-/** Returns why an LLM agent may not read passages for `requester`, or `undefined` if it may. */
+export const unadmittedHosted = 'uses a hosted model, which no operator has admitted';
+
+/** Returns why the host of a source, an LLM agent or a model may not get the data that `requester` has read. */
 export function findReaderFault(
-  { readers = [], allowsHosted = true }: AudienceRule,
-  { owner, requester }: { readonly owner: Identity; readonly requester: Identity },
-  reader: Identity & { readonly isHosted: boolean },
+  rule: AudienceRule,
+  { owner, requester }: Readonly<Record<'owner' | 'requester', Pick<Identity, 'signer' | 'person'>>>,
+  reader: Identity & { readonly isHosted?: boolean },
 ): string | undefined {
   if (reader.signer === undefined) return 'has no valid credential';
-  if (reader.isHosted && !allowsHosted) return 'uses a hosted model, which the folder forbids';
-  if (isSamePerson(owner, reader) || isSamePerson(requester, reader) || isListed(readers, reader))
-    return undefined;
-  return unlistedReader;
+  const hostedFault = reader.isHosted ? findHostedFault(rule, reader) : undefined;
+  const isAdmitted =
+    isSamePerson(owner, reader) ||
+    isSamePerson(requester, reader) ||
+    isListed(rule.readers ?? [], reader) ||
+    isInTeam(rule, reader);
+  return isAdmitted || (reader.isHosted && rule.allowsHosted === false) ? hostedFault : unlistedReader;
+}
+
+/** Returns why `reader` may not pass the data to a hosted model. */
+export function findHostedFault(
+  { allowsHosted, admitsTeam, readers = [] }: AudienceRule,
+  reader: Identity,
+): string | undefined {
+  if (allowsHosted === false) return 'uses a hosted model, which the folder forbids';
+  if (allowsHosted || !admitsTeam || reader.mayUseHosted || isListed(readers, reader)) return undefined;
+  return unadmittedHosted;
+}
+
+function isInTeam(rule: AudienceRule, reader: Identity): boolean {
+  const { person, machineOwner = person, limits } = reader;
+  if (rule.admitsTeam !== true || machineOwner !== person || limits !== undefined) return false;
+  return isInAudience(rule, reader) || (isTrustedMachine(reader) && person === undefined);
+}
+
+/** A built-in token of a machine that is not personal. */
+export function isTrustedMachine({ signer, node, machineOwner }: Identity): boolean {
+  return signer !== undefined && signer === node && machineOwner === undefined;
+}
+
+/** Whether a share with the rule `inner` names nobody whom `outer` does not, so that it may store the other's data. */
+export function coversRule(outer: AudienceRule, inner: AudienceRule): boolean {
+  if (outer.audience === undefined) return true;
+  const rankHosted = ({ allowsHosted, admitsTeam }: AudienceRule) =>
+    allowsHosted === false ? 0 : allowsHosted || !admitsTeam ? 2 : 1;
+  return (
+    inner.audience?.every((name) => outer.audience!.includes(name)) === true &&
+    (inner.readers ?? []).every((name) => outer.readers?.includes(name)) &&
+    (outer.admitsTeam === true || inner.admitsTeam !== true) &&
+    rankHosted(inner) <= rankHosted(outer)
+  );
 }
 
 export function isSamePerson(a: Pick<Identity, 'signer' | 'person'>, b: Identity): boolean {

@@ -2,7 +2,7 @@
  * The one decision on access: may this identity do this with that resource? A denial wins. The permissions of a token
  * (`node/permissions/`) are checked before it.
  */
-import { type AudienceRule, isInAudience, isSamePerson } from './audience.ts';
+import { type AudienceRule, isInAudience, isSamePerson, isTrustedMachine } from './audience.ts';
 import type { Identity } from './identity.ts';
 
 export const accessActions = ['use', 'serve', 'store', 'administer'] as const;
@@ -66,12 +66,12 @@ export function decide(who: Identity, action: AccessAction, resource: Resource):
   return action === 'administer' && hasNoRule ? allow('open') : deny('not-trusted');
 }
 
-/** An owner is not in the audience automatically. A queue differs: its owner runs its tasks, and trusted machines store them. */
+/** Only `admitsTeam` admits an owner. A queue differs: its owner runs its tasks, and trusted machines store them. */
 function decideUse(who: Identity, resource: Resource): Decision {
   if (resource.audience === undefined) return allow('open');
   if (resource.kind === 'question') return decideReceiver(who, resource);
   if (who.actsForOthers === true) return deny('acts-for-others');
-  if (resource.kind === 'queue' && isOwner(who, resource)) return allow('owner');
+  if ((resource.kind === 'queue' || resource.admitsTeam) && isOwner(who, resource)) return allow('owner');
   if (resource.kind === 'queue' && isTrustedMachine(who)) return allow('trusted-machine');
   return isInAudience(resource, who) ? allow('audience') : deny('not-in-audience');
 }
@@ -92,9 +92,4 @@ function isNamedForGuest({ limits }: Identity, { kind, did = '' }: Resource): bo
 
 function isOwner(who: Identity, { owner }: Resource): boolean {
   return owner !== undefined && isSamePerson(owner, who);
-}
-
-/** A built-in token of a machine that is not personal. */
-function isTrustedMachine({ signer, node, machineOwner }: Identity): boolean {
-  return signer !== undefined && signer === node && machineOwner === undefined;
 }

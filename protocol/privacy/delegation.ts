@@ -1,5 +1,4 @@
 /** The signed, expiring statement with which the members of a job act with their requester's permissions. */
-
 import * as z from 'zod';
 import type { SignatureDomain } from '../canonical.ts';
 import { encodeDid } from '../did.ts';
@@ -11,6 +10,9 @@ import { credentialSchema, signatureField } from './identity.ts';
 export const privateTeamMax = 16;
 export const delegationLifetimeMsMax = 12 * 3_600_000;
 
+/** The sources in a job's label. Older nodes would take a job with more for an open one. */
+export const jobLabelMax = 64;
+
 /** The label on everything that is made from a private folder. The owner's current rule is its audience. */
 export const privateOwnersSchema = z
   .array(
@@ -20,7 +22,7 @@ export const privateOwnersSchema = z
       epoch: f.unixMs,
     }),
   )
-  .max(64);
+  .max(jobLabelMax);
 export type PrivateOwner = z.infer<typeof privateOwnersSchema>[number];
 
 /** Labels the job of a question that has an audience. Older releases accept only a DID here, and no agent has this one. */
@@ -35,7 +37,7 @@ export type Reader = z.infer<typeof readerSchema>;
 /** The part that the requester chooses. */
 export const grantSchema = z.strictObject({
   job: f.name,
-  /** The beginning of the request. Its words may be sent to any owner. */
+  /** The beginning of the request. Members of release 0.7.0 send its words to any owner. */
   request: z.string().max(2_000),
   /** The private folders that the job may use. It is empty for an open job. */
   owners: privateOwnersSchema,

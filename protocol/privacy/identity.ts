@@ -49,6 +49,8 @@ export interface Identity {
   readonly machineOwner?: string | undefined;
   /** The agent works for other people, so it does not have the access of the person who runs it. */
   readonly actsForOthers?: boolean | undefined;
+  /** An operator has admitted the hosted models and assistants of its person or machine. */
+  readonly mayUseHosted?: boolean | undefined;
   /** Set for a guest. */
   readonly limits?: GuestLimits | undefined;
 }

@@ -4,12 +4,16 @@
  */
 export {
   type AudienceRule,
+  coversRule,
+  findHostedFault,
   findReaderFault,
   isInAudience,
   isSamePerson,
+  isTrustedMachine,
   readAudienceTags,
   restrictedTag,
   toAudienceTags,
+  unadmittedHosted,
   unlistedReader,
 } from './audience.ts';
 export { type AccessAction, accessActions, type Decision, decide, type Resource } from './decide.ts';
@@ -24,6 +28,7 @@ export {
   grantSchema,
   isAudienceLabel,
   isPrivateJob,
+  jobLabelMax,
   mergeOwners,
   type PrivateOwner,
   privateMark,
@@ -51,6 +56,13 @@ export {
   readGuestName,
   signatureField,
 } from './identity.ts';
+export {
+  createLabelCheck,
+  type Label,
+  type RuledSource,
+  type SourceRule,
+  sourceRuleSchema,
+} from './label.ts';
 export {
   accessFeature,
   attachPartRule,

@@ -1,5 +1,4 @@
 /** Everything that has a rule on this machine or in the mesh's queues, read from where those rules are enforced. */
-
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { listPaths, type RegisteredShare, readRegistry } from '../../apps/host/release/registry.ts';
@@ -62,6 +61,7 @@ async function describeFolder(
   const did = existsSync(keyFile) ? (await readAgentKey(readFileSync(keyFile, 'utf8'))).did : undefined;
   const daily = hasService() ? readServiceState().parts[name]?.daily : undefined;
   const folder = listPaths(share).findLast(existsSync);
+  const running = parts.find((part) => part.kind === 'folder' && part.did === did);
 
   return {
     kind: 'folder',
@@ -69,7 +69,8 @@ async function describeFolder(
     did,
     ...rule,
     daily: typeof daily === 'number' ? daily : undefined,
-    parent: parts.find((part) => part.kind === 'folder' && part.did === did)?.parent,
+    parent: running?.parent,
+    owner: running?.owner,
     ...(folder !== undefined && { files: { folder, exclude: exclusions?.patterns, agentFolder } }),
   };
 }

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { findBoard } from '../../apps/build/board/index.ts';
 import { tryGit } from '../../apps/build/git/index.ts';
 import { nameInside } from '../../apps/host/release/exclusions.ts';
-import { listEnclosing, openExit } from '../../apps/host/release/exit.ts';
+import { listEnclosing, openExit, type Receivers } from '../../apps/host/release/exit.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 
 export interface Workspace {
@@ -29,9 +29,13 @@ export function toInnerPath({ root }: Workspace, path: string, from = root): str
   return nameInside(root, followLinks(resolve(from, path))) || undefined;
 }
 
-/** Why the mesh may learn nothing about this file, or without one about the workspace. */
-export function findWithholding({ root }: Workspace, file?: string): string | undefined {
-  const exit = openExit('mesh', { root, isCode: true });
+/** Why the receivers may learn nothing about this file, or without one about the workspace. */
+export function findWithholding(
+  { root }: Workspace,
+  file?: string,
+  receivers: Receivers = 'mesh',
+): string | undefined {
+  const exit = openExit(receivers, { root, isCode: true });
   const verdicts = listEnclosing(join(root, file ?? '')).map((path, at) =>
     exit.check(path, file === undefined || at > 0),
   );

@@ -1,5 +1,4 @@
 /** Translates between `apps/jobs/ask` and the integrations: MCP, A2A and the OpenAI API. */
-
 import { unsourcedReason } from '../../apps/documents/client/index.ts';
 import { composeAnswer, continueConversation, type JobAnswer } from '../../apps/jobs/answer/index.ts';
 import { askVia, attachedRunner, type RunnerEvent, streamAnswer } from '../../apps/jobs/ask/index.ts';
@@ -15,7 +14,9 @@ import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { followJob } from '../job-timeline.ts';
 import type { Delegate } from './delegate.ts';
 
-export interface CallerQuestion extends AskOptions, Pick<AskInit, 'conversation' | 'only' | 'baseCommit'> {
+export interface CallerQuestion
+  extends AskOptions,
+    Pick<AskInit, 'conversation' | 'only' | 'baseCommit' | 'label'> {
   readonly query: string;
   readonly files: readonly FileReference[];
   /** Run the job even if its answer is cached. */

@@ -1,5 +1,5 @@
 /** The agent that represents a caller of another protocol on the mesh. It outlives its connections. */
-
+import { type Declaration, declarations } from '../../apps/documents/client/declarations.ts';
 import { type AnswerStore, pruneAnswers } from '../../apps/jobs/cache/index.ts';
 import {
   type Agent,
@@ -28,6 +28,7 @@ export interface IntegrationCaller {
 export interface DelegateInit {
   /** Set if an LLM decides what the caller sends. */
   readonly chooser?: 'llm';
+  readonly declaration?: Declaration;
   readonly capabilities?: () => NonNullable<AgentInit['capabilities']>;
   /** Least similarity at which a broadcast is delivered. @default the node's */
   readonly threshold?: number;
@@ -70,6 +71,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
       const waking = init.threshold === undefined ? {} : { threshold: init.threshold };
       joined = await connectAgent({ nodes, name, key, capabilities, ...waking, reconnectMs: retryMs, hear });
       joined.calls.chooser = init.chooser;
+      if (init.declaration) declarations.set(joined, init.declaration);
       joined.on('lost', joinLater);
       if (isClosed) joined.close();
       // Messages that waited leave the node with its next commit, so before its second answer.

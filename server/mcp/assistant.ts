@@ -6,6 +6,7 @@ import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../.
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { openAnnouncements } from './announcements.ts';
 import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
+import { openConnectionLabel } from './connection-label.ts';
 import { type InboxMessage, openMessages } from './mailbox.ts';
 import { watchOwnQuestions } from './own-questions.ts';
 import { nameInFullList, nameInShortList } from './short-list.ts';
@@ -25,6 +26,8 @@ export interface AssistantInit {
   readonly exchangeMax?: number | undefined;
   /** Its server lists few tools, and one that calls the others. */
   readonly hasShortList?: boolean;
+  /** Its owner states that its model runs on the team's machines. */
+  readonly isLocal?: boolean;
   /** The assistant makes no offer for such a request. */
   isAnsweredByNotes?(agent: Agent, query: string): Promise<boolean>;
 }
@@ -49,7 +52,9 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
   let listener: Listener = { canHear: async () => Date.now() - calledAtMs < listeningMs };
   /** The questions and task ids for which an offer was sent. */
   const offered = new Set<string>();
+  const declaration = { isHosted: init.isLocal !== true };
   const delegate = openDelegate(caller, {
+    declaration,
     chooser: 'llm',
     capabilities: announcements.list,
     // Nodes route broadcasts without the embedding model, so take all, and let a search decide.
@@ -159,6 +164,10 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
     hasShortList: init.hasShortList === true,
     nameTool: init.hasShortList === true ? nameInShortList : nameInFullList,
     agent: delegate.agent,
+    declaration,
+    /** The label of this process, which serves one connection over stdio. */
+    label: openConnectionLabel(),
+    openLabel: (conversation?: string) => openConnectionLabel(caller.store, conversation),
     messages,
     jobs,
     news,

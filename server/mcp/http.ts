@@ -11,14 +11,14 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
   const assistantOf = callers.keep('mcp', openAssistant);
   const running = new Set<{ assistant: Assistant; id: RequestId; cancel(): Promise<void> }>();
   return async (request, response) => {
-    const { name } = request.query;
-    if (name !== undefined && (typeof name !== 'string' || !/^[\p{L}\p{N}@._-]{1,64}$/u.test(name)))
-      throw new AmpError('AMP-1502', 'A name has up to 64 alphanumeric characters, "@", ".", "_" and "-".');
-    const assistant = await assistantOf(response, name);
+    const assistant = await assistantOf(response, readName(request.query.name));
+    assistant.declaration.isHosted = request.query.model !== 'local';
+    const label = assistant.openLabel(readName(request.query.conversation));
     const handler = createMcpHandler(({ era }) => {
       const server = createAssistantServer({
         assistant,
         access: accessOfCall(response),
+        label,
         onCall(id) {
           if (era !== 'legacy' || response.closed) return;
           const call = { assistant, id, cancel: () => server.close() };
@@ -38,4 +38,9 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
     });
     await toNodeHandler(handler)(request, response);
   };
+}
+
+function readName(name: unknown): string | undefined {
+  if (name === undefined || (typeof name === 'string' && /^[\p{L}\p{N}@._-]{1,64}$/u.test(name))) return name;
+  throw new AmpError('AMP-1502', 'A name has up to 64 alphanumeric characters, "@", ".", "_" and "-".');
 }

@@ -5,11 +5,13 @@ import type { Agent } from '../../client/connection/index.ts';
 import type { ToolProgress } from '../../client/tools/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Assistant } from './assistant.ts';
+import type { ConnectionLabel } from './connection-label.ts';
 import type { LocateFile } from './describe.ts';
 
 export interface McpCall {
   readonly assistant: Assistant;
   readonly agent: Agent;
+  readonly label: ConnectionLabel;
   readonly signal: AbortSignal;
   readonly locate: LocateFile;
   /** Send a file of the assistant's machine to the node. */

@@ -1,5 +1,4 @@
 /** The MCP server of one assistant, for one connection or one HTTP request. */
-
 import { isUtf8 } from 'node:buffer';
 import {
   McpServer,
@@ -17,6 +16,7 @@ import { fenceRule } from '../../protocol/fence.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Assistant } from './assistant.ts';
 import { createBoardTools } from './board-tools.ts';
+import { type ConnectionLabel, privateReminder } from './connection-label.ts';
 import { describeJobs, describeSteps, describeWaiting, fencePage } from './describe.ts';
 import type { McpCall, McpTool } from './mcp-call.ts';
 import { createMoreTool, listTools } from './tool-list.ts';
@@ -33,6 +33,8 @@ export interface AssistantDisk {
 
 export interface McpServerInit {
   readonly assistant: Assistant;
+  /** @default the assistant's own */
+  readonly label?: ConnectionLabel;
   /** The permissions of the caller's token. Absent over stdio, where the node checks each tool's messages. */
   readonly access?: Access;
   /** Over stdio only: a caller over HTTP never reaches the node's disk. */
@@ -48,6 +50,8 @@ export interface McpServerInit {
 }
 
 const version = readProjectVersion();
+/** These apply the connection's label, or send nothing. */
+const checkedTools = ['ask', 'job', 'read_inbox', 'add_lesson'];
 /** The size limit of a file that is read as an MCP resource. */
 const resourceBytesMax = 4 * 2 ** 20;
 /** Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use them. */
@@ -57,7 +61,7 @@ const sourcesRule =
   'identifier with search_records. To count, compare or grep, call query.';
 
 export function createAssistantServer(init: McpServerInit): McpServer {
-  const { assistant, access, disk, openBoard, notices = [] } = init;
+  const { assistant, access, disk, openBoard, notices = [], label = assistant.label } = init;
   const { hasShortList } = assistant;
   const own = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
   const tools = hasShortList ? { ...own, more: createMoreTool(own) } : own;
@@ -82,8 +86,15 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         .then((call) => run(given, call))
         .finally(assistant.noteCall());
       init.afterCall?.();
-      if ('content' in lines) return lines;
-      const text = [...lines, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
+      const called = name === 'more' ? String(given.tool) : name;
+      const isUnchecked = !Object(own)[called]?.isReadOnly && !checkedTools.includes(called);
+      const reminders = isUnchecked && label.read().length > 0 ? [privateReminder] : [];
+      if ('content' in lines)
+        return {
+          ...lines,
+          content: [...lines.content, ...reminders.map((text) => ({ type: 'text' as const, text }))],
+        };
+      const text = [...lines, ...reminders, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
       return { content: [{ type: 'text', text }] };
     });
   }
@@ -92,13 +103,17 @@ export function createAssistantServer(init: McpServerInit): McpServer {
   return server;
 }
 
-async function openCall({ assistant, disk }: McpServerInit, { mcpReq }: ServerContext): Promise<McpCall> {
+async function openCall(
+  { assistant, disk, label = assistant.label }: McpServerInit,
+  { mcpReq }: ServerContext,
+): Promise<McpCall> {
   const agent = await assistant.agent();
   const progressToken = mcpReq._meta?.progressToken;
   let progress = 0;
   return {
     assistant,
     agent,
+    label,
     signal: mcpReq.signal,
     locate: async (file, from) => disk?.save(agent, file, from) ?? `ampmesh://files/${file.sha256}/0`,
     findBaseCommit: async () => disk?.findBaseCommit(),

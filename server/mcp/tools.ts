@@ -1,8 +1,9 @@
 /** The MCP tools. Each needs a row in the permission table, or this file does not compile. */
-
 import * as z from 'zod';
 import {
+  checkLabel,
   type DocumentTool,
+  describeHeldBack,
   describeSearch,
   describeToolResult,
   documentTools,
@@ -22,10 +23,12 @@ import { AmpError } from '../../protocol/errors.ts';
 import { askOptions, pickAskOptions } from '../../protocol/job/ask-options.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { baseCommitMark } from '../../protocol/own-marks.ts';
+import { isAudienceLabel } from '../../protocol/privacy/index.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { keptMs } from '../callers/delegate.ts';
 import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
+import { refuseIfLabelled } from './connection-label.ts';
 import {
   describeAgents,
   describeJob,
@@ -85,6 +88,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
           query: input.question,
           ...pickAskOptions(input),
           isFresh: input.fresh,
+          label: call.label.read(),
           baseCommit: await call.findBaseCommit(),
           files: await attachAll(input.files, call),
         },
@@ -132,6 +136,11 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
       if (parent !== undefined && messages.find(parent).ballot !== undefined)
         return [await messages.vote(agent, parent, content)];
+      if (paths.length > 0)
+        await checkFileReceiver(
+          parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from,
+          call,
+        );
       const attachments = await attachAll(paths, call);
       const task = makeId();
       const award = { type: 'award', id: task, task, fencing: 1, deadlineAt: Date.now() + keptMs } as const;
@@ -162,7 +171,8 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       work: z.string().trim().max(500).optional().describe('Your current task in a sentence; it expires'),
       can: z.array(words(1_000)).max(16).optional().describe('All your lasting skills, a sentence each'),
     }),
-    async run({ can, work }, { assistant, agent }) {
+    async run({ can, work }, { assistant, agent, label }) {
+      if (work || can?.length) refuseIfLabelled(label);
       if ((can ?? work) === undefined) throw new AmpError('AMP-1502', 'Give `work` or `can`.');
       await assistant.announcements.announce(agent, { can, work: work && (await maskCredentials(work)) });
       if (can === undefined)
@@ -178,9 +188,13 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
     description: searchToolDescription,
     input: z.strictObject({ query: words(2_000), limit: z.int().min(1).max(20).default(5), ...filterShape }),
     isReadOnly: true,
-    run: async ({ query, limit, ...filter }, { agent, signal }) => [
-      describeSearch(await searchDocuments(agent, query, { ...withFilter({ signal }, filter), limit })),
-    ],
+    async run({ query, limit, ...filter }, { agent, signal, label }) {
+      const result = await searchDocuments(agent, query, {
+        ...withFilter({ signal, ...label.access() }, filter),
+        limit,
+      });
+      return [describeSearch(result), ...describeHeldBack(result)];
+    },
   }),
   list_documents: toDocumentTool(documentTools.list_documents),
   read_document: toDocumentTool(sourceTools.read_document),
@@ -189,12 +203,22 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   search_records: toDocumentTool(sourceTools.search_records),
   list_changes: toDocumentTool(sourceTools.list_changes),
   search_memory: toTool(meshOperations.search_memory),
-  add_memory: toTool(meshOperations.add_memory),
+  add_memory: toPublishingTool(toTool(meshOperations.add_memory)),
   traces: toTool(meshOperations.traces),
   queue: toTool(meshOperations.queue),
   search_tools: tool(sharedTools.search_tools),
   call_tool: tool(sharedTools.call_tool),
 };
+
+function toPublishingTool({ run, ...head }: McpTool): McpTool {
+  return {
+    ...head,
+    async run(input, call) {
+      refuseIfLabelled(call.label);
+      return run(input, call);
+    },
+  };
+}
 
 function toDocumentTool({ description, shape, run }: DocumentTool) {
   return tool({
@@ -202,8 +226,8 @@ function toDocumentTool({ description, shape, run }: DocumentTool) {
     input: z.strictObject(shape),
     isReadOnly: true,
     // About 9,000 tokens, which assistants accept as one result.
-    run: async (input, { agent, signal }) => [
-      describeToolResult(await run(input, { agent, signal, passagesMax: 30 })),
+    run: async (input, { agent, signal, label }) => [
+      describeToolResult(await run(input, { agent, signal, passagesMax: 30, ...label.access() })),
     ],
   });
 }
@@ -236,6 +260,19 @@ async function findReceiver(name: string, { agent, assistant }: McpCall) {
   }
 }
 
+/** @throws AmpError AMP-1212 */
+async function checkFileReceiver(receiver: string, { agent, label }: McpCall): Promise<void> {
+  const fault = await checkLabel(agent, receiver, label.access());
+  if (fault !== undefined)
+    throw new AmpError(
+      'AMP-1212',
+      `The receiver gets no file: ${fault}.`,
+      {},
+      undefined,
+      'Your user can send it.',
+    );
+}
+
 function attachAll(given: z.infer<typeof files>, { agent, attach }: McpCall): Promise<FileReference[]> {
   return Promise.all(
     given.map(({ path, text }) =>
@@ -261,6 +298,8 @@ async function showJob(
   );
   call.signal.throwIfAborted();
   if (isOver()) jobs.markShown(id);
+  for (const turn of jobs.find(id).answer?.next?.conversation ?? [])
+    turn.privateOwners?.filter((one) => !isAudienceLabel(one)).forEach(call.label.add);
   return describeJob(jobs.find(id), input.offset, call.locate, call.assistant.nameTool);
 }
 

@@ -1,10 +1,9 @@
 /** A team of three, set up with ordinary commands. Each kind of protected data has a marker, which must never reach Bob. */
-
 import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { askOwner } from '../../apps/documents/client/owner-protocol.ts';
+import { askOwner } from '../../apps/documents/client/ask-owner.ts';
 import {
   ask,
   composeAnswer,

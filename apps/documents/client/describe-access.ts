@@ -14,8 +14,14 @@ export interface SharedFolderAccess {
   readonly damagedCount: number;
 }
 
-export function describeRule({ audience, readers = [], allowsHosted }: AudienceRule): string {
+export function describeRule({ audience, readers = [], allowsHosted, admitsTeam }: AudienceRule): string {
   if (audience === undefined) return 'is open to the whole mesh';
+  if (admitsTeam) {
+    const hosts = [...readers, 'the team’s servers'].join(', ');
+    const hosted = allowsHosted === false ? 'may not read it' : 'may read it';
+    const condition = allowsHosted === undefined ? ' once "ampmesh access hosted" has admitted them' : '';
+    return `is shared with ${audience.join(', ') || 'nobody'}. You can use it too. Its data reaches only ${hosts}, your machines and theirs. Hosted models and assistants ${hosted}${condition}`;
+  }
   const runners = ['you', 'the person who asks', ...readers].join(' or ');
   const hosted = allowsHosted === false ? ', unless their model is hosted' : '';
   return `is shared with ${audience.join(', ') || 'nobody'}. LLM agents may read it if they are run by ${runners}${hosted}`;

@@ -134,3 +134,10 @@ export function describeSearch(result: SearchResult): string {
   );
   return [...quoted, ...describeGaps(result)].join('\n\n');
 }
+
+/** Only the requester may see this, because it shows that a private source has a match. */
+export function describeHeldBack({ heldBack }: SearchResult): string[] {
+  return heldBack
+    ? [`Names from private passages were not sent to ${oneLine(heldBack.join(', '), 300)}.`]
+    : [];
+}

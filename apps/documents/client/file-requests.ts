@@ -1,9 +1,9 @@
 /** Lists, reads and queries files that stay with their owners. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
+import { askOwner } from './ask-owner.ts';
 import {
   chunkBytes,
   type FileChunk,
@@ -14,13 +14,16 @@ import {
   readPassagesMax,
   type TableResult,
 } from './file-schemas.ts';
-import { askOwner, type OwnerReply, type OwnerRequest } from './owner-protocol.ts';
+import type { OwnerReply, OwnerRequest } from './owner-protocol.ts';
 import type { Passage } from './passage.ts';
 import { listGaps, listOwners, type SearchInit, type SearchResult } from './search-documents.ts';
 import { checkFilter, type DocumentFilter } from './search-filter.ts';
 
 /** How an agent reaches the owners, and on whose behalf. */
-export type OwnerAccess = Pick<SearchInit, 'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal'>;
+export type OwnerAccess = Pick<
+  SearchInit,
+  'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal' | 'label' | 'onPrivate'
+>;
 
 export interface OwnedDocument extends ListedDocument {
   /** The owner's DID and display name. */
@@ -52,19 +55,23 @@ const earlierRelease = 'it runs an earlier release, which can only be searched';
  */
 export async function listDocuments(
   agent: Agent,
-  init: OwnerAccess & DocumentFilter = {},
+  init: OwnerAccess & DocumentFilter & Pick<SearchInit, 'among'> = {},
 ): Promise<ListResult> {
   const request = { ...checkFilter(init), kind: 'list' as const, list: { limit: listedFilesMax } };
   const { owners, offline } = await listOwners(agent, 'documents', init);
   const replies = new Map(
     await Promise.all(
-      owners.map(async ({ agent: owner }) => {
-        const reply = await send(agent, owner, request, init);
-        return [
-          owner,
-          typeof reply !== 'string' && reply.files === undefined && !reply.isRefused ? earlierRelease : reply,
-        ] as const;
-      }),
+      owners
+        .filter((one) => init.among?.includes(one.agent) ?? true)
+        .map(async ({ agent: owner }) => {
+          const reply = await send(agent, owner, request, init);
+          return [
+            owner,
+            typeof reply !== 'string' && reply.files === undefined && !reply.isRefused
+              ? earlierRelease
+              : reply,
+          ] as const;
+        }),
     ),
   );
   for (const [owner, reply] of replies)
@@ -184,7 +191,7 @@ async function findOwner(
   const isAllowed = (did: string) => access.owners?.includes(did) ?? true;
   // The owner itself checks the sender, so a DID needs no look-up.
   if (owner?.startsWith('did:') && isAllowed(owner)) return owner as Did;
-  const named = { ...access, ...(owner !== undefined && { owners: [owner] }) };
+  const named = { ...access, ...(owner !== undefined && { owners: [owner], among: access.owners }) };
   const { files, unanswered } = await listDocuments(agent, { ...named, path: file.slice(0, 1_000) });
   const allowed = files.filter((one) => owner === undefined || isAllowed(one.agent));
   const exact = allowed.filter((one) => one.file === file);

@@ -1,10 +1,9 @@
 /** Collects the link graphs of the owners that share passages with an agent. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { askOwner } from './ask-owner.ts';
 import type { LinkGraph } from './link-graph.ts';
-import { askOwner } from './owner-protocol.ts';
 import { nameCharsMax, passagesMax } from './passage.ts';
 import { listGaps, listOwners, type SearchInit, type SearchResult } from './search-documents.ts';
 

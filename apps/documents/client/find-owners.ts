@@ -1,5 +1,4 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { identify, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -79,6 +78,10 @@ export async function excludesRequester(
   const credential = delegation?.requester ?? (await readRequesterIdentity(agent))?.credential;
   if (credential === undefined) return true;
   // A guest may not look identities up, and is told of the gap.
-  const [requester] = await identify(agent, [{ agent: credential.agent, credential }]).catch(() => []);
-  return requester !== undefined && !isInAudience(owner, requester);
+  const [requester, host] = await identify(agent, [
+    { agent: credential.agent, credential },
+    { agent: owner.agent },
+  ]).catch(() => []);
+  // A new share admits its own machine.
+  return requester !== undefined && requester.signer !== host?.node && !isInAudience(owner, requester);
 }

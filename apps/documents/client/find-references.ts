@@ -1,5 +1,6 @@
 /** Looks for the documents that may amend or replace the best matches of a search. */
 import type { Agent } from '../../../client/connection/index.ts';
+import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import { splitWords } from './check/shared-words.ts';
 import { tableName } from './file-schemas.ts';
 import { isEarlierByText } from './later-versions.ts';
@@ -24,7 +25,7 @@ export interface Naming {
 
 /**
  * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents,
- * `isLikelyChange` stays with the best file, and with those that name its number. Words of a restricted passage go only to its own owner.
+ * `isLikelyChange` stays with the best file, and with those that name its number. Each search has its passage's label.
  * `onNaming` also gets the files that rank too low to be returned.
  */
 export async function findReferences(
@@ -53,12 +54,12 @@ export async function findReferences(
       opening: opening.slice(0, openingCharsMax).toWellFormed(),
       subject: describeSubject(question, anchor),
     };
-    const owners = anchor.isRestricted ? [anchor.agent] : init.owners;
+    const label = mergeOwners([...(init.label ?? []), ...(anchor.label ?? [])]);
     // An owner of an earlier release ignores `about`, and searches for the title.
     const result = await searchDocuments(agent, title.trim() || file.slice(-200), {
       ...init,
       about,
-      owners,
+      label,
       limit: 24,
       followLinks: false,
     });
@@ -85,6 +86,7 @@ export async function findReferences(
     return files.flatMap((own, rank) =>
       own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
         ...one,
+        ...(anchor.label && { label: mergeOwners([...anchor.label, ...(one.label ?? [])]) }),
         ...(reference && { reference: { ...reference, isLikelyChange: likely.includes(own) } }),
         ...(isNaming({ reference }) && { refersTo: file }),
       })),

@@ -3,12 +3,13 @@
  * leads to a passage that does, at any owner.
  */
 import type { Did } from '../../../protocol/brand.ts';
+import { type Label, mergeOwners } from '../../../protocol/privacy/index.ts';
 import { compareChoices } from './compare-choices.ts';
 import { mergeCopies } from './merge-copies.ts';
 import type { OwnerReply, OwnerRequest } from './owner-protocol.ts';
 import { type Passage, placeOf, relevantScoreMin } from './passage.ts';
 
-export type AskOwner = (owner: Did, request: OwnerRequest) => Promise<OwnerReply | string>;
+export type AskOwner = (owner: Did, request: OwnerRequest, label?: Label) => Promise<OwnerReply | string>;
 
 // The numbers were chosen on the tuning questions of `bench documents`.
 /** The passages that are followed in each round. The last round can extend a chain to three passages. */
@@ -27,20 +28,20 @@ const furtherOwnersMax = 16;
 export function listPassages(replies: Iterable<readonly [Did, OwnerReply | string]>): readonly Passage[] {
   return [...replies].flatMap(([agent, reply]) => {
     if (typeof reply === 'string') return [];
-    const { name, isRestricted } = reply;
+    const { name, isRestricted, epoch = 0 } = reply;
     return reply.passages.map((passage) => ({
       agent,
       name,
       ...passage,
       ...(passage.copies && { copies: passage.copies.map((copy) => ({ name, ...copy })) }),
-      ...(isRestricted && { isRestricted }),
+      ...(isRestricted && { isRestricted, label: [{ agent, epoch }] }),
     }));
   });
 }
 
 /**
- * Returns the passages of `replies` and those that their names lead to. Names from a restricted passage go only to its
- * own owner. Owners that are new or fail in the second search are added to `replies`.
+ * Returns the passages of `replies` and those that their names lead to. A name has the label of
+ * its passage. Owners that are new or fail in the second search are added to `replies`.
  *
  * @param owners the most promising first
  */
@@ -48,6 +49,7 @@ export async function followLinks(
   replies: Map<Did, OwnerReply | string>,
   owners: readonly Did[],
   ask: AskOwner,
+  admit: (owners: readonly Did[], label: Label | undefined) => Promise<readonly Did[]>,
 ): Promise<readonly Passage[]> {
   const found = new Map(compareChoices(listPassages(replies)).map((passage) => [keyOf(passage), passage]));
   const direct = new Map(found);
@@ -63,11 +65,11 @@ export async function followLinks(
       if (reply === undefined) return rest !== '' && further.includes(owner);
       return typeof reply !== 'string' && reply.isRestricted !== undefined && !reply.isWithheld;
     });
-    const first = replies.get(anchor.agent);
-    const isOpen = typeof first === 'object' && first.isRestricted === false && !anchor.isRestricted;
+    const { label } = anchor;
     const latest = await Promise.all(
-      (isOpen ? reached : [anchor.agent]).map(
-        async (owner) => [owner, await ask(owner, { text: rest, names, limit: links.perAnchorMax })] as const,
+      (await admit(reached, label)).map(
+        async (owner) =>
+          [owner, await ask(owner, { text: rest, names, limit: links.perAnchorMax }, label)] as const,
       ),
     );
     for (const [owner, reply] of latest)
@@ -88,6 +90,7 @@ export async function followLinks(
         ...passage,
         score: Math.floor(1_000 * Math.min(score, weights.shareMax * anchor.score)) / 1_000,
         via: [...(anchor.via ?? []), step],
+        ...(label && { label: mergeOwners([...label, ...(passage.label ?? [])]) }),
       };
     });
   }

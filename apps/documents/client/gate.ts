@@ -3,13 +3,19 @@ import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { hasIdentities, identify, readOwnIdentity } from '../../../client/internal.ts';
 import {
+  type AudienceRule,
   credentialSchema,
   decide,
   delegationSchema,
+  findHostedFault,
   findReaderFault,
   type Identity,
   isSamePerson,
+  jobLabelMax,
   type Reader,
+  type SourceRule,
+  sourceRuleSchema,
+  unadmittedHosted,
 } from '../../../protocol/privacy/index.ts';
 import { type DocumentAccess, type DocumentSource, ruleOf } from './passage.ts';
 
@@ -17,6 +23,8 @@ import { type DocumentAccess, type DocumentSource, ruleOf } from './passage.ts';
 export const proofSchema = z.object({
   credential: credentialSchema.optional(),
   delegation: delegationSchema.optional(),
+  isHosted: z.boolean().optional(),
+  orderedBy: credentialSchema.optional(),
 });
 export type Proof = z.infer<typeof proofSchema>;
 
@@ -26,6 +34,10 @@ export interface GateVerdict {
   readonly job?: string | undefined;
   /** The members of a private job. */
   readonly readers?: readonly Identity[] | undefined;
+  /** The person who has ordered a detached job. */
+  readonly orderedBy?: string | undefined;
+  /** Set if a private source admits the request. */
+  readonly rule?: SourceRule;
   /** The requester may not use the folder, and is to treat it as absent. */
   readonly isRefused?: boolean;
   /** Why a requester that may use the folder cannot do so in this way. */
@@ -46,20 +58,29 @@ export async function passGate(
   return charge?.isAllowed === false ? { ...verdict, problem: charge.reason } : verdict;
 }
 
-async function judgeRequest(
+/** Like `passGate`, without charging the requester's budget. */
+export async function judgeRequest(
   agent: Agent,
   source: DocumentSource,
   from: string,
-  { credential, delegation }: Proof,
+  { credential, delegation, isHosted, orderedBy }: Proof,
 ): Promise<GateVerdict> {
   const unverified: Identity = { agent: delegation?.requester.agent ?? from, groups: [] };
   const [sender = unverified, delegator, ...readers] = hasIdentities(agent)
     ? await identifySender(agent, source, from, { credential, delegation })
     : [];
   const requester: Identity = delegator ?? sender;
-  const who = { requester, job: delegation?.job, readers };
+  const who = {
+    requester,
+    job: delegation?.job,
+    readers,
+    orderedBy: orderedBy && (await nameOrderer(agent, sender, orderedBy)),
+  };
   const rule = ruleOf(source);
-  const folder = { kind: 'folder', name: agent.name, did: agent.did, ...rule } as const;
+  const { signer, person } =
+    rule.audience !== undefined && hasIdentities(agent) ? await identifyOwner(agent) : unverified;
+  const owner = { signer, person };
+  const folder = { kind: 'folder', name: agent.name, did: agent.did, owner, ...rule } as const;
   const decision = decide(requester, 'use', folder);
   const isBeyondGuest = decision.rule === 'guest' || decide(sender, 'use', folder).rule === 'guest';
   if (isBeyondGuest || delegation?.folders?.includes(agent.did) === false) return { ...who, isRefused: true };
@@ -69,14 +90,35 @@ async function judgeRequest(
     return rule.audience.includes(from) && delegation === undefined
       ? { ...who, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
       : { ...who, isRefused: true };
-  if (delegation === undefined) return who;
+  const admitted = { ...who, rule: sourceRuleSchema.parse({ ...rule, owner }) };
+  if (delegation === undefined)
+    return { ...admitted, problem: isHosted ? describeHostedFault(rule, requester) : undefined };
 
   const isMember = readers.some((reader) => reader.agent === from);
   if (!isMember || !delegation.owners.some((owner) => owner.agent === agent.did))
-    return { ...who, problem: 'it is private, and this team was not formed to read it' };
+    return { ...who, problem: notInJob };
   const hosted = readers.map((reader, at) => ({ ...reader, isHosted: delegation.readers[at]!.isHosted }));
   const fault = (await findFaults(agent, source, requester, hosted)).find((one) => one !== null);
-  return { ...who, problem: fault && `it is private, and a member of the team ${fault}` };
+  return { ...admitted, problem: fault && `it is private, and a member of the team ${fault}` };
+}
+
+export const notInJob = `it is private, and this team was not formed to read it. A question with an audience (--with) can use up to ${jobLabelMax} private sources`;
+
+/** Why an assistant may not read the source, with the remedy. */
+export function describeHostedFault(rule: AudienceRule, requester: Identity): string | undefined {
+  const fault = findHostedFault(rule, requester);
+  const remedy =
+    fault === unadmittedHosted
+      ? `. An operator runs: ampmesh access hosted ${requester.person ?? 'MACHINE'}`
+      : '';
+  return fault && `it is private, and this assistant ${fault}${remedy}`;
+}
+
+/** Only trusted machines run detached jobs. Any other could show a credential that it has merely seen. */
+async function nameOrderer(agent: Agent, sender: Identity, credential: NonNullable<Proof['orderedBy']>) {
+  if (sender.node === undefined || sender.machineOwner !== undefined || sender.limits !== undefined)
+    return undefined;
+  return (await identify(agent, [{ agent: credential.agent, credential }]))[0]?.person;
 }
 
 const lastSenders = new WeakMap<
@@ -145,7 +187,7 @@ export async function isOwnerOf(agent: Agent, requester: Identity): Promise<bool
  */
 export function recordAccess(
   source: DocumentSource,
-  { requester, job, readers = [], isRefused, problem }: GateVerdict,
+  { requester, job, readers = [], orderedBy, isRefused, problem }: GateVerdict,
   facts: Pick<DocumentAccess, 'action' | 'by'>,
   sent?: unknown,
 ): void {
@@ -158,7 +200,7 @@ export function recordAccess(
   });
   source.onAccess?.({
     at: Date.now(),
-    person: requester.person ?? requester.machineOwner,
+    person: requester.person ?? requester.machineOwner ?? orderedBy,
     requester: requester.agent,
     requesterName: requester.agentName,
     job,

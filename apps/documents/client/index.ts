@@ -7,6 +7,7 @@
  */
 
 export { toExcerpt } from './answer-source-request.ts';
+export { askOwner } from './ask-owner.ts';
 export {
   type AttachmentReader,
   type Extracted,
@@ -22,7 +23,16 @@ export { addMonths } from './check/derive-fact.ts';
 export { findFacts } from './check/facts.ts';
 export { findFalseQuotations } from './check/quotations.ts';
 export { listOwnWords, measureShare } from './check/shared-words.ts';
+export {
+  admitReaders,
+  checkLabel,
+  type Labelled,
+  readLabel,
+  selectAdmitted,
+  selectStores,
+} from './check-label.ts';
 export { documentFit } from './compare-choices.ts';
+export { declarations } from './declarations.ts';
 export {
   accessColumns,
   describeAccess,
@@ -32,6 +42,7 @@ export {
 } from './describe-access.ts';
 export {
   describeGaps,
+  describeHeldBack,
   describeLimits,
   describeNotices,
   describePassage,
@@ -86,7 +97,7 @@ export {
 export { findLinks, type LinksResult } from './find-links.ts';
 export { excludesRequester, findOwners } from './find-owners.ts';
 export { findReferences, type Naming } from './find-references.ts';
-export { passGate, recordAccess } from './gate.ts';
+export { describeHostedFault, notInJob, passGate, recordAccess } from './gate.ts';
 export { findLaterVersions, isSameFile } from './later-versions.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';
@@ -96,7 +107,7 @@ export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
 export { correctionPrefix, digestText, withdrawnNotice } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
-export { askOwner, askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
+export { askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
   copiesMax,
@@ -132,5 +143,6 @@ export {
 } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence, toWords } from './select-evidence.ts';
+export { identifyHost, identifyRequester, readSource, refreshSource } from './source-rules.ts';
 export { describeUnreadReferences, withNamings } from './unread-references.ts';
 export { watchAudience } from './watch-audience.ts';

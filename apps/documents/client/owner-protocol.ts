@@ -2,7 +2,6 @@
  * One search at one owner: a call of `amp:search`, whose input and output have the field `amp/1/search`. Where calls are
  * not available, the same content travels as a `question` and its `answer`.
  */
-
 import * as z from 'zod';
 import type { Agent, Delivered } from '../../../client/connection/index.ts';
 import {
@@ -15,14 +14,20 @@ import {
 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
+import {
+  type Delegation,
+  privateMark,
+  type Reader,
+  readerSchema,
+  sourceRuleSchema,
+} from '../../../protocol/privacy/index.ts';
 import { identifiersMax, sourceReplySchema, sourceRequestSchema } from '../../../protocol/sources/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
 import { answerOperation, type OperationMessage, operationMessageSchema } from './answer-operation.ts';
 import { answerSourceRequest, searchRecords } from './answer-source-request.ts';
+import { declarations } from './declarations.ts';
 import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
-import { isOwnerOf, judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
-import { findForeignWords, learnWords } from './known-words.ts';
+import { isOwnerOf, judgeReaders, judgeRequest, passGate, proofSchema, recordAccess } from './gate.ts';
 import { linkGraphSchema } from './link-graph.ts';
 import {
   isNoteRequest,
@@ -49,6 +54,7 @@ const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */
 export const candidatesMax = 64;
 const admitMs = 5_000;
+const shortRuleCharsMax = 1_000;
 /** Searches that an owner has accepted and not yet answered. */
 const waitingMax = 64;
 /** No requester waits longer for a reply, so the mailbox need not store it longer. */
@@ -85,6 +91,8 @@ const replySchema = z.object({
   isRestricted: z.boolean().optional(),
   /** Set with `isRestricted`. */
   epoch: z.int().min(0).optional(),
+  /** A private source's rule. A long one comes only with the reply to `admit`. */
+  rule: sourceRuleSchema.optional(),
   /** The requester may not use the folder, and treats it as absent. */
   isRefused: z.boolean().optional(),
   /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
@@ -124,11 +132,18 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     const proof = proofSchema.parse(content[proofMark] ?? {});
     // A change during the request must outdate its reply.
     const epoch = source.epoch?.() ?? 0;
-    const verdict = await passGate(agent, source, from, proof);
+    const { kind = 'search' } = z.object({ kind: z.string().max(32).optional() }).parse(request);
+    // A request for the rule reads nothing.
+    const isFree = kind === 'admit' && admitSchema.parse(request).readers.length === 0;
+    const verdict = await (isFree ? judgeRequest : passGate)(agent, source, from, proof);
+    const rule =
+      kind === 'admit' || JSON.stringify(verdict.rule ?? {}).length <= shortRuleCharsMax
+        ? verdict.rule
+        : undefined;
     const { isRefused, problem } = verdict;
     const nothing = { passages: [], score: 0 };
-    const label = { isRestricted: !isOpenSource(source), ...(!isOpenSource(source) && { epoch }) };
-    const { kind = 'search' } = z.object({ kind: z.string().max(32).optional() }).parse(request);
+    const label = { isRestricted: !isOpenSource(source), ...(!isOpenSource(source) && { epoch, rule }) };
+
     const facts = { action: kind, by: name };
     if ((isRefused ?? problem) !== undefined) {
       if (kind !== 'admit') recordAccess(source, verdict, facts);
@@ -263,8 +278,8 @@ export interface AskOwnerInit {
   readonly onPiece?: (piece: unknown) => void;
 }
 
-/** Returns the owner's reply, or the reason why there is none. Every request to an owner goes through here. */
-export async function askOwner(
+/** Returns the owner's reply, or the reason why there is none. It checks no label: use `askOwner`. */
+export async function callOwner(
   agent: Agent,
   owner: Did,
   request:
@@ -277,17 +292,16 @@ export async function askOwner(
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
     return { name: '', passages: [], score: 0, isRefused: true };
-  const refusal = delegation && findForeignWords(delegation, owner, request);
-  if (refusal !== undefined) return refusal;
+
   const proof = delegation
     ? { delegation }
-    : { credential: (await readRequesterIdentity(agent))?.credential };
+    : { credential: (await readRequesterIdentity(agent))?.credential, ...declarations.get(agent) };
   const value = { [mark]: request, [proofMark]: proof };
   const late = `no reply within ${timeoutMs / 1_000} s`;
   const isIdempotent = !isNoteRequest(request.kind ?? 'search');
   const byMail = (_: unknown, leftMs: number) =>
     askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
-  const answer = await agent.calls
+  return agent.calls
     .call(
       { skill: searchSkill, value, timeoutMs, signal, isIdempotent, onItem: onPiece },
       { replicas: () => [{ did: owner }], byMail, waits: true },
@@ -303,8 +317,6 @@ export async function askOwner(
         return error instanceof AmpError && error.code === 'AMP-1505' ? late : reasonOf(error);
       },
     );
-  if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);
-  return answer;
 }
 
 /** Resolves with the answer's content, or with `undefined` after the timeout. */
@@ -332,6 +344,12 @@ export function askToAdmit(
   agent: Agent,
   owner: Did,
   readers: readonly Reader[],
+  delegation?: Delegation,
 ): Promise<OwnerReply | string> {
-  return askOwner(agent, owner, { kind: 'admit', readers: [...readers] }, { timeoutMs: admitMs });
+  return callOwner(
+    agent,
+    owner,
+    { kind: 'admit', readers: [...readers] },
+    { timeoutMs: admitMs, delegation },
+  );
 }

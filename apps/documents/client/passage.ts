@@ -1,9 +1,8 @@
 /** Document passages, and an agent's local passage index. */
-
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import type { AudienceRule, Decision, Identity } from '../../../protocol/privacy/index.ts';
+import type { AudienceRule, Decision, Identity, Label } from '../../../protocol/privacy/index.ts';
 import type {
   OperationReply,
   OperationRequest,
@@ -119,8 +118,10 @@ export interface Passage extends ScoredExcerpt {
   readonly name: string;
   /** The passages that led to this one, starting with a match of the query. Absent if the query found it directly. */
   readonly via?: readonly ChainStep[] | undefined;
-  /** The owner limits who may search it. Words from the passage must not be sent to another owner. */
+  /** The owner limits who may search it. */
   readonly isRestricted?: boolean | undefined;
+  /** The private sources that it comes from, or that have led to it. */
+  readonly label?: Label | undefined;
   /** The file of a better match, which this passage's file names. */
   readonly refersTo?: string | undefined;
 }

@@ -1,9 +1,8 @@
 /** The requester's view of private folders: which ones it may use, and which of them a result was made from. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import { mergeOwners, type PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { findOwners } from './find-owners.ts';
 import { askToAdmit } from './owner-protocol.ts';
 import { type Passage, relevantScoreMin } from './passage.ts';
@@ -20,10 +19,11 @@ export async function hasOwnPermissions(agent: Agent): Promise<boolean> {
 
 /** The private folders behind `used`, which are passages of `result`, and those that have a relevant answer. */
 export function listPrivateOwners(result: SearchResult, used: readonly Passage[]): readonly PrivateOwner[] {
-  // A passage of an open folder can name a private file as a copy, or as the passage that led to it.
-  const mentioned = used.flatMap(({ via = [], copies = [] }) => [...via, ...copies]).map(({ name }) => name);
-  const sources = [...used, ...result.answersOnly.filter(({ score }) => score >= relevantScoreMin)];
-  return (result.privateOwners ?? [])
-    .filter(({ agent, name }) => mentioned.includes(name) || sources.some((one) => one.agent === agent))
-    .map(({ agent, epoch }) => ({ agent, epoch }));
+  const answering = (result.privateOwners ?? []).filter(({ agent }) =>
+    result.answersOnly.some((one) => one.agent === agent && one.score >= relevantScoreMin),
+  );
+  return mergeOwners([
+    ...used.flatMap(({ label = [] }) => label),
+    ...answering.map(({ agent, epoch }) => ({ agent, epoch })),
+  ]);
 }

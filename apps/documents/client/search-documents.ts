@@ -1,17 +1,18 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
-
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import { findTravel, reasonOf } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
-import type { Delegation, PrivateOwner } from '../../../protocol/privacy/index.ts';
+import type { Delegation, Label, PrivateOwner } from '../../../protocol/privacy/index.ts';
+import { askOwner } from './ask-owner.ts';
+import { isLabelled, type Labelled, selectAdmitted } from './check-label.ts';
 import { compareChoices } from './compare-choices.ts';
 import { excludesRequester, findOwners, type Owner } from './find-owners.ts';
 import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
 import { mergeCopies } from './merge-copies.ts';
-import { answerRequest, askOwner, type OwnerReply } from './owner-protocol.ts';
+import { answerRequest, type OwnerReply } from './owner-protocol.ts';
 import {
   type DocumentSource,
   goodScore,
@@ -26,7 +27,7 @@ import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from '.
 import { findTitlesIn } from './select-evidence.ts';
 import { sharesOnlyNames } from './shares-only-names.ts';
 
-export interface SearchInit extends DocumentFilter {
+export interface SearchInit extends DocumentFilter, Labelled {
   /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
   readonly owners?: readonly string[] | undefined;
   /** Search only the owners among these DIDs. Unlike `owners`, it may list agents that share no documents. */
@@ -75,6 +76,8 @@ export interface SearchResult {
   readonly notices?: readonly string[];
   /** The search's filter, if no file of any owner that replied matches it. */
   readonly unmatchedFilter?: DocumentFilter;
+  /** The owners that were not asked for the names in a private passage, because its source does not admit their hosts. */
+  readonly heldBack?: readonly string[];
   /** The private folders that replied. */
   readonly privateOwners?: readonly (PrivateOwner & { readonly name: string })[];
   /** Owners that share answers only, with the score of their best passage. */
@@ -106,21 +109,26 @@ export async function searchDocuments(
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
   const filter = checkFilter(init);
   // Discovery may send its text to other nodes, and named agents need no ranking.
-  const listed = await listOwners(agent, init.among === undefined ? text : 'documents', init);
+  const listed = await listOwners(
+    agent,
+    init.among === undefined && !isLabelled(init) ? text : 'documents',
+    init,
+  );
   const isAmong = (owner: { readonly agent: Did }) => init.among?.includes(owner.agent) ?? true;
   const [owners, offline] = [listed.owners.filter(isAmong), listed.offline.filter(isAmong)];
   const travel = await findTravel(
     agent,
     owners.slice(0, askedMax).map((owner) => owner.agent),
   );
-  const ask: AskOwner = async (owner, request) => {
+  const ask: AskOwner = async (owner, request, ofClue) => {
+    const label = ofClue ? [...ofClue, ...(init.label ?? [])] : init.label;
     const { timeoutMs = 5_000 + travel([owner]) } = init;
     const { about, skipsRecords } = init;
     const asked = { ...request, ...filter, ...(about && { about }), ...(skipsRecords && { skipsRecords }) };
     const reply =
       owner === agent.did
         ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
-        : await askOwner(agent, owner, asked, { timeoutMs, signal, delegation });
+        : await askOwner(agent, owner, asked, { timeoutMs, signal, delegation, label });
     if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
     // The owner runs release 0.3.0, and has ignored the filter.
     if ((filter.since ?? filter.until) !== undefined)
@@ -130,7 +138,7 @@ export async function searchDocuments(
       agent,
       owner,
       { ...asked, limit: passagesMax },
-      { timeoutMs, signal, delegation },
+      { timeoutMs, signal, delegation, label },
     );
     if (typeof all === 'string') return all;
     const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
@@ -138,6 +146,7 @@ export async function searchDocuments(
   };
   const isAll =
     init.all === true ||
+    isLabelled(init) ||
     (init.owners ?? init.among ?? init.about) !== undefined ||
     Object.keys(filter).length > 0;
   const candidates = init.all === true ? owners : owners.slice(0, askedMax);
@@ -163,10 +172,16 @@ export async function searchDocuments(
   }
   for (const owner of refused) replies.delete(owner);
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
+  const held = new Set<Did>();
+  async function admit(receivers: readonly Did[], label: Label | undefined) {
+    const admitted = new Set(await selectAdmitted(agent, receivers, { label, delegation }));
+    for (const one of receivers) if (!admitted.has(one)) held.add(one);
+    return [...admitted];
+  }
   const found =
     init.followLinks === false
       ? compareChoices(listPassages(replies))
-      : await followLinks(replies, dids, ask);
+      : await followLinks(replies, dids, ask, admit);
   const gaps = await listGaps(agent, replies);
   const searched = [...replies.values()].flatMap((reply) =>
     typeof reply === 'string' || reply.isWithheld ? [] : reply,
@@ -179,12 +194,16 @@ export async function searchDocuments(
       ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
       : [],
   );
-  const label = (did: Did) => privateOwners.some((one) => one.agent === did) && { isRestricted: true };
+  const passages = mergeCopies(found, limit).map(({ lead, link, ...passage }): Passage => {
+    const own = privateOwners.find((one) => one.agent === passage.agent);
+    return own
+      ? { label: [{ agent: own.agent, epoch: own.epoch }], ...passage, isRestricted: true }
+      : passage;
+  });
+  for (const source of passages.flatMap(({ label = [] }) => label)) init.onPrivate?.(source);
   return {
-    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => ({
-      ...passage,
-      ...label(passage.agent),
-    })),
+    passages,
+    ...(held.size > 0 && { heldBack: (await agent.listAgents([...held])).map(({ name }) => name) }),
     ...(privateOwners.length > 0 && { privateOwners }),
     ...(isUnmatched && { unmatchedFilter: filter }),
     ...gaps,

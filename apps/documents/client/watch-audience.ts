@@ -1,5 +1,4 @@
 /** A private folder's epoch. Nodes erase the jobs of earlier epochs, and requesters drop their answers from conversations. */
-
 import type { Agent, AgentStore } from '../../../client/connection/index.ts';
 import { hasIdentities, reasonOf } from '../../../client/internal.ts';
 import { isDid } from '../../../protocol/did.ts';
@@ -34,7 +33,12 @@ export function watchAudience(agent: Agent, { store, rule, onChange, onProblem }
   }
 
   /** Everything that may read, as comparable words. */
-  async function listPermitted({ audience, readers = [], allowsHosted }: AudienceRule): Promise<string[]> {
+  async function listPermitted({
+    audience,
+    readers = [],
+    allowsHosted,
+    admitsTeam,
+  }: AudienceRule): Promise<string[]> {
     if (audience === undefined) return ['everybody'];
     if (!hasIdentities(agent))
       throw new Error('its node must be upgraded, and it refuses everybody until then');
@@ -48,7 +52,13 @@ export function watchAudience(agent: Agent, { store, rule, onChange, onProblem }
     const expand = (list: readonly string[]) =>
       list.flatMap((one) => known.find(({ name }) => name === one)?.keys ?? (isDid(one) ? [one] : []));
     const hosted = allowsHosted === false ? [] : ['hosted'];
-    return ['private', ...hosted, ...expand(audience), ...expand(readers).map((key) => `reader ${key}`)];
+    return [
+      'private',
+      ...hosted,
+      ...(admitsTeam ? ['team'] : []),
+      ...expand(audience),
+      ...expand(readers).map((key) => `reader ${key}`),
+    ];
   }
 
   async function check(): Promise<void> {

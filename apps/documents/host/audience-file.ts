@@ -1,7 +1,7 @@
 /** The rule of a shared folder, in a file that `ampmesh access set` changes while the owner runs. */
-
 import { existsSync, utimesSync } from 'node:fs';
 import { writePrivateFile } from '../../../node/internal.ts';
+import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import {
@@ -31,12 +31,25 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
   utimesSync(agentFolder, new Date(), new Date());
 }
 
+/**
+ * A share admits the team from the moment at which it gets an audience. One that has an audience already needs its owner's
+ * consent. A list of DIDs means exactly those keys: in a mesh without people, every laptop is a trusted machine.
+ */
+export function withTeam(before: AudienceRule, rule: AudienceRule): AudienceRule {
+  const isNew = before.audience === undefined && rule.audience?.every(isDid) === false;
+  return isNew || before.admitsTeam ? { ...rule, admitsTeam: true } : rule;
+}
+
 /** Applies options that the owner has just typed. Unlike those of a restart, they replace what `access set` chose. */
 export function changeAudienceFile(agentFolder: string, typed: AudienceRule): void {
   const before = readAudienceFile(agentFolder);
   const change = Object.fromEntries(Object.entries(typed).filter(([, value]) => value !== undefined));
   if (before === undefined || (typed.audience ?? before.rule.audience) === undefined) return;
-  writeAudienceFile(agentFolder, { ...before.given, ...change }, { ...before.rule, ...change });
+  writeAudienceFile(
+    agentFolder,
+    { ...before.given, ...change },
+    withTeam(before.rule, { ...before.rule, ...change }),
+  );
 }
 
 /**
@@ -66,10 +79,10 @@ export function openAudienceFile(
   if (before === 'damaged')
     warn(`refuses everybody, because ${audienceFileOf(agentFolder)} is damaged. Delete it, and start again.`);
   else {
-    const first = (given.audience === undefined && enclosing) || given;
+    const first = (given.audience === undefined && enclosing) || withTeam({}, given);
     const kept = mergeRule(before ?? { given, rule: first }, given);
     writeAudienceFile(agentFolder, kept.given, kept.rule);
-    if (!isSame(kept.rule, ruleSchema.parse(given)))
+    if (!isSame({ ...kept.rule, admitsTeam: undefined }, ruleSchema.parse(given)))
       warn(
         `keeps the folder's earlier rule, and not that of its options: it ${describeRule(kept.rule)}. Change it with \`ampmesh access set\`.`,
       );
@@ -98,5 +111,6 @@ function mergeRule(before: { given: AudienceRule; rule: AudienceRule }, options:
   }
   const allowsHosted =
     given.allowsHosted === before.given.allowsHosted ? before.rule.allowsHosted : given.allowsHosted;
-  return { given, rule: { audience: mergeList('audience'), readers: mergeList('readers'), allowsHosted } };
+  const rule = { audience: mergeList('audience'), readers: mergeList('readers'), allowsHosted };
+  return { given, rule: withTeam(before.rule, rule) };
 }

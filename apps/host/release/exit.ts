@@ -1,8 +1,7 @@
 /** Applies the machine's registry to paths. It does not scan contents, so it is fast enough for every listing of a share. */
-
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type AudienceRule, decide, type Identity } from '../../../protocol/privacy/index.ts';
+import { type AudienceRule, coversRule, decide, type Identity } from '../../../protocol/privacy/index.ts';
 import { findCopiedFiles, findMovedFiles, isSameFile, type SizedFile } from './copies.ts';
 import { nameInside, openExclusions } from './exclusions.ts';
 import { isNodeFolder, listPrivateAnswers } from './own-files.ts';
@@ -17,8 +16,11 @@ import {
 import { toCurrentLog } from './rotations.ts';
 import { checkName, readNamedPaths, savedAnswer, type Withholding } from './withheld.ts';
 
-/** Who can get the files. `mesh` is every member, with any model. */
-export type Receivers = 'mesh' | readonly (Identity & { readonly isHosted?: boolean })[];
+/** Who can get the files. `mesh` is every member, with any model, and a `rule` stands for the readers of a share. */
+export type Receivers =
+  | 'mesh'
+  | { readonly rule: AudienceRule }
+  | readonly (Identity & { readonly isHosted?: boolean })[];
 
 /** The share that sends the files. */
 export interface SendingShare {
@@ -165,6 +167,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
 
 function admitsAll({ name, rule }: RegisteredShare, receivers: Receivers): boolean {
   if (rule.audience === undefined) return true;
+  if (receivers !== 'mesh' && 'rule' in receivers) return coversRule(rule, receivers.rule);
   if (receivers === 'mesh' || receivers.length === 0) return false;
   return receivers.every(
     (one) =>

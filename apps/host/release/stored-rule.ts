@@ -20,6 +20,7 @@ export const ruleSchema = z.object({
   audience: audienceListSchema.optional(),
   readers: audienceListSchema.optional(),
   allowsHosted: z.boolean().optional(),
+  admitsTeam: z.boolean().optional(),
 });
 /** `given` is the rule with which the owner was started. */
 const fileSchema = z.object({ given: ruleSchema, rule: ruleSchema });

@@ -1,5 +1,4 @@
 /** The path from a question to its answer. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type RecalledResult, type RecallInit, reportRequest } from '../cache/index.ts';
@@ -27,7 +26,8 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
-  const isPlain = route.isPlain === true || isGuest || (init.folders ?? init.audience) !== undefined;
+  const isPlain =
+    route.isPlain === true || isGuest || (init.folders ?? init.audience ?? init.label) !== undefined;
   if (isPlain && init.isShared === true)
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   const cache = isPlain ? undefined : await readCache(agent, init);

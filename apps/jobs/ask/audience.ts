@@ -1,17 +1,16 @@
 /** A question with an audience: finds the LLM agents and folders that may receive it. */
-
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import { onePerAgent } from '../../../client/internal.ts';
+import { identifyByNodes, onePerAgent } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { accessFeature, type Identity, isAudienceLabel } from '../../../protocol/privacy/index.ts';
+import { accessFeature, isAudienceLabel } from '../../../protocol/privacy/index.ts';
 import { listOwners } from '../../documents/client/index.ts';
 import { type AskInit, openAudience } from '../job/index.ts';
 
-/** The most agents that a node lists, and that it identifies in one query. */
-const listedMax = 1_000;
-const identifiedMax = 64;
+/** The most agents that a node lists. */
+export const listedMax = 1_000;
+
 /** A brief names at most this many folders. */
 const foldersMax = 64;
 
@@ -83,23 +82,7 @@ async function checkAudience(agent: Agent, audience: readonly string[]): Promise
 }
 
 /** One instance of each. */
-function listLlmAgents(agent: Agent, agents: readonly AttachedAgent[]): readonly Did[] {
+export function listLlmAgents(agent: Agent, agents: readonly AttachedAgent[]): readonly Did[] {
   const able = agents.filter((one) => one.isOnline && one.bid !== undefined && isSameEnvironment(agent, one));
   return onePerAgent(able).map(({ did }) => did);
-}
-
-/** The agents have shown no credential yet, so their nodes vouch for them. */
-async function identifyByNodes(agent: Agent, dids: readonly Did[]): Promise<readonly Identity[]> {
-  const identities: Identity[] = [];
-
-  for (let at = 0; at < dids.length; at += identifiedMax) {
-    const agents = dids.slice(at, at + identifiedMax).map((did) => ({ agent: did }));
-    const { items } = await agent.askNode({
-      type: 'query',
-      what: 'identify',
-      filter: { agents, asksNodes: true },
-    });
-    identities.push(...(items as Identity[]));
-  }
-  return identities;
 }

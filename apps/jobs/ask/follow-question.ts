@@ -1,13 +1,13 @@
 /** The second half of retrieval: follows the question and its best passages through all sources. */
-
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
-import { isAudienceLabel } from '../../../protocol/privacy/index.ts';
+import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
 import { followSources } from '../../sources/follow/follow-sources.ts';
 import { openSources } from '../../sources/follow/open-sources.ts';
 import { type AskInit, graphName, searchText } from '../job/index.ts';
+import { inheritLabel } from './apply-label.ts';
 import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
 
 /** A passage with this score covers nearly all of the question. */
@@ -22,16 +22,13 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const [first] = searches;
   if (first === undefined || (init.files?.length && window.since === undefined)) return undefined;
 
-  // A follow-up may repeat words of a private answer, so its clues go only to that answer's sources.
-  const inherited = (init.conversation ?? []).flatMap(({ privateOwners = [] }) =>
-    privateOwners.filter((one) => !isAudienceLabel(one)).map((one) => one.agent),
-  );
-  const among =
-    inherited.length > 0 ? inherited.filter((did) => first.only?.includes(did) ?? true) : first.only;
-  const sources = await openSources(agent, { ...first.scope, among }, window, first.isGuest);
+  const among = first.only;
+  const label = mergeOwners([...(init.label ?? []), ...inheritLabel(init)]);
+  const sources = await openSources(agent, { ...first.scope, among, label }, window, first.isGuest);
   for (const { result } of searches) sources.noteSearch(result);
 
   const used = searches.flatMap((search) => search.used);
+  for (const one of used) sources.inherit({ owner: one.agent, text: one.text }, one.label ?? []);
   const nearest = first.result.passages
     .filter(({ score, agent: owner }) => score >= weakScoreMin && (among?.includes(owner) ?? true))
     .filter((one) => one.via === undefined && !used.some(({ text }) => text === one.text))

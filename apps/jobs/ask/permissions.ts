@@ -1,19 +1,20 @@
 /** The first stage: fits a request to what its requester may use now. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { audienceLabel, isAudienceLabel, mergeOwners } from '../../../protocol/privacy/index.ts';
-import { askToAdmit, listOwners } from '../../documents/client/index.ts';
+import { listOwners, refreshSource } from '../../documents/client/index.ts';
 import type { AskInit } from '../job/index.ts';
+import { applyLabel } from './apply-label.ts';
 import { applyAudience, inheritAudience } from './audience.ts';
 
 /** A guest asks only the agents that its token names. Earlier answers that may no longer be used are left out. */
 export async function applyPermissions<Init extends AskInit>(agent: Agent, given: Init) {
   const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, inheritAudience(given)));
   const limits = (await readRequesterIdentity(agent))?.identity.limits;
-  if (limits === undefined) return { init: await applyAudience(agent, init), isGuest: false };
+  if (limits === undefined)
+    return { init: await applyLabel(agent, await applyAudience(agent, init)), isGuest: false };
   if (init.audience !== undefined) throw new AmpError('AMP-1212', 'A guest cannot choose an audience.');
   const online = await agent.listAgents(limits.agents as Did[]);
   const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
@@ -41,8 +42,8 @@ async function withoutOutdatedTurns<Init extends AskInit>(agent: Agent, init: In
     owners
       .filter((owner) => !isAudienceLabel(owner))
       .map(async (owner) => {
-        const reply = await askToAdmit(agent, owner.agent as Did, []);
-        if (typeof reply !== 'string' && reply.isRefused !== true) epochs.set(owner.agent, reply.epoch ?? 0);
+        const { epoch } = await refreshSource(agent, owner.agent);
+        if (epoch !== undefined) epochs.set(owner.agent, epoch);
       }),
   );
   const kept = conversation.filter(({ privateOwners = [] }) =>

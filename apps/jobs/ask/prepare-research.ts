@@ -1,5 +1,4 @@
 /** What a lead with tools gets besides the few best passages: more of them, the sources of earlier findings, later documents, and the owners' names. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { TeamBrief } from '../../../protocol/job/messages.ts';
 import {
@@ -57,23 +56,22 @@ export async function prepareResearch(
   const { only } = searches[0]!;
   const isInJob = (owner: { readonly agent: string }) =>
     privateOwners.some((one) => one.agent === owner.agent);
-  const others = searches
-    .flatMap(({ result }) => result.privateOwners ?? [])
-    .filter((owner) => !isInJob(owner));
+
   const mayUse = (owner: string, isRestricted: boolean) =>
     (only?.includes(owner) ?? true) &&
     (init.folders?.includes(owner) ?? true) &&
     (!isRestricted || isInJob({ agent: owner }));
   // The chain that led to a passage names its files, and quotes them.
-  const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
-    !via.some((step) => others.some(({ name }) => name === step.name)) &&
-    mayUse(owner, isRestricted === true);
+  const mayShow = ({ agent: owner, isRestricted, label = [] }: Passage) =>
+    label.every(isInJob) && mayUse(owner, isRestricted === true);
   const owners = new Map(
     searches.flatMap(({ result }) =>
       result.passages.filter(mayShow).map((one) => [one.agent, one.name] as const),
     ),
   );
-  if (owners.size === 0 && only !== undefined) return undefined;
+  // An audience's sources of records have no passage that matches.
+  const allowed = hasRecords && init.audienceFolders?.length ? [...init.audienceFolders] : [...owners.keys()];
+  if (allowed.length === 0 && only !== undefined) return undefined;
   const relevant = searches.filter(({ result }) => hasRelevantPassage(result));
   const used = searches.flatMap((one) => one.used);
   const recalled = await recallFindings(agent, used, mayUse);
@@ -120,7 +118,7 @@ export async function prepareResearch(
       Math.max(laterMax, passagesMax - used.length) + recalled.length + Math.ceil(references.length / 2),
     ),
     ...(hasRecords && { hasRecords }),
-    ...(only && { only: [...owners.keys()].slice(0, 64) }),
+    ...(only && { only: allowed.slice(0, 64) }),
     ...(init.budget?.tokens !== undefined && { budgetTokens: init.budget.tokens }),
   };
 }

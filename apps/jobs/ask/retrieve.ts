@@ -1,11 +1,11 @@
 /** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import {
   describeGaps,
+  describeHeldBack,
   describeLimits,
   describeNotices,
   hasRelevantPassage,
@@ -84,10 +84,10 @@ async function findPassages(
 ): Promise<Retrieved & { search?: FirstSearch }> {
   // For a guest, `only` names the LLM agents, and the token names the folders.
   const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
-  const only = isGuest ? undefined : (init.audienceFolders ?? init.only);
+  const only = isGuest || init.isOnlyByLabel ? undefined : (init.audienceFolders ?? init.only);
   // The fallback's question was open to all folders, and its answer must still report that search's gaps.
   const among = init.chosen === 'by-guess' ? undefined : only;
-  const scope = { owners: init.folders, among, signal: init.signal, directory: {} };
+  const scope = { owners: init.folders, among, label: init.label, signal: init.signal, directory: {} };
   const limits = { ...candidatePassages, ...scope, skipsRecords: true };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
@@ -101,6 +101,7 @@ async function findPassages(
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeGaps)(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
+  for (const line of describeHeldBack(result)) init.onActivity?.(line);
   const namings: Naming[] = [];
   const onNaming = (naming: Naming) => isAllowed(naming.by) && namings.push(naming);
   const references = await findChanges(

@@ -1,7 +1,7 @@
 /** Where a job runs, and what is reported about it meanwhile. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { hasOwnPermissions } from '../../documents/client/index.ts';
+import { admitRequester, listSources } from '../../sources/client/index.ts';
 import type { RecallInit } from '../cache/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 
@@ -29,5 +29,10 @@ export interface Runner {
 /** A private job is never detached: other nodes would store it, and their runner lacks the requester's permissions. */
 export async function mayDetach(agent: Agent, init: AskInit): Promise<boolean> {
   if (init.isPrivate === true || (init.folders ?? init.audience) !== undefined) return false;
-  return !init.conversation?.some((turn) => turn.privateOwners) && !(await hasOwnPermissions(agent));
+  if (init.label?.length || init.conversation?.some((turn) => turn.privateOwners)) return false;
+  if (await hasOwnPermissions(agent)) return false;
+
+  const { sources } = await listSources(agent, {});
+  const admissions = sources.map((one) => 'skill' in one && one.isRestricted && admitRequester(agent, one));
+  return !(await Promise.all(admissions)).some(Boolean);
 }

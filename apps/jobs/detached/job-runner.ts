@@ -2,7 +2,6 @@
  * The job runner. It leases a detached job from the queue, acts as its requester, and checkpoints the team's work. If
  * it fails, the next runner resumes with the same key.
  */
-
 import { type Agent, type AgentKey, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
 import { openQueue } from '../../../client/internal.ts';
 import type { QueuedTask, QueueWorker } from '../../../client/queue/index.ts';
@@ -13,6 +12,7 @@ import { detachedMark } from '../../../protocol/own-marks.ts';
 import { printableLine } from '../../../protocol/printable.ts';
 import { jobsQueue, queueLimits } from '../../../protocol/queue/requests.ts';
 import type { Members } from '../../../protocol/records.ts';
+import { declarations } from '../../documents/client/index.ts';
 import { learnFrom, retrieve } from '../ask/index.ts';
 import {
   type AskInit,
@@ -105,6 +105,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
   const onProblem = (problem: unknown) => report({ type: 'problem' }, 'asker', errorTextOf(problem));
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, report);
+  declarations.set(asker, { orderedBy: task.value.orderedBy });
   const dissolve = new AbortController();
   const endings: (() => void)[] = [];
   let members: Members | undefined = space === undefined ? undefined : from?.members;

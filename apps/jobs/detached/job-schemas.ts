@@ -3,6 +3,7 @@ import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AskOptions } from '../../../protocol/job/ask-options.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
+import type { Credential } from '../../../protocol/privacy/index.ts';
 import type { AskInit, DraftAddress, JobResult, JobSpending } from '../job/index.ts';
 
 export const jobFormat = 1;
@@ -26,6 +27,8 @@ export interface JobOrder
       | 'baseCommit'
     > {
   readonly format: number;
+  /** For the access logs of the sources. */
+  readonly orderedBy?: Credential | undefined;
   /** The agent that gets the answer while it is written. See `listenToDraft`. */
   readonly draftTo?: DraftAddress | undefined;
   /** A cached answer. If set, no team is formed. Its files are among the job's files. */

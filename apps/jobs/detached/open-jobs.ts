@@ -1,7 +1,6 @@
 /** The client API for detached jobs: start one, and fetch its result later from any node. */
-
 import { type Agent, type AgentKey, readAgentKey } from '../../../client/connection/index.ts';
-import { openQueue, QueueLink } from '../../../client/internal.ts';
+import { openQueue, QueueLink, readRequesterIdentity } from '../../../client/internal.ts';
 import type { AddTaskInit, Queue, QueueInit } from '../../../client/queue/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { jobsQueue, taskStates } from '../../../protocol/queue/requests.ts';
@@ -74,9 +73,11 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
         );
       const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();
+      const own = await readRequesterIdentity(agent);
+      const orderedBy = own?.identity.person === undefined ? undefined : own.credential;
       const terms = { id, label, files, priority, deadlineMs: Math.ceil(deadlineMs) + deliveryMs };
       return {
-        id: await queue.add({ format: jobFormat, ...order }, terms),
+        id: await queue.add({ format: jobFormat, ...order, ...(orderedBy && { orderedBy }) }, terms),
         keeperCount: items.length,
         silentCount: items.filter(({ isHeard }) => !isHeard).length,
         ...(explain.external && { external: explain.external }),

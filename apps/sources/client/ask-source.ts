@@ -1,28 +1,19 @@
 /** One request to one source, of whatever kind. */
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import {
   type Coverage,
   hasWhole,
-  isSourceRequest,
-  type OperationRequest,
   type SourceRecord,
-  type SourceReply,
   type SourceRequest,
-  sourceReplySchema,
 } from '../../../protocol/sources/index.ts';
+import { askOwner } from '../../documents/client/ask-owner.ts';
 import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
 import { listPassages } from '../../documents/client/follow-links.ts';
-import { findForeignWords, learnWords } from '../../documents/client/known-words.ts';
-import {
-  type AskOwnerInit,
-  answerRequest,
-  askOwner,
-  type OwnerReply,
-} from '../../documents/client/owner-protocol.ts';
+import { answerRequest, type OwnerReply } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
+import { callCodeSource } from './call-code-source.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
 export interface SourceAnswer {
@@ -57,11 +48,17 @@ export function askSource(
 
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
-  const { signal, delegation, own } = access;
+  const { signal, delegation, own, label, onPrivate } = access;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
   const asked = { text, limit: passagesWanted, records: request };
-  const init = { timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'], signal, delegation };
+  const init = {
+    timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'],
+    signal,
+    delegation,
+    label,
+    onPrivate,
+  };
   const reply: OwnerReply | string =
     owner.agent === agent.did
       ? await answerRequest(own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
@@ -99,33 +96,17 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, access: SourceAccess) {
   const { name } = source;
   const reply = await callCodeSource(agent, source, request, { ...access, timeoutMs: timeoutMs.records });
+  if (reply === undefined) return undefined;
   if (typeof reply === 'string') return { name, reason: reply };
-  const { records, notices = [], coverage } = reply;
-  return { name, records, notices, coverage, passages: [], passageCounts: new Map() };
-}
-
-/** Returns the reply of one replica, or the reason why there is none. */
-export async function callCodeSource(
-  agent: Agent,
-  { skill, replicas }: CodeSource,
-  request: SourceRequest | OperationRequest,
-  { signal, delegation, ...init }: AskOwnerInit,
-): Promise<SourceReply | string> {
-  const refusal = delegation && findForeignWords(delegation, skill, request);
-  if (refusal !== undefined) return refusal;
-
-  try {
-    const value = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
-    const output = await agent.calls.call(
-      { skill, value, signal, timeoutMs: init.timeoutMs, isIdempotent: true },
-      { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
-    );
-    const { data } = sourceReplySchema.safeParse(output);
-    if (data === undefined) return 'its reply is invalid';
-    if (delegation !== undefined) learnWords(delegation, skill, data);
-    return data;
-  } catch (error) {
-    signal?.throwIfAborted();
-    return error instanceof AmpError ? error.what : reasonOf(error);
-  }
+  const { records, notices = [], coverage, privateOwner } = reply;
+  if (privateOwner && records.length > 0) access.onPrivate?.(privateOwner);
+  return {
+    name,
+    ...(privateOwner && { owner: privateOwner.agent, privateOwner }),
+    records,
+    notices,
+    coverage,
+    passages: [],
+    passageCounts: new Map(),
+  };
 }

@@ -17,7 +17,7 @@ import {
   type SourceName,
 } from '../../../protocol/sources/index.ts';
 import { askOwner, excludesRequester } from '../../documents/client/index.ts';
-import { callCodeSource } from './ask-source.ts';
+import { callCodeSource } from './call-code-source.ts';
 import type { SourceAccess } from './list-sources.ts';
 import type { SelectedSource, Selection } from './select-sources.ts';
 
@@ -57,6 +57,7 @@ export async function askSources<Name extends OperationName>(
 
   const outcomes = sources.map(async (from) => {
     const outcome = await askOne(agent, from, requestFor(from), access);
+    if (outcome?.privateOwner && hasData(outcome.reply)) access.onPrivate?.(outcome.privateOwner);
     doneCount += 1;
     access.onProgress?.(doneCount, sources.length);
     return outcome === undefined ? [] : { from, ...outcome };
@@ -68,17 +69,20 @@ async function askOne(
   agent: Agent,
   { address }: SelectedSource,
   request: OperationRequest & { timeoutMs: number },
-  { signal, delegation }: AskAccess,
+  { signal, delegation, label }: AskAccess,
 ): Promise<Omit<Outcome, 'from'> | undefined> {
-  const init = { timeoutMs: request.timeoutMs + graceMs, signal, delegation };
+  const init = { timeoutMs: request.timeoutMs + graceMs, signal, delegation, label };
   const isAnnounced = address.guarantees?.includes(operationTag(request.kind)) === true;
 
   if ('skill' in address) {
     // Code for an earlier release has neither tables nor a log.
     if (!isAnnounced) return {};
     const reply = await callCodeSource(agent, address, request, init);
+    if (reply === undefined) return undefined;
     if (typeof reply === 'string') return { gap: failed(reply) };
-    return reply.result ? readResult(request.kind, reply.result) : {};
+    return reply.result
+      ? { ...readResult(request.kind, reply.result), privateOwner: reply.privateOwner }
+      : {};
   }
 
   let text = '';
@@ -99,6 +103,15 @@ async function askOne(
 
   const privateOwner = reply.isRestricted ? { agent: address.agent, epoch: reply.epoch ?? 0 } : undefined;
   return { ...readResult(request.kind, text + (reply.result ?? '')), privateOwner };
+}
+
+/** A source that lacks a query's tables sends only the names of its own. */
+function hasData(reply: object = {}): boolean {
+  const { result, error, records, logs, tables, textFiles } = reply as Partial<
+    OperationReply<'query'> & OperationReply<'open'> & OperationReply<'describe'>
+  >;
+  const isDescribed = logs !== undefined && [logs, tables, textFiles].some((list) => list?.length);
+  return Boolean(result ?? error ?? records?.length ?? isDescribed);
 }
 
 function readResult(kind: OperationName, text: string) {

@@ -8,6 +8,7 @@
  * });
  */
 export { askSource, type SourceAnswer } from './ask-source.ts';
+export { admitRequester } from './call-code-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 export { describeGapLines, describeLack, describeMachines } from './describe-coverage.ts';

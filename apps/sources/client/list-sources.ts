@@ -1,5 +1,4 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
-
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/environment.ts';
@@ -13,6 +12,8 @@ export interface CodeSource {
   readonly skill: string;
   readonly replicas: readonly { readonly did: Did; readonly name: string }[];
   readonly hasRecords: true;
+  /** From `ampmesh add --with`. */
+  readonly isRestricted?: boolean;
   /** They name the operations that it answers. */
   readonly guarantees: readonly string[];
 }
@@ -27,7 +28,7 @@ export interface Unanswered {
 
 export type SourceAccess = Pick<
   SearchInit,
-  'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'
+  'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal' | 'label' | 'onPrivate'
 >;
 
 const listedMax = 1_000;
@@ -54,11 +55,6 @@ export async function listSources(agent: Agent, access: SourceAccess, isGuest = 
   return { sources, unanswered };
 }
 
-/** From the skill's own `audience`, or from `ampmesh add --with`. */
-function hasAudience(tags: readonly string[] = []): boolean {
-  return tags.includes(restrictedTag) || readAudienceTags(tags).audience !== undefined;
-}
-
 async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
   const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   const known = (items as readonly AttachedAgent[]).filter(
@@ -79,18 +75,21 @@ async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
     const guarantees = operationTags.filter((tag) =>
       own.some(({ record }) => record.guarantees?.includes(tag)),
     );
-    // Only the owner of a folder or a command can make a job private.
-    if (own.some(({ record }) => hasAudience(record.tags)))
+    // Replicas have one audience, and an open namesake must not stand in for a private source.
+    const audienceOf = ({ record }: (typeof own)[number]) => readAudienceTags(record.tags).audience?.join();
+    const audience = own.map(audienceOf).find(Boolean);
+    if (own.some(({ record }) => record.tags?.includes(restrictedTag)))
       unanswered.push({
         agent: own[0]!.agent,
         name,
-        reason: 'it has an audience, which a source in code cannot have',
+        reason: 'its audience must come from "ampmesh add --with"',
       });
     else
       sources.push({
         name,
         skill,
-        replicas: own.map((hit) => ({ did: hit.agent, name })),
+        ...(audience !== undefined && { isRestricted: true }),
+        replicas: own.filter((hit) => audienceOf(hit) === audience).map((hit) => ({ did: hit.agent, name })),
         hasRecords: true,
         guarantees,
       });

@@ -3,6 +3,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { findIdentifiers, identifiersMax, readWindow, showTime } from '../../../protocol/sources/index.ts';
 import {
+  describeHeldBack,
   matchesFilter,
   type Passage,
   type SearchInit,
@@ -55,12 +56,12 @@ export async function searchSources(
         ...toExcerpt(one),
         agent: owner as Did,
         name,
-        ...(privateOwner && { isRestricted: true }),
+        ...(privateOwner && { isRestricted: true, label: [privateOwner] }),
       })),
     )
     .filter((one) => matchesFilter(one, { path: init.path, ...(!hasClock && dates) }));
   const gaps = coverage.gaps.filter(({ source }) => !result.unanswered.some(({ name }) => name === source));
-  const notices = [...(result.notices ?? []), ...describeGapLines(gaps)];
+  const notices = [...(result.notices ?? []), ...describeGapLines(gaps), ...describeHeldBack(result)];
   const furtherCount = answers.filter(({ owner }) => owner === undefined).length;
   const { unmatchedFilter, ...rest } = result;
   const passages = [...result.passages, ...records];

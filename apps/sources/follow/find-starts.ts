@@ -1,5 +1,4 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
-
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import {
   findIdentifiers,
@@ -77,8 +76,8 @@ export async function findStarts(sources: JobSources, question: string, first: F
 
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
   const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
-  const leagues = Map.groupBy(ranked, (one) => `${sources.isPrivate(one)} ${isTimed(one)}`);
-  const bestOpen = ranked.find((one) => !sources.isPrivate(one))?.cover ?? 0;
+  const leagues = Map.groupBy(ranked, (one) => `${sources.isConfined(one)} ${isTimed(one)}`);
+  const bestOpen = ranked.find((one) => !sources.isConfined(one))?.cover ?? 0;
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
     const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
@@ -93,7 +92,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
   });
 
   const isGiven = ({ passage }: Candidate) => passage !== undefined && first.passages.includes(passage);
-  const isVisible = (one: Candidate) => !sources.isPrivate(one) || isGiven(one);
+  const isVisible = (one: Candidate) => !sources.isConfined(one) || isGiven(one);
   const isUnknown =
     wanted.length > 0 &&
     ![...candidates.filter(isVisible), ...chosen.filter(({ record }) => record)].some(({ text }) =>
@@ -188,7 +187,7 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     })),
   ];
 
-  const listOpen = () => candidates.filter((one) => !sources.isPrivate(one));
+  const listOpen = () => candidates.filter((one) => !sources.isConfined(one));
   function weigh() {
     const folded = new Map(listOpen().map(({ text, record }) => [record ? foldRecord(record) : text, text]));
     return weighQuestion(question, [...folded.values()]);

@@ -1,5 +1,4 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
-
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
@@ -104,7 +103,7 @@ export async function followSources(
 
 /**
  * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * or links three sources, is kept as an aside, which a small LLM does not get, and which never makes a job private.
+ * or links three sources, is kept as an aside, which a small LLM does not get, and which is never confined.
  */
 function discardGuesses(
   facts: readonly PooledFact[],
@@ -123,7 +122,7 @@ function discardGuesses(
   const main = new Set(paths.filter((path) => isSure(path.at(-1)!)).flat());
   const asides = paths
     .filter((path) => main.has(path.at(-2)!) || new Set(path.map(({ by }) => by)).size > 2)
-    .filter((path) => path.every((fact) => main.has(fact) || !sources.isPrivate(fact)))
+    .filter((path) => path.every((fact) => main.has(fact) || !sources.isConfined(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };
 }

@@ -2,10 +2,10 @@
  * One step of following clues through the sources: it looks up the clues of new facts everywhere, and returns the most
  * promising results. The others wait for a later step.
  */
-
 import type { PooledFact } from '../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, toTemplate } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
 import { narrowToRows, type SourceAnswer } from '../client/index.ts';
 import { type Find, findInPassage, findInRecords, isSameFile, keyOf } from './find.ts';
 import { findValues } from './find-values.ts';
@@ -86,6 +86,13 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       dropped.push({ fact: facts[from]!.text, clue: text, reason });
   }
 
+  /** It is empty for a fact whose clues may go to every source. */
+  const nameConfinement = (fact: PooledFact) =>
+    sources
+      .confinementOf(fact)
+      .map(({ agent }) => `${agent} `)
+      .join('');
+
   function listLeads(
     facts: readonly PooledFact[],
     first: number,
@@ -106,7 +113,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const leads: Lead[] = [];
     for (const lead of all.sort((a, b) => b.strength - a.strength)) {
       const word = lead.text.toLowerCase();
-      const key = sources.isPrivate(facts[lead.from]!) ? `${facts[lead.from]!.owner} ${word}` : word;
+      const key = `${nameConfinement(facts[lead.from]!)}${word}`;
       if (followed.has(word) || followed.has(key) || hasWhole(questionText, word)) continue;
       if (leads.length < identifiersMax && lead.strength >= strengthMin && stepCount <= stepsMax) {
         followed.add(key);
@@ -116,20 +123,26 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     return leads;
   }
 
-  /** The clues of a private fact go only to its own owner. */
+  /** A clue has the label of its fact. */
   async function lookUp(facts: readonly PooledFact[], leads: readonly Lead[]): Promise<Candidate[]> {
-    const byOwner = Map.groupBy(leads, ({ from }) =>
-      sources.isPrivate(facts[from]!) ? facts[from]!.owner : undefined,
-    );
-    const found = [...byOwner].map(async ([owner, all]) => {
-      const own = owner === undefined ? await dropCommon(facts, all) : all;
+    const byLabel = Map.groupBy(leads, ({ from }) => nameConfinement(facts[from]!));
+    const found = [...byLabel.values()].map(async (all) => {
+      const label = sources.confinementOf(facts[all[0]!.from]!);
+      const own = label.length === 0 ? await dropCommon(facts, all) : all;
       if (own.length === 0) return [];
-      const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
-      if (owner !== undefined)
-        for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
+      const answers = await sources.ask(
+        { kind: 'lookup', identifiers: own.map(({ text }) => text) },
+        undefined,
+        false,
+        label,
+      );
+      const closed = listNames(await sources.nameClosed(label));
+      if (closed !== '') for (const lead of own) drop(facts, lead, `private, so not sent to ${closed}`);
 
       // What a private source has must not decide what an open job shows, not even as a count.
-      const open = answers.filter((answer) => answer.owner === owner || !sources.isPrivate(answer));
+      const open = answers.filter(
+        (answer) => label.some(({ agent }) => agent === answer.owner) || !sources.isConfined(answer),
+      );
       const words = own.filter(
         ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
       );
@@ -223,7 +236,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const fact = one.read()?.fact;
       return fact === undefined ? [] : { ...one, fact };
     });
-    const groups = Map.groupBy(fresh, ({ lead, fact }) => `${lead.from} ${sources.isPrivate(fact)}`);
+    const groups = Map.groupBy(fresh, ({ lead, fact }) => `${lead.from} ${sources.isConfined(fact)}`);
 
     return [...groups.values()].flatMap((own) => {
       const sure = own.filter(({ isGuess }) => !isGuess);
@@ -260,6 +273,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
       const { candidate, find, strength } = best;
       waiting = rated.slice(1).map((one) => one.candidate);
+      sources.inherit(find.fact, sources.labelOf(facts[candidate.lead.from]!));
       known.set(find.fact.text, { ...find, strength });
       for (const part of find.parts) shown.add(keyOf(part));
       if (candidate.isGuess) guesses.add(find.fact.text);

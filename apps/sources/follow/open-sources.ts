@@ -1,12 +1,11 @@
 /** One job's access to all sources. It remembers who answered, who did not, and which owners are private. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
-import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import type { Label, PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { lacksData, type SourceRequest, type TimeWindow } from '../../../protocol/sources/index.ts';
-import type { SearchResult } from '../../documents/client/index.ts';
+import { type SearchResult, selectAdmitted } from '../../documents/client/index.ts';
 import { openAnnouncementSource } from '../client/announcement-source.ts';
 import { openGraphSource } from '../client/graph-source.ts';
 import {
@@ -16,6 +15,7 @@ import {
   type SourceAccess,
   type SourceAnswer,
 } from '../client/index.ts';
+import { hostsOf, trackLabels } from './track-labels.ts';
 
 export type JobSources = Awaited<ReturnType<typeof openSources>>;
 
@@ -35,7 +35,8 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   const askGraph = isWholeMesh ? openGraphSource(agent) : undefined;
   const announcements = isWholeMesh ? openAnnouncementSource(agent) : undefined;
 
-  const privateOwners = new Map<string, PrivateOwner>();
+  const { notePrivate, judgeNoted, ...labels } = trackLabels(agent, listed.sources);
+  const { isPrivate } = labels;
   const answers = new Map<string, { readonly owner: string | undefined; readonly notices: Set<string> }>();
   const gaps = new Set<string>();
   const unanswered = new Map(listed.unanswered.map(({ name, reason }) => [name, reason]));
@@ -51,18 +52,32 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     // A late source would delay every further round too.
     reachable.delete(source);
     // A private owner's error may name its files.
-    const isPrivate = 'agent' in source && source.isRestricted;
-    if (reply !== undefined) unanswered.set(reply.name, isPrivate ? 'it did not answer' : reply.reason);
+
+    const mayNameFiles = source.isRestricted && !access.label?.length;
+    if (reply !== undefined) unanswered.set(reply.name, mayNameFiles ? 'it did not answer' : reply.reason);
     return undefined;
   }
 
-  /** With `only`, the request goes to that owner alone. */
-  async function ask(wanted: Omit<SourceRequest, keyof TimeWindow>, only?: string, isForRecords = false) {
+  /** The sources that a clue with this label must not reach. */
+  async function listClosed(label: Label): Promise<Source[]> {
+    if (label.length === 0) return [];
+    const admitted = new Set(await selectAdmitted(agent, [...reachable].flatMap(hostsOf), { label }));
+    return [...reachable].filter((source) => !hostsOf(source).every((did) => admitted.has(did)));
+  }
+
+  /** With `only`, the request goes to that owner alone. `label` is that of its clues. */
+  async function ask(
+    wanted: Omit<SourceRequest, keyof TimeWindow>,
+    only?: string,
+    isForRecords = false,
+    label: Label = [],
+  ) {
+    const closed = new Set(await listClosed(label));
     const request = { ...wanted, ...window };
     const isForAll = request.kind === 'lookup' && !isForRecords;
     const asked = [...reachable]
-      .filter((source) => source.hasRecords || isForAll)
-      .filter((source) => only === undefined || ('agent' in source && source.agent === only))
+      .filter((source) => (source.hasRecords || isForAll) && !closed.has(source))
+      .filter((source) => only === undefined || hostsOf(source).some((did) => did === only))
       .map((source) => askOne(source, request));
     if (request.kind === 'lookup' && only === undefined && askGraph !== undefined)
       asked.push(
@@ -83,15 +98,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
       answers.set(name, { owner, notices: new Set([...(answers.get(name)?.notices ?? []), ...notices]) });
       if (privateOwner !== undefined) notePrivate(privateOwner);
     }
+    await judgeNoted();
     return replies;
   }
-
-  /** The first epoch counts, so that a change during the job outdates it. */
-  function notePrivate({ agent: did, epoch }: PrivateOwner): void {
-    if (!privateOwners.has(did)) privateOwners.set(did, { agent: did, epoch });
-  }
-
-  const isPrivate = ({ owner }: { readonly owner?: string | undefined }) => privateOwners.has(owner ?? '');
 
   return {
     agent,
@@ -100,21 +109,31 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     isEmpty: listed.sources.length === 0,
     hasRecords: withRecords.length > 0,
     ask,
-    /** Looks words up in the documents of the open folders, without reading their records. */
+    ...labels,
+    async nameClosed(label: Label): Promise<string[]> {
+      const dids = (await listClosed(label)).flatMap(hostsOf);
+      return dids.length === 0 ? [] : (await agent.listAgents(dids)).map(({ name }) => name);
+    },
+    /** Looks words up in the documents of the folders that are not confined, without reading their records. */
     async askOpenDocuments(identifiers: string[]): Promise<SourceAnswer[]> {
-      const open = [...reachable].filter((source) => 'agent' in source && !source.isRestricted);
+      const open = [...reachable].filter(
+        (source) => 'agent' in source && (!source.isRestricted || labels.isUnconfined(source.agent)),
+      );
       const replies = await Promise.all(
         open.map((source) => askOne(source, { kind: 'lookup', identifiers, skipsRecords: true })),
       );
       return replies.flatMap((reply) =>
-        reply === undefined || reply.privateOwner !== undefined ? [] : reply,
+        reply === undefined || (reply.privateOwner && !labels.isUnconfined(reply.privateOwner.agent))
+          ? []
+          : reply,
       );
     },
     listAnnouncements: async () => (await announcements?.list().catch(noteUnannounced)) ?? [],
-    isPrivate,
     /** Every search whose passages become facts must pass through here first. */
     noteSearch(result: SearchResult): void {
       for (const owner of result.privateOwners ?? []) notePrivate(owner);
+      for (const { agent: owner, text, label = [] } of result.passages)
+        labels.inherit({ owner, text }, label);
       for (const source of reachable) {
         const failure = result.unanswered.find((one) => 'agent' in source && one.agent === source.agent);
         if (failure === undefined) continue;
@@ -122,9 +141,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
         unanswered.set(failure.name, failure.reason);
       }
     },
-    /** The private owners of these facts. */
-    listPrivateOwners: (facts: readonly { readonly owner?: string | undefined }[]) =>
-      [...privateOwners.values()].filter((one) => facts.some(({ owner }) => owner === one.agent)),
+
     /** A private owner's notices name its files, so they are shown only if it is among `inJob`. */
     describe(inJob: readonly PrivateOwner[]): Omit<Checked, 'dropped'> {
       const notices = [...answers].flatMap(([name, answer]) => {

@@ -1,5 +1,4 @@
 /** Answers agents' `query` messages with `found` messages. */
-
 import * as z from 'zod';
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
@@ -208,7 +207,15 @@ export function listAgents(
     // Searches would otherwise report a removed machine's folders as offline.
     const isRemoved = node !== core.self && parts.tokens.admissions.of(node)?.admitted === false;
     const records = isRemoved ? [] : capabilities.index.recordsOf(agent, 'arrival');
-    const offered = records.map(({ body }) => body).filter(isListed);
+    const isOnline = mine === undefined ? load !== undefined : mine.link !== undefined;
+    // A job's LLM asks a private source in code for its requester, so it must find it.
+    const offered = records
+      .map(({ body }) => body)
+      .filter(
+        (body) =>
+          isListed(body) ||
+          (isOnline && !isGuest && body.audience === 'mesh' && body.tags?.includes(sourceSkill.tag)),
+      );
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     const instance = core.instances.find(agent);
@@ -227,7 +234,7 @@ export function listAgents(
       node,
       ...(machine !== undefined && { machine }),
       isHere: node === core.self,
-      isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
+      isOnline,
       capabilities: offered.map(({ text }) => text),
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),

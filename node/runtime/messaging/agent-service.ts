@@ -1,5 +1,4 @@
 /** The entry point for local agents' connections and messages. It connects drafting, routing and delivery. */
-
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type CallFrame, isCallType } from '../../../protocol/calls/index.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
@@ -26,6 +25,7 @@ import type { DraftService } from './draft-service.ts';
 import type { EdgeService } from './edge-service.ts';
 import { eraseOutdated, erasePrivateJobs, eraseSpace } from './erase-service.ts';
 import { expireHistory } from './expire-history.ts';
+import { answerIdentify } from './identity-queries.ts';
 import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessageRouter } from './message-router.ts';
 import type { MessagingComponents } from './messaging-components.ts';
@@ -366,6 +366,10 @@ export class AgentService {
   /** Moderates a space for the operator, on behalf of a space owner attached to this node. */
   moderate(owner: LocalAgent, wanted: Moderation, done: (result: Checked<Moderated>) => void): void {
     moderate(this.#parts, owner, wanted, done);
+  }
+
+  identify(asker: LocalAgent, filter: unknown) {
+    return answerIdentify(this.#parts, asker, filter);
   }
 
   eraseOutdated(): void {

@@ -47,13 +47,16 @@ export class Identities {
   resolve(agent: string, signer: string | undefined, node: string | undefined): Identity {
     const people = this.#people;
     const record = signer === undefined ? undefined : (people.ownerOf(agent) ?? people.ownerOf(signer));
+    const groups = record === undefined ? [] : people.groupsOf(record.name);
+    const mayUseHosted = people.listHosted().some((one) => [signer, record?.name, ...groups].includes(one));
     return {
       agent,
       signer,
       node,
       machineOwner: node === undefined ? undefined : people.ownerOfPersonal(node),
       person: record?.name,
-      groups: record === undefined ? [] : people.groupsOf(record.name),
+      groups,
+      ...(mayUseHosted && { mayUseHosted }),
       limits: record?.limits,
     };
   }

@@ -1,11 +1,11 @@
 /** The operator-signed names of people and groups: one record per name, and the last writer wins. */
-
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
+import { isDid } from '../../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { guestLimitsSchema, personNamePattern, signatureField } from '../../../protocol/privacy/index.ts';
@@ -44,6 +44,9 @@ const domain = 'amp/1/name';
  * Release 0.6.0 refuses a record with a new field, but it verifies, stores and forwards this one, and gives it no meaning.
  */
 const personalPrefix = 'machine.';
+
+/** In the same way, this removed name lists the machines, people and groups whose hosted models are admitted. */
+const hostedName = 'hosted.models';
 
 export function isMachineRecord({ kind, name, keys }: NameChange): boolean {
   return kind === 'removed' && name.startsWith(personalPrefix) && keys.length === 1;
@@ -109,6 +112,28 @@ export class People {
     ]);
   }
 
+  /** The DIDs of machines, and the names of people and groups. */
+  listHosted(): readonly string[] {
+    const record = this.#byName.get(hostedName);
+    if (record?.kind !== 'removed' || !this.#parts.isOperator(record.signer)) return [];
+    return [...record.keys.map(({ did }) => did), ...record.members];
+  }
+
+  planHosted(admitted: readonly string[]): NameChange {
+    const keys = admitted.filter(isDid).map((did) => ({ did }));
+    return { name: hostedName, kind: 'removed', keys, members: admitted.filter((one) => !isDid(one)) };
+  }
+
+  /** Audiences hold names, so a newcomer would get the access of a removed namesake. */
+  checkNotRetired(person: string): Checked<unknown> {
+    if (this.#byName.get(person)?.kind !== 'removed') return accept(undefined);
+    return refuse(
+      'AMP-1213',
+      `"${person}" was removed, and audiences may still have that name. Choose another. If the same person returns, run: ampmesh people add ${person} --reuse`,
+      'person',
+    );
+  }
+
   /** Checks that this is a person's name, or can become one. */
   checkPerson(person: string): Checked<unknown> {
     const known = this.find(person);
@@ -120,7 +145,7 @@ export class People {
       );
     const problem = name.safeParse(person).error?.issues[0]?.message;
     return problem === undefined
-      ? accept(undefined)
+      ? this.checkNotRetired(person)
       : refuse('AMP-1213', `A person’s name ${problem}.`, 'person');
   }
 

@@ -1,6 +1,5 @@
 /** This machine's notes on disk. The service shares one of the folders, like any other. */
-
-import { globSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ScoredExcerpt } from '../../../apps/documents/client/index.ts';
 import { readText } from '../../../apps/documents/host/extract/read-text.ts';
@@ -10,6 +9,7 @@ import { searchPassages } from '../../../apps/documents/host/search/search-passa
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { readAudienceFile } from '../../../apps/host/release/stored-rule.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
+import type { Label } from '../../../protocol/privacy/index.ts';
 
 /** `published` lessons are only in the graph. `withheld` ones are outdated or disputed. */
 export const shelves = ['private', 'shared', 'published', 'withheld'] as const;
@@ -24,7 +24,15 @@ export const lessonFile = (shelf: Shelf, id: string) => notesFolder(shelf, `less
 export const isLessonFile = (file: string) => /(^|[/\\])lesson-\w+\.md$/.test(file);
 
 /** It applies to all assistants of this machine, and outlasts their installation. */
-export const readNotesAudience = () => readAudienceFile(folderOfAgent(`${notesPart}-0`))?.rule.audience;
+export const readNotesRule = () => readAudienceFile(folderOfAgent(`${notesPart}-0`))?.rule ?? {};
+export const readNotesAudience = () => readNotesRule().audience;
+
+export const labelFile = (id: string) => notesFolder('labels', `${id}.json`);
+
+/** The private sources that this machine's assistant had read when it wrote the lesson. */
+export function readLessonLabel(id: string): Label {
+  return existsSync(labelFile(id)) ? JSON.parse(readFileSync(labelFile(id), 'utf8')) : [];
+}
 
 /** Searches by words, so that the owner's notes are found without a service and whatever their audience is. */
 export function openLocalNotes(): (query: string, limit: number) => Promise<readonly ScoredExcerpt[]> {

@@ -1,5 +1,4 @@
 /** The MCP tools for team memory. They need the assistant's disk, so only `ampmesh mcp` on stdio offers them. */
-
 import * as z from 'zod';
 import { goodScore } from '../../../apps/documents/client/passage.ts';
 import { maskCredentials } from '../../../apps/host/release/credentials.ts';
@@ -94,6 +93,7 @@ export function createNoteTools(memory: TeamMemory): Readonly<Record<string, Mcp
 async function searchNotes(memory: TeamMemory, query: string) {
   const { notes, gaps } = await memory.search(query, 'requested');
   const shown = chooseNotes(query, notes);
+  shown.forEach(memory.noteShown);
   return {
     isAnswered: shown.some(({ state, score }) => state === 'valid' && score >= goodScore),
     lines: [

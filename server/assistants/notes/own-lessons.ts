@@ -1,15 +1,26 @@
 /** The lessons that one assistant has written: where each may go, and its withdrawal when it no longer holds. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { readLabel } from '../../../apps/documents/client/index.ts';
 import { maskCredentials } from '../../../apps/host/release/credentials.ts';
 import type { AgentStore } from '../../../client/connection/index.ts';
 import { writePrivateFile } from '../../../node/local/private-file.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { coversRule, type Label } from '../../../protocol/privacy/index.ts';
 import type { Assistant } from '../../mcp/assistant.ts';
 import type { Consent } from '../consent.ts';
 import { findWithholding, type Workspace } from '../workspace.ts';
 import { checkCitations, cite, digestOf } from './lesson.ts';
 import { claimUnlessErased, eraseClaim, findClaim, isDisputed, toClaim } from './lesson-claims.ts';
-import { lessonFile, notesFolder, readNotesAudience, type Shelf, shelves } from './note-folders.ts';
+import {
+  labelFile,
+  lessonFile,
+  notesFolder,
+  readLessonLabel,
+  readNotesAudience,
+  readNotesRule,
+  type Shelf,
+  shelves,
+} from './note-folders.ts';
 
 export interface LessonsInit {
   readonly assistant: Assistant;
@@ -58,7 +69,9 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
     const hasText = isPublished && state === 'valid' && digestOf(text!) === id;
     const next = toClaim(id, hasText ? text : undefined);
     const isOutdated = claim === undefined || (claim.author === agent.did && claim.body.text !== next.text);
-    const isErased = shelf !== 'private' && isOutdated && !(await claimUnlessErased(agent, next));
+    // Every node stores a claim, and its id is a digest of the text.
+    const hasClaim = isPublished || (shelf !== 'private' && readLessonLabel(id).length === 0);
+    const isErased = hasClaim && isOutdated && !(await claimUnlessErased(agent, next));
     if (isErased) move(id, 'withheld');
     if (now === undefined && claim?.author === agent.did) await eraseClaim(agent, claim);
     if (now === undefined || isErased) store.save(bucket, id, null);
@@ -66,6 +79,17 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
 
   async function settleAll(): Promise<void> {
     for (const id of [...store.keys(bucket)]) await settle(id);
+  }
+
+  /** The shared notes must have no reader whom a source of the label lacks. */
+  async function findLabelFault(label: Label): Promise<string | undefined> {
+    const sources = await readLabel(await assistant.agent(), { label });
+    const source = sources.find(({ rule }) => rule === undefined || !coversRule(rule, readNotesRule()));
+    if (source === undefined) return undefined;
+    const remedy = source.rule
+      ? `. Your user can limit them: ampmesh mcp install --share lessons --with ${source.rule.audience}`
+      : '';
+    return `you have read the private source ${source.name}, and this machine's notes have other readers${remedy}`;
   }
 
   function place(isWithheld: boolean): Placement {
@@ -88,9 +112,13 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
       const text = `${[body, ...citations.map(({ line }) => line)].join('\n\n')}\n`;
       const id = digestOf(text);
 
-      const withholding = [undefined, ...citations]
-        .map((one) => findWithholding(workspace, one?.path))
-        .find(Boolean);
+      const label = assistant.label.read();
+      if (label.length > 0) writePrivateFile(labelFile(id), JSON.stringify(label));
+      const withholding =
+        (await findLabelFault(label)) ??
+        [undefined, ...citations]
+          .map((one) => findWithholding(workspace, one?.path, { rule: readNotesRule() }))
+          .find(Boolean);
       const placement = place(withholding !== undefined);
       writePrivateFile(lessonFile(findShelf(id) ?? placement.shelf, id), text);
       store.save(bucket, id, JSON.stringify(placement));

@@ -9,17 +9,19 @@ import {
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { Known } from '../../../client/graph/index.ts';
 import { isDid } from '../../../protocol/did.ts';
+import type { Label } from '../../../protocol/privacy/index.ts';
 import { listAllAgents } from '../../callers/agent-by-name.ts';
 import type { Workspace } from '../workspace.ts';
 import { type CitationState, checkCitations, digestOf } from './lesson.ts';
 import { findClaim, isDisputed, listPublished } from './lesson-claims.ts';
-import { isLessonFile, notesPart } from './note-folders.ts';
+import { isLessonFile, notesPart, readLessonLabel } from './note-folders.ts';
 
 interface Found {
   readonly text: string;
   readonly score: number;
   readonly author: { readonly did?: string; readonly name?: string | undefined };
   readonly date: string | undefined;
+  readonly label?: Label | undefined;
 }
 
 export interface Note extends Found {
@@ -32,6 +34,7 @@ export interface RecallInit {
   readonly workspace: Workspace;
   /** The DIDs of the folders that get the query. */
   readonly folders: readonly string[];
+  readonly label?: Label;
   readonly searchLocal?: (query: string, limit: number) => Promise<readonly ScoredExcerpt[]>;
 }
 
@@ -43,7 +46,11 @@ export async function listNoteFolders(agent: Agent) {
 }
 
 /** The best first, including those that must be withheld. `gaps` names what was not searched. */
-export async function recall(agent: Agent, query: string, { workspace, folders, searchLocal }: RecallInit) {
+export async function recall(
+  agent: Agent,
+  query: string,
+  { workspace, folders, searchLocal, label }: RecallInit,
+) {
   const gaps: string[] = [];
   const reportAs = (source: string) => (error: unknown) => {
     gaps.push(`${source} could not be read: ${reasonOf(error)}`);
@@ -52,7 +59,7 @@ export async function recall(agent: Agent, query: string, { workspace, folders, 
 
   async function searchFolders(): Promise<Found[]> {
     if (folders.length === 0) return [];
-    const init = { among: folders, followLinks: false, skipsRecords: true, limit: candidatesMax };
+    const init = { among: folders, label, followLinks: false, skipsRecords: true, limit: candidatesMax };
     const result = await searchDocuments(agent, query, init);
     gaps.push(...describeLimits(result));
     return (
@@ -77,6 +84,7 @@ export async function checkNote(agent: Agent, workspace: Workspace, found: Found
   const claim = await findClaim(agent, id);
   return {
     ...found,
+    label: [...(found.label ?? []), ...readLessonLabel(id)],
     id,
     claim,
     state: isDisputed(claim, agent.did) ? 'disputed' : checkCitations(workspace, found.text),
@@ -90,11 +98,17 @@ export async function readLesson(agent: Agent, owner: string, file: string): Pro
 
 async function readNote(
   agent: Agent,
-  { agent: did, name, file, text, passageCount, score, date }: Passage,
+  { agent: did, name, file, text, passageCount, score, date, label }: Passage,
 ): Promise<Found> {
   // The citations are at a lesson's end.
   const isPart = isLessonFile(file) && passageCount !== 1;
-  return { text: isPart ? await readLesson(agent, did, file) : text, score, date, author: { did, name } };
+  return {
+    text: isPart ? await readLesson(agent, did, file) : text,
+    score,
+    date,
+    label,
+    author: { did, name },
+  };
 }
 
 async function searchGraph(agent: Agent, query: string): Promise<Found[]> {

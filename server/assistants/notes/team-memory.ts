@@ -24,6 +24,8 @@ export function openTeamMemory(init: LessonsInit) {
   return {
     consent,
     lessons: openOwnLessons(init),
+    /** Call it for each note that the model gets. */
+    noteShown: ({ label }: Note) => label?.forEach(assistant.label.add),
 
     /** An `automatic` search stays on this machine, unless the owner shares queries. A `local` one always does. */
     async search(query: string, kind: SearchKind) {
@@ -32,7 +34,12 @@ export function openTeamMemory(init: LessonsInit) {
         kind === 'requested' ||
         (kind === 'automatic' && consent.shares.has('queries') && findWithholding(workspace) === undefined);
       const folders = mayLeave ? (await listNoteFolders(agent)).map(({ did }) => did) : await listOwnFolder();
-      const result = await recall(agent, await maskCredentials(query), { workspace, folders, searchLocal });
+      const result = await recall(agent, await maskCredentials(query), {
+        workspace,
+        folders,
+        searchLocal,
+        label: assistant.label.read(),
+      });
 
       for (const note of result.notes) found.set(note.id, note);
       trimOldest(found, rememberedMax);
@@ -50,6 +57,7 @@ export function openTeamMemory(init: LessonsInit) {
           undefined,
           'Call read_notes with a query.',
         );
+      note.label?.forEach(assistant.label.add);
       return checkNote(await assistant.agent(), workspace, note);
     },
   };

@@ -1,11 +1,11 @@
 /** A person corrects an answer. The owners of its sources keep the correction, and later searches find it. */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { makeId } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import { audienceLabel, privateOwnersOf } from '../../../../protocol/privacy/index.ts';
+import { selectStores } from '../check-label.ts';
 import { findOwners } from '../find-owners.ts';
 import { toPointer } from './findings.ts';
 import { noteCharsMax, type Pointer, pointersMax } from './note.ts';
@@ -59,12 +59,19 @@ async function chooseOwners(agent: Agent, { question, sources, privateOwners }: 
       'AMP-1502',
       'That question has an audience, and a correction would show it to all readers of the folder.',
     );
-  if (privateOwners.length > 1)
+  const stores = await selectStores(
+    agent,
+    privateOwners,
+    privateOwners.map((did) => ({ agent: did, epoch: 0 })),
+  );
+  const cited = stores.filter((did) => sources.some(({ owner }) => owner === did));
+  if (stores.length > 0) return cited.length > 0 ? cited : stores.slice(0, 1);
+  if (privateOwners.length > 0)
     throw new AmpError(
       'AMP-1502',
       `The answer to "${oneLine(question, 200)}" comes from several private folders, so a correction could show the content of one to the readers of another. Ask about one of them, and correct that answer.`,
     );
-  if (privateOwners.length === 1) return privateOwners;
+
   if (sources.length > 0) return [...new Set(sources.map(({ owner }) => owner))];
   const open = (await findOwners(agent, question)).filter(({ isRestricted }) => !isRestricted);
   return open.slice(0, 1).map((owner) => owner.agent);

@@ -2,12 +2,12 @@
  * A finding records which sources answered a question, at the passages where its search began. It holds no text: an
  * answer can repeat private words of its question, and a reader must get each source through its owner's gate.
  */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { makeId } from '../../../../client/internal.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import { privateOwnersOf } from '../../../../protocol/privacy/index.ts';
+import { selectStores } from '../check-label.ts';
 import { documentTools, toEvidence } from '../document-tools.ts';
 import { readDocument } from '../file-requests.ts';
 import type { Passage } from '../passage.ts';
@@ -33,8 +33,12 @@ export async function keepFinding(agent: Agent, view: JobView): Promise<void> {
   const isNew = (one: Pointer) => !first.some(({ digest }) => digest === one.digest);
   if (!sources.some(isNew) || sources.length > pointersMax) return;
   // The owner of an open folder must not learn which private files exist.
-  const privateOwners = privateOwnersOf(view);
-  const allowed = first.filter(({ owner }) => privateOwners.every(({ agent: one }) => one === owner));
+  const stores = await selectStores(
+    agent,
+    first.map(({ owner }) => owner),
+    privateOwnersOf(view),
+  );
+  const allowed = first.filter(({ owner }) => stores.includes(owner));
   await Promise.all(
     allowed.map((anchor) =>
       sendNoteRequest(

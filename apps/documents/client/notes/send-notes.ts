@@ -1,10 +1,10 @@
 /** A person's requests about the notes that owners keep. */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { makeId } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { askOwner, type OwnerReply } from '../owner-protocol.ts';
+import { askOwner } from '../ask-owner.ts';
+import type { OwnerReply } from '../owner-protocol.ts';
 import { listGaps, listOwners, type SearchResult } from '../search-documents.ts';
 import { type Note, type NoteRequest, noteCharsMax } from './note.ts';
 

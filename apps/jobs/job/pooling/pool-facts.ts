@@ -2,7 +2,6 @@
  * The stage before a team works: the requester pools the facts that agents hold, and puts them into the brief. So every
  * lead and voter has them all, and each holder applies its permissions to the requester.
  */
-
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { makeId, onePerAgent, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -108,8 +107,16 @@ function judgeBids({ vote }: AskInit, offers: readonly JobOffer[], { passages }:
 }
 
 /** Earlier requests go to the holders, and after a private answer they may repeat its words. */
-export function isPoolable({ isTrial, each, folders, files = [], signal, conversation }: AskInit): boolean {
-  const isPrivate = conversation?.some(({ privateOwners }) => privateOwners);
+export function isPoolable({
+  isTrial,
+  each,
+  folders,
+  files = [],
+  signal,
+  conversation,
+  label,
+}: AskInit): boolean {
+  const isPrivate = label ?? conversation?.some(({ privateOwners }) => privateOwners);
   return !(isTrial || each || folders || files.length > 0 || signal?.aborted || isPrivate);
 }
 

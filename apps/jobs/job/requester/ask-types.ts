@@ -1,5 +1,4 @@
 /** The options and result of `ask`. */
-
 import type { MissingAgent } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -11,6 +10,7 @@ import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import type { ContextScore } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../../../protocol/own-marks.ts';
+import type { Label } from '../../../../protocol/privacy/index.ts';
 import type { Spending } from '../spending.ts';
 import type { JobSpending } from './job-budget.ts';
 import type { JobLog } from './job-log.ts';
@@ -56,6 +56,12 @@ export interface AskInit extends AskOptions {
   readonly folders?: readonly string[] | undefined;
   /** @internal With `audience`: the folders within it. */
   readonly audienceFolders?: readonly Did[] | undefined;
+  /** The private sources that the question was derived from. It then reaches only the hosts that they admit. */
+  readonly label?: Label | undefined;
+  /** A person states that their questions hold nothing private, although they continue a private conversation. Never let a model set it. */
+  readonly isReleased?: boolean | undefined;
+  /** @internal `only` lists the LLM agents that the label admits, and is not the requester's choice. */
+  readonly isOnlyByLabel?: boolean | undefined;
   /** Offers below this are not taken. @default 0.2 */
   readonly confidenceMin?: number;
   /**

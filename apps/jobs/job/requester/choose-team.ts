@@ -2,7 +2,6 @@
  * Chooses the team from the offers. Rule-based and plain agents promise parts. LLM agents bid without an LLM call, and
  * the selection policy ranks them: the best bidder will lead.
  */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -118,7 +117,7 @@ export async function chooseTeam(
   const chosen = chooseOffers(isFixed ? promising : await keepProven(agent, init, promising));
   const parts = init.only === undefined ? keepOneCoder(chosen, running) : chosen;
   const isContested =
-    bidders.length > 0 && !running && (await findOtherSources(init, parts, retrieve)) === 'open';
+    bidders.length > 0 && !running && (await findOtherSources(init, parts, retrieve)) !== undefined;
   const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined && !isContested;
   const isWanted = (bid: TeamBid): boolean =>
     // A follow-up needs an LLM, because only the lead sees the conversation.

@@ -1,5 +1,4 @@
 /** Turns a job's offers into its team and brief: chooses the members, checks who may read, and pools the facts. */
-
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listOfflineHolders, mergeChecked } from '../pooling/describe-checked.ts';
 import { isPoolable, poolFacts, withFacts } from '../pooling/pool-facts.ts';
@@ -25,16 +24,20 @@ export async function formTeam(
     if (isOutsideFolders(offer, init)) bidding.offers.delete(offer.agent);
   async function withOwnLead() {
     void retrieve();
-    markSharedModels(bidding.offers, await recruitMembers(agent, init, id));
+    run.ownMembers = await recruitMembers(agent, init, id);
+    markSharedModels(bidding.offers, run.ownMembers);
     return formTeam(run, false);
   }
   const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
   const offers = [...bidding.offers.values()];
-  if (mayRecruit && (needsLead(offers, init) || (await findOtherSources(init, offers, retrieve)) === 'open'))
+  if (
+    mayRecruit &&
+    (needsLead(offers, init) || (await findOtherSources(init, offers, retrieve)) !== undefined)
+  )
     return withOwnLead();
   const team =
     resumed === undefined || offers.length === 0
-      ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
+      ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve, ownMembers: run.ownMembers })
       : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
   if (team === undefined) throw await nobodyOffered(run, troubles, await retrieve());
   // The owners may admit a shared model although they admit none of the bidders.

@@ -2,7 +2,6 @@
  * Gets the bids for a request without a broadcast. Standing bids are in the directory, and only agents whose bid depends
  * on the request are called.
  */
-
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { onePerAgent, plainConfidence, readMissingReason } from '../../../../client/internal.ts';
 import { isSameEnvironment } from '../../../../protocol/environment.ts';
@@ -41,7 +40,7 @@ export async function gatherBids(
   // A private folder admits agents by their credentials, which only a called bid has.
   const isPrivate = retrieve().then(
     ({ privateOwners = [] }) =>
-      privateOwners.length > 0 || init.conversation?.some((turn) => turn.privateOwners),
+      privateOwners.length > 0 || init.label || init.conversation?.some((turn) => turn.privateOwners),
   );
   const offered = bidders.map(async (bidder, at): Promise<JobOffer | undefined | 'by-mail'> => {
     const { did, name } = bidder;

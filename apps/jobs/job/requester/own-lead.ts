@@ -2,7 +2,6 @@
  * If no LLM agent can lead a job, the requester's node starts one with a shared model. For a vote, it starts one for each
  * shared model.
  */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { readRequesterIdentity, startOwnLead, waitFor } from '../../../../client/internal.ts';
 import { listModels } from '../../../../client/models/index.ts';
@@ -25,7 +24,9 @@ const trialModelsMax = 12;
 
 /** Whether the node may start a lead. If not, `troubles` names the servers that would have served and are down. */
 export async function checkOwnLead(agent: Agent, init: AskInit) {
-  const isChoiceOpen = init.needs === undefined && (init.only === undefined || init.audience !== undefined);
+  const isChoiceOpen =
+    init.needs === undefined &&
+    (init.only === undefined || init.audience !== undefined || init.isOnlyByLabel);
   const all = await (isChoiceOpen ? listModels(agent, { wantsDown: true }) : Promise.resolve([])).catch(
     (problem: unknown) => {
       init.onProblem?.(problem);

@@ -2,12 +2,10 @@
  * Decides, once, whether a job is private. It is private if its passages or its conversation come from a private folder.
  * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
  */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { readRequesterIdentity, signDelegation } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { connectSpace } from '../../../../client/space/index.ts';
-import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
@@ -16,14 +14,16 @@ import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
   audienceLabel,
   isAudienceLabel,
+  jobLabelMax,
   mergeOwners,
   type PrivateOwner,
   privateTeamMax,
   type Reader,
+  unadmittedHosted,
   unlistedReader,
 } from '../../../../protocol/privacy/index.ts';
 import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
-import { askToAdmit, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
+import { admitReaders, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
 import { adviseOnRecords, describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
@@ -31,6 +31,7 @@ import { describeResult } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
 import { admitToQuestion } from './question-audience.ts';
 import type { Run } from './run.ts';
+import { listFurtherSources, losesNothing } from './widen-label.ts';
 
 /** No LLM may read the passages and facts, or there is none, so the requester gets them as they are. */
 export interface PassagesOnly {
@@ -41,14 +42,15 @@ export interface PassagesOnly {
   readonly owners: readonly PrivateOwner[];
   /** Why each LLM agent that bid was left out. */
   readonly reasons: readonly string[];
-  /** What `--readers` would have to name. */
-  readonly wantedReader?: string | undefined;
+  /** The command that would admit one of them. */
+  readonly remedy?: string | undefined;
 }
 
 interface JobFacts {
   readonly id: string;
   readonly deadlineAtMs: number;
   readonly retrieve: Retrieve;
+  readonly ownMembers?: Run['ownMembers'];
 }
 
 /** Returns `undefined` if there is neither an offer nor a private passage. It throws like `chooseTeam`. */
@@ -62,11 +64,17 @@ export async function chooseReaders(
   const open = made.length === 0 ? undefined : await chooseTeam(agent, init, made, hooks);
   const inherited = (init.conversation ?? []).flatMap((turn) => turn.privateOwners ?? []);
   if (init.audience !== undefined) inherited.push(audienceLabel);
+  inherited.push(...(init.label ?? []));
   const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassageOffer);
   if (!needsPassages && inherited.length === 0) return open;
 
   const { passages, notes, privateOwners = [], privateScores, followed, checked } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
+  if (owners.length > jobLabelMax)
+    throw new AmpError(
+      'AMP-1502',
+      `This conversation has read ${owners.length} private sources, and a job can use ${jobLabelMax}. Start a new one, or use query.`,
+    );
   const found = { passages, notes, owners, checked, facts: followed?.facts ?? [] };
   const hasEvidence =
     found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
@@ -78,15 +86,24 @@ export async function chooseReaders(
     countNeededBids(init) === 0
   )
     return { ...found, reasons: [] };
-  if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
+  if (owners.length === 0 && open !== undefined) {
+    // A count or a total matches no passage, and its data may be private.
+    const mayQuery = passages.length === 0 && !init.files?.length && followed?.sources.listUsable().length;
+    const isWidened = mayQuery && (await losesNothing(agent, open, job.ownMembers));
+    return delegate(agent, init, open, {
+      ...job,
+      owners,
+      ...(isWidened && { models: await findUsedModels(agent, open.offers) }),
+    });
+  }
   if (owners.length === 0) {
     // A folder makes no offer to a guest.
     const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
     return isGuest && passages.length > 0 ? { ...found, reasons: [] } : undefined;
   }
 
-  const { admitted, reasons, models, wantedReader } = await admitBidders(agent, init, owners, made);
-  if (admitted.length === 0) return { ...found, reasons, wantedReader };
+  const { admitted, reasons, models, remedy } = await admitBidders(agent, init, owners, made);
+  if (admitted.length === 0) return { ...found, reasons, remedy };
   if (init.isByzantine === true)
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
   if (admitted.length < countNeededBids(init))
@@ -119,7 +136,7 @@ async function admitBidders(
     owners.map((owner) =>
       isAudienceLabel(owner)
         ? admitToQuestion(agent, audience, readers)
-        : askToAdmit(agent, owner.agent as Did, readers),
+        : admitReaders(agent, owner.agent, readers),
     ),
   );
   function findFault(reader: Reader): string | undefined {
@@ -143,13 +160,33 @@ async function admitBidders(
       : 'has no model that is online';
   }
   const teamMax = privateTeamMax - Math.min(privateTeamMax / 2, toServerReaders(models).length);
-  const server = used.find((model) => findFault(model) === unlistedReader);
-  // The name goes into a command, and its machine has chosen it.
-  const unlisted = server && (/^\w[\w.-]*$/.test(server.machine) ? server.machine : server.node);
+
+  function findRemedy(): string | undefined {
+    for (const [at, reader] of readers.entries()) {
+      const server = used.find((model) => toReaderKey(model) === toReaderKey(reader));
+      // The name goes into a command, and its machine has chosen it.
+      const machine = server
+        ? /^\w[\w.-]*$/.test(server.machine)
+          ? server.machine
+          : server.node
+        : 'MACHINE';
+      if (findFault(reader) === unadmittedHosted)
+        return `To allow it, an operator runs: ampmesh access hosted ${machine}`;
+
+      const [folder] = replies.flatMap((reply) =>
+        typeof reply !== 'string' && 'name' in reply && reply.faults?.[at] === unlistedReader
+          ? reply.name
+          : [],
+      );
+      if (folder !== undefined)
+        return `To allow it, the folder's owner runs: ampmesh access set "${folder}" --readers ${machine}`;
+    }
+    return undefined;
+  }
+
   return {
     models,
-    wantedReader:
-      unlisted ?? (readers.some((one) => findFault(one) === unlistedReader) ? 'MACHINE' : undefined),
+    remedy: findRemedy(),
     admitted: bidders.filter((offer) => faultOf(offer) === undefined).slice(0, teamMax),
     reasons: bidders
       .filter((offer) => faultOf(offer) !== undefined)
@@ -169,23 +206,26 @@ async function delegate(
   {
     id,
     deadlineAtMs,
-    owners,
-    models = [],
+    owners: found,
+    retrieve,
+    models,
   }: JobFacts & { readonly owners: readonly PrivateOwner[]; readonly models?: readonly SharedModel[] },
 ): Promise<Team> {
   if (team.brief === undefined) return team;
-  const members = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
+  const members = models === undefined ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
   // Each member's best server comes first, in case not all fit.
-  const used = team.offers.map((offer) => listUsedModels(offer, models));
+  const used = team.offers.map((offer) => listUsedModels(offer, models ?? []));
   const servers = toServerReaders([...used.flatMap((own) => own.slice(0, 1)), ...used.flat()]);
   const readers = [...members, ...servers].slice(0, privateTeamMax);
+  const usable = members.length === 0 ? [] : ((await retrieve()).followed?.sources.listUsable() ?? []);
+  const owners = [...found, ...(await listFurtherSources(agent, found, usable, readers))];
   const request = searchText(init);
   const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
   const delegation = await signDelegation(agent, {
     job: id,
     request,
-    owners: [...owners],
-    readers,
+    owners,
+    readers: owners.length === 0 ? [] : readers,
     expiresAt,
   });
   if (delegation === undefined && owners.length > 0)
@@ -211,14 +251,11 @@ export async function postEvidence(
 export async function answerWithPassages(
   agent: Agent,
   init: AskInit,
-  { passages: direct, facts: pooled, checked, notes, owners, reasons, wantedReader }: PassagesOnly,
+  { passages: direct, facts: pooled, checked, notes, owners, reasons, remedy }: PassagesOnly,
   { id, startedAtMs, show }: Pick<Run, 'id' | 'startedAtMs' | 'show'>,
 ): Promise<JobResult> {
   const passages = [...pooled, ...direct];
-  const folder = passages.find(({ owner }) => owners.some((one) => one.agent === owner))?.by ?? 'FOLDER';
-  const remedy =
-    wantedReader &&
-    `To allow it, the folder's owner runs: ampmesh access set "${folder}" --readers ${wantedReader}`;
+
   const reason = [
     owners.length > 0 && owners.every(isAudienceLabel)
       ? 'The question’s audience has no LLM.'

@@ -2,7 +2,6 @@
  * Runs one job as its requester. `RequesterMachine` decides when the offer window closes and when the job is over. This
  * file carries out its effects. The members divide the work among themselves.
  */
-
 import type { Agent } from '../../../../client/connection/index.ts';
 import { findTravel, makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -110,7 +109,9 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
   const wantsOwnLead = isOpen && (!gathered || init.vote !== undefined || gathered[0]!.bid?.credential);
   const [audience, { hasOwnLead, troubles }] = await Promise.all([
     isOpen && !gathered ? findAudience(agent, init) : ({} as Audience),
-    wantsOwnLead || init.audience ? checkOwnLead(agent, init) : { hasOwnLead: false, troubles: [] },
+    wantsOwnLead || init.audience || init.isOnlyByLabel
+      ? checkOwnLead(agent, init)
+      : { hasOwnLead: false, troubles: [] },
   ]);
   const travel = gathered ? undefined : await findTravel(agent, init.only ?? audience.expected ?? []);
   const run = startRun(start, { hasOwnLead, travel, known: gathered ?? resumed?.offers, ...audience });

@@ -84,6 +84,8 @@ export interface Run {
   pooled?: Promise<Pooled | undefined>;
   /** Set once the team is chosen again because of them. */
   privateFinds?: PrivateFinds;
+  /** The agents that the node has started for this job. */
+  ownMembers?: ReadonlyMap<Did, string | undefined>;
   /** Gets the state of the pooling before each round. */
   onPooling?: (pooling: Pooling) => void;
   /** Carries out the effects of the current phase. */

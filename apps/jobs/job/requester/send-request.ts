@@ -1,5 +1,4 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
-
 import type { Agent, AttachedAgent, FoundAgent } from '../../../../client/connection/index.ts';
 import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -39,7 +38,11 @@ export async function sendRequest(
     const ttlMs = Math.max(1_000, init.deadlineMs ?? askDeadlineMs);
     await agent.broadcast(init.query, { ...rest, ...(Object.keys(ext).length > 0 && { ext }), id, ttlMs });
   }
-  const ext = { ...marks, chosen: init.chosen ?? 'by-name', ...(init.audience && { [privateMark]: true }) };
+  const ext = {
+    ...marks,
+    chosen: init.chosen ?? 'by-name',
+    ...((init.audience ?? init.label) && { [privateMark]: true }),
+  };
   for (const to of init.only ?? []) await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
 }
 

@@ -1,0 +1,153 @@
+/** The current rules of private sources, and the identities of the hosts that may get their data. */
+import type { Agent } from '../../../client/connection/index.ts';
+import { identify, identifyByNodes, readRequesterIdentity } from '../../../client/internal.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import {
+  type Delegation,
+  type Identity,
+  type RuledSource,
+  readAudienceTags,
+} from '../../../protocol/privacy/index.ts';
+import { sourceSkill } from '../../../protocol/sources/index.ts';
+import { askToAdmit } from './owner-protocol.ts';
+
+export interface KnownSource extends RuledSource {
+  readonly name: string;
+  /** Absent if the source has not admitted the requester just now. */
+  readonly epoch?: number;
+  readonly isCode?: boolean;
+}
+
+interface Fresh<Value> {
+  untilMs: number;
+  readonly value: Promise<Value>;
+}
+
+/** One round of requests shares its look-ups. A changed rule or group applies after this time. */
+export const freshMs = 1_000;
+const rememberedMax = 4_096;
+const codeSourcesMax = 1_000;
+
+const caches = new WeakMap<object, ReturnType<typeof createCache>>();
+
+function createCache() {
+  return {
+    sources: new Map<string, Fresh<KnownSource>>(),
+    hosts: new Map<string, Fresh<Identity>>(),
+    batch: undefined as { dids: string[]; found: Promise<readonly Identity[]> } | undefined,
+  };
+}
+
+function cacheOf(key: Agent | Delegation) {
+  return caches.get(key) ?? caches.set(key, createCache()).get(key)!;
+}
+
+function remember<Value>(map: Map<string, Fresh<Value>>, key: string, value: Promise<Value>): Promise<Value> {
+  const entry = { untilMs: Infinity, value };
+  map.delete(key);
+  map.set(key, entry);
+  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+  value.then(
+    () => {
+      entry.untilMs = Date.now() + freshMs;
+    },
+    () => map.delete(key),
+  );
+  return value;
+}
+
+/** Keeps the rule that came with a reply. */
+export function noteRule(agent: Agent, source: KnownSource, delegation?: Delegation): void {
+  void remember(cacheOf(delegation ?? agent).sources, source.agent, Promise.resolve(source));
+}
+
+export function readSource(agent: Agent, did: string, delegation?: Delegation): Promise<KnownSource> {
+  const known = cacheOf(delegation ?? agent).sources.get(did);
+  return known !== undefined && Date.now() < known.untilMs
+    ? known.value
+    : refreshSource(agent, did, delegation);
+}
+
+/** Asks the source now. One that is offline keeps its last known rule. */
+export function refreshSource(agent: Agent, did: string, delegation?: Delegation): Promise<KnownSource> {
+  const { sources } = cacheOf(delegation ?? agent);
+  const known = sources.get(did);
+
+  async function lookUp(): Promise<KnownSource> {
+    const last = await known?.value;
+    const code = last === undefined || last.isCode ? await readCodeSource(agent, did) : undefined;
+    if (code !== undefined) return code;
+
+    const reply = await askToAdmit(agent, did as Did, [], delegation);
+    if (typeof reply === 'string')
+      return {
+        agent: did,
+        name: last?.name ?? 'a source that does not answer',
+        rule: last?.rule,
+        ...(last?.isCode && { isCode: true }),
+      };
+    const { name, rule, epoch = 0, isRefused, isRestricted } = reply;
+    if (isRefused) return { agent: did, name, rule: undefined };
+    return { agent: did, name, epoch, rule: isRestricted === false ? { owner: {} } : rule };
+  }
+  return remember(sources, did, lookUp());
+}
+
+/** The node of a source in code announces its audience, and enforces it. */
+async function readCodeSource(agent: Agent, did: string): Promise<KnownSource | undefined> {
+  const [listed] = await agent.listAgents([did as Did]);
+  if (!listed?.capabilities.includes(sourceSkill.description)) return undefined;
+
+  const init = {
+    limit: codeSourcesMax,
+    similarityMin: 0,
+    needs: { tags: [sourceSkill.tag] },
+    eachInstance: true,
+  };
+  const [found] = await agent.discover(sourceSkill.description, init);
+  const { audience } = readAudienceTags(found?.hits.find((hit) => hit.agent === did)?.record.tags);
+  if (audience === undefined) return undefined;
+  const { signer, person } = await identifyHost(agent, did);
+  return {
+    agent: did,
+    name: listed.name,
+    epoch: 0,
+    isCode: true,
+    rule: { audience, admitsTeam: true, owner: { signer, person } },
+  };
+}
+
+/** Who runs an agent. If no node vouches for that, as for a guest's request, the identity has no signer, and nothing admits it. */
+export function identifyHost(agent: Agent, did: string): Promise<Identity> {
+  const cache = cacheOf(agent);
+  const known = cache.hosts.get(did);
+  if (known !== undefined && Date.now() < known.untilMs) return known.value;
+
+  if (cache.batch === undefined) {
+    const dids: string[] = [];
+    const found = Promise.resolve().then(() => {
+      cache.batch = undefined;
+      return identifyByNodes(agent, dids);
+    });
+    cache.batch = { dids, found };
+  }
+  const at = cache.batch.dids.push(did) - 1;
+  const unproven: Identity = { agent: did, groups: [] };
+  return remember(
+    cache.hosts,
+    did,
+    cache.batch.found.then(
+      (all) => all[at] ?? unproven,
+      () => unproven,
+    ),
+  );
+}
+
+/** The person for whom the agent works, with their current groups. */
+export async function identifyRequester(agent: Agent, delegation?: Delegation): Promise<Identity> {
+  const own = delegation ? undefined : await readRequesterIdentity(agent);
+  if (own?.identity.limits !== undefined) return own.identity;
+  const credential = delegation?.requester ?? own?.credential;
+  if (credential === undefined) return { agent: agent.did, groups: [] };
+  return (await identify(agent, [{ agent: credential.agent, credential }]))[0]!;
+}
