@@ -2,6 +2,7 @@ import type { Did } from '../protocol/brand.ts';
 import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { RouterSettings } from '../protocol/shared-models.ts';
+import type { DescribeAccess } from './access/index.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
 import type { OpenIntegrations } from './http/integrations.ts';
@@ -85,6 +86,8 @@ export interface NodeInit
   readonly webhooks?: readonly string[];
   /** Serves the web UI, `/mcp` and `/a2a`. `ampmesh/server` provides it. @default these routes answer 404 */
   readonly openIntegrations?: OpenIntegrations | undefined;
+  /** @internal Tells trusted machines of this one's shares and expectations. @default its running parts */
+  readonly describeAccess?: DescribeAccess | undefined;
   /** @deprecated Use `openIntegrations`. */
   readonly openDoors?: OpenIntegrations | undefined;
   /** Where the time comes from, for experiments. @default the machine */

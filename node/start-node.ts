@@ -1,5 +1,4 @@
 /** One running node: the mesh peer on the real adapters, with its agents' socket, HTTP side and files. */
-
 import { mkdirSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
@@ -18,6 +17,7 @@ import { openWorkStore } from './adapters/nats/index.ts';
 import { createSecureRng } from './adapters/secure-rng.ts';
 import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { createSystemClock } from './adapters/system-clock.ts';
+import { openBlobAudiences } from './blobs/blob-audiences.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
@@ -295,8 +295,10 @@ async function startOn(
     nowMs: () => performance.now(),
     onBlocked: (address) => quotas.report('wrong tokens', { address }),
   });
+  const audiences = openBlobAudiences(store, blobs, peer.tokens.identities);
   const exchange = createBlobExchange(
     {
+      audiences,
       blobs: withModelFiles(blobs, init.embedderModelsFolder),
       openStream: transport.openStream,
       handleStream: transport.handleStream,
@@ -404,6 +406,7 @@ async function startOn(
       metrics: metrics.render,
       resend: (id) => peer.delivery.resend(id),
       noteHeartbeat: (id) => peer.keeping.made?.noteHeartbeat(id) === true,
+      audiences,
       listCallApprovals: () => listCallApprovals(peer),
       answerApproval: (id, { verdict, option, reason }, by) =>
         answerAnyApproval(peer, id, {
@@ -433,7 +436,7 @@ async function startOn(
       guard,
       quotas,
       accessControl,
-      blobs: createBlobPorts({ blobs, exchange, blobShares }, { bytesMax: init.blobBytesMax }),
+      blobs: createBlobPorts({ blobs, exchange, blobShares, audiences }, { bytesMax: init.blobBytesMax }),
     },
     {
       mesh: meshId,

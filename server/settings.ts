@@ -28,6 +28,7 @@ export interface NodeSettings
       | 'onReload'
       | 'openDoors'
       | 'openIntegrations'
+      | 'describeAccess'
       | 'time'
       | 'rules'
       | 'onRuleFailure'

@@ -75,6 +75,7 @@ export async function startResolvedNode(
   const node = await startPeer({
     ...values,
     openIntegrations,
+    describeAccess: async (facts) => (await import('./access/mesh-access.ts')).describeAccess(facts),
     onEvent,
     onFatal,
     async onReload() {

@@ -2,7 +2,6 @@
  * The interface between the kinds of source and the operations. A kind only reads, and knows no operation. `scan/` and
  * `sql/` mask its lines and rows before they evaluate anything.
  */
-
 import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
 import type { MaskInit } from '../host/release/credentials.ts';
 import type { OpenText } from './kinds/log/open-text.ts';
@@ -17,6 +16,8 @@ export interface SourceInput {
   /** Set for a file. Its lines are then cached, and followed by their position. */
   readonly path?: string;
   readonly modifiedAtMs?: number;
+  /** For a database: the only tables that its owner shares. */
+  readonly sharedTables?: readonly string[] | undefined;
   /** What its owner has stated about its times. */
   readonly times?: TimeSettings | undefined;
 }
@@ -77,3 +78,6 @@ export interface OpenTable {
   /** Nothing must be held open until this is called, because a catalogue reads no rows. */
   read(report: (gap: TableGap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
 }
+
+export const isSharedTable = ({ sharedTables }: Pick<SourceInput, 'file' | 'sharedTables'>, name: string) =>
+  sharedTables?.includes(name) ?? true;

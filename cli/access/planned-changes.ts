@@ -3,6 +3,7 @@ import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
 import { toRealPath } from '../../apps/host/release/exit.ts';
 import type { AccessState } from '../../server/access/expectations.ts';
 import type { ListedResource } from '../../server/access/list-resources.ts';
+import type { FolderSettings } from '../../server/service/parts/folder-part.ts';
 
 type Change = (state: AccessState) => AccessState;
 type Names = readonly string[] | undefined;
@@ -14,7 +15,12 @@ export function planAudience(agentFolder: string, audience: Names): Change {
   });
 }
 
-export function planFolder(path: string, given: Names, alsoExclude: Names = []): Change {
+export function planFolder(
+  path: string,
+  given: Names,
+  alsoExclude: Names = [],
+  include?: FolderSettings['include'],
+): Change {
   return ({ subjects, resources }) => {
     const folder = toRealPath(path);
     const known = resources.find(({ files }) => files?.folder === folder);
@@ -22,7 +28,11 @@ export function planFolder(path: string, given: Names, alsoExclude: Names = []):
       kind: 'folder',
       name: known?.name ?? path,
       audience: given ?? (known ?? findEnclosingRule(folder))?.audience,
-      files: { folder, exclude: [...(known?.files?.exclude ?? []), ...alsoExclude] },
+      files: {
+        folder,
+        include: include ?? known?.files?.include,
+        exclude: [...(known?.files?.exclude ?? []), ...alsoExclude],
+      },
     };
     return { subjects, resources: [...resources, added] };
   };

@@ -1,6 +1,6 @@
 /** `ampmesh access show` and `access test`, and the check of the expectations before a change. */
 import { reasonOf } from '../../client/connection/index.ts';
-import type { AccessFacts } from '../../node/access/index.ts';
+import type { AccessFacts, MachineReport } from '../../node/access/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
@@ -13,6 +13,7 @@ import {
   testExpectation,
 } from '../../server/access/expectations.ts';
 import { listResources, readQueues } from '../../server/access/list-resources.ts';
+import { readReports } from '../../server/access/mesh-access.ts';
 import { showAccess } from '../../server/access/show-access.ts';
 import {
   describePermission,
@@ -28,19 +29,26 @@ import { json, note, print, table } from '../screen.ts';
 const isOwnNode = (flags: OperatorFlags) => findNodes(flags, 'operator')[0]!.keyFile !== undefined;
 
 /** Expectations name this machine's paths. */
-async function readOwnState(flags: OperatorFlags): Promise<AccessState> {
+async function readOwnState(flags: OperatorFlags) {
   if (!isOwnNode(flags)) throw new AmpError('AMP-1502', 'That node does not run on this machine.');
   return readState(flags);
 }
 
-async function readState(flags: OperatorFlags): Promise<AccessFacts & AccessState> {
-  const facts = await callAsOperator<AccessFacts>(flags, 'GET /access');
+async function readState(flags: OperatorFlags) {
+  const { machines, ...facts } = await callAsOperator<AccessFacts & { machines?: MachineReport[] }>(
+    flags,
+    'GET /access?mesh',
+  );
+  const others = readReports(
+    machines ?? [{ machine: 'all other machines', problem: 'this node must be upgraded' }],
+  );
   let queues: readonly QueueStats[] = [];
   if (facts.hasQueues)
     await asPerson({ ...flags, json: flags.json === true }, async (agent) => {
       queues = await readQueues(agent);
     }).catch((error: unknown) => note(`Warning: the queues are left out. ${reasonOf(error)}`));
-  return { ...facts, resources: await listResources(facts, queues, isOwnNode(flags)) };
+  const own = await listResources(facts, queues, isOwnNode(flags));
+  return { ...facts, ...others, resources: [...own, ...others.resources] };
 }
 
 export async function show(name: string | undefined, flags: OperatorFlags): Promise<void> {
@@ -59,18 +67,21 @@ export async function show(name: string | undefined, flags: OperatorFlags): Prom
     );
   }
 
+  for (const gap of state.gaps) note(gap);
   const shown = meant.map((subject) => showAccess(subject, state.resources, state));
   if (flags.json === true) return print(json(shown));
   for (const one of shown)
     print(describeSubject(one), table(permissionColumns, one.rows.map(describePermission)), '');
-  note('This covers the folders and running parts of the node’s machine, and the queues of the mesh.');
 }
 
-const describeFailure = ({ expects, who, target, reason }: TestedExpectation) =>
-  `${expects}: { ${who}: [${target}] }: ${reason}.`;
+const describeFailure = ({ expects, who, target, reason, machine }: TestedExpectation) =>
+  `${expects}: { ${who}: [${target}] }${machine ? ` on ${machine}` : ''}: ${reason}.`;
 
 export async function test(flags: OperatorFlags): Promise<void> {
-  const expectations = readExpectations();
+  const own = readExpectations();
+  const state = await readOwnState(flags);
+  const expectations = [...own, ...state.expectations];
+  for (const gap of state.gaps) note(gap);
   if (expectations.length === 0)
     throw new AmpError(
       'AMP-1502',
@@ -80,7 +91,6 @@ export async function test(flags: OperatorFlags): Promise<void> {
       'Write a line such as: never: { bob: [~/Docs/hr] }',
     );
 
-  const state = await readOwnState(flags);
   const tested = expectations.map((one) => testExpectation(one, state));
   const failed = tested.filter(({ outcome }) => outcome !== 'holds');
   if (failed.length > 0) process.exitCode = exitCodes.failure;
@@ -93,19 +103,24 @@ export async function test(flags: OperatorFlags): Promise<void> {
 
 /**
  * @param change returns the state as it would be afterwards
+ * @param isMeshWide also applies the expectations of the other machines that answer
  * @throws AmpError AMP-1502 if that breaks a `never` that is not broken now. Taking access away is never refused.
  */
 export async function refuseBreakingChange(
   flags: OperatorFlags,
   change: (state: AccessState) => AccessState,
+  isMeshWide = false,
 ): Promise<void> {
-  const expectations = readExpectations().filter(({ expects }) => expects === 'never');
-  if (expectations.length === 0) return;
-
-  const before = await readOwnState(flags).catch(
+  const own = readExpectations().filter(({ expects }) => expects === 'never');
+  if (own.length === 0 && !isMeshWide) return;
+  const before = await (own.length === 0 ? readState : readOwnState)(flags).catch(
     (error: unknown) => void note(`Warning: ${expectationsFile()} was not checked. ${reasonOf(error)}`),
   );
   if (before === undefined) return;
+  const expectations = [
+    ...own,
+    ...(isMeshWide ? before.expectations.filter(({ expects }) => expects === 'never') : []),
+  ];
 
   const after = change(before);
   const broken = expectations
@@ -117,6 +132,8 @@ export async function refuseBreakingChange(
       `Nothing was changed, because it would break ${describeFailure(broken)}`,
       {},
       undefined,
-      `If you mean it, first edit ${expectationsFile()}.`,
+      broken.machine === undefined
+        ? `If you mean it, first edit ${expectationsFile()}.`
+        : `If you mean it, edit access.yaml on ${broken.machine}, or add --force.`,
     );
 }

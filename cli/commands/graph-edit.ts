@@ -1,5 +1,7 @@
 /** `ampmesh graph relate|path|erase`. */
 import type { Command } from 'commander';
+import { listDocuments } from '../../apps/documents/client/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { type ErasedClaim, openMemory } from '../../client/graph/index.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { asAgent } from '../as-agent.ts';
@@ -58,22 +60,43 @@ async function showPath(from: string, to: string, flags: MemoryFlags): Promise<v
 }
 
 async function erase(entity: string, flags: MemoryFlags): Promise<void> {
+  let copies: readonly string[] = [];
   const erased = await asAgent(
     flags,
     await openPersonKey(),
     async (agent) => {
       // A full id also names a claim that no query returns any more.
       const id = entity.startsWith('did:') ? entity : (await findEntity(agent, flags, entity)).id;
-      return openMemory(agent, flags.space).erase(id);
+      const done = await openMemory(agent, flags.space).erase(id);
+      copies = await findLessonCopies(agent, id);
+      return done;
     },
     'operator',
   );
 
   if (erased.outcome === 'hidden' || erased.unconfirmedNodes.length > 0) process.exitCode = exitCodes.failure;
-  if (flags.json === true) return print(json(erased));
+  if (copies.length > 0) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json({ ...erased, ...(copies.length > 0 && { copies }) }));
 
   print(`${erased.outcome} ${erased.entity}`);
-  for (const line of describeRemains(erased)) note(line);
+  for (const line of [...describeRemains(erased), ...copies]) note(line);
+}
+
+/** A lesson is also a file on its author's machine. */
+async function findLessonCopies(agent: Agent, entity: string): Promise<readonly string[]> {
+  const lesson = /lesson-[\da-f]{12}$/.exec(entity)?.[0];
+  if (lesson === undefined) return [];
+
+  const { files, unanswered } = await listDocuments(agent, { path: `${lesson}.md` });
+  return [
+    ...files.map(
+      ({ name, file }) =>
+        `${name} still serves it, until its assistant runs again or its owner deletes ${file}.`,
+    ),
+    ...unanswered
+      .filter(({ name }) => name.includes('assistant-notes'))
+      .map(({ name, reason }) => `${name} may still have ${lesson}.md: ${reason}.`),
+  ].map((line) => printableLine(line));
 }
 
 function describeRemains({ outcome, olderNodes, unconfirmedNodes }: ErasedClaim): string[] {

@@ -69,9 +69,9 @@ See docs/private-folders.md.
   withOperatorFlags(group.command('list', { isDefault: true }).summary('list the groups')).action(
     (flags: OperatorFlags) => list('group', flags),
   );
-  withOperatorFlags(
-    group.command('add <group> <people...>').summary('add people to a new or existing group'),
-  ).action(joinGroup);
+  withOperatorFlags(group.command('add <group> <people...>').summary('add people to a new or existing group'))
+    .option('--force', 'ignore the expectations of other machines')
+    .action(joinGroup);
   withOperatorFlags(group.command('remove <group> <people...>').summary('remove people from a group')).action(
     (name: string, members: string[], flags: OperatorFlags) =>
       change(flags, { change: 'leave', name, members }, `Removed ${members.join(', ')} from ${name}.`),
@@ -154,8 +154,12 @@ async function remove(
   if (done.unheard.length + Object.values(lists).flat().length > 0) printUnheard(done.unheard);
 }
 
-async function joinGroup(name: string, members: readonly string[], flags: OperatorFlags): Promise<void> {
-  await refuseBreakingChange(flags, planGroup(name, members));
+async function joinGroup(
+  name: string,
+  members: readonly string[],
+  flags: OperatorFlags & { readonly force?: boolean },
+): Promise<void> {
+  await refuseBreakingChange(flags, planGroup(name, members), flags.force !== true);
   const known = await callAsOperator<ShownName[]>(flags, 'GET /people');
   const group = known.some((one) => one.name === name.toLowerCase()) ? name : `the new group ${name}`;
   const guests = known.filter((one) => members.includes(one.name) && one.limits !== undefined);

@@ -1,5 +1,4 @@
 /** The flags of `ampmesh up|down|invite|add|remove|logs|service`. The commands are in `cli/service/`. */
-
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { hostFolder } from '../../node/local/home-folder.ts';
@@ -97,6 +96,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml --with legal --daily 50
   ampmesh add /var/log/nginx
+  ampmesh add ./shop --dry-run            look at what would be shared
   ampmesh add app.log                     one log with its rotations, or any other file
   ampmesh add postgres://reader@db/shop --tables orders
   ampmesh add --source "kubectl get pods -o wide"
@@ -122,8 +122,17 @@ export function addServiceCommands(program: Command): void {
   );
   addPart.option(
     '--tables <names>',
-    'the tables and views of a PostgreSQL database to share, separated by commas, or all',
+    'the tables of a SQLite or PostgreSQL database to share, separated by commas, or all',
   );
+  addPart.option(
+    '--mask <columns>',
+    'also mask these columns of its tables. Give names or table.column, separated by commas, or none',
+  );
+  addPart.option(
+    '--dry-run',
+    'share nothing, and show the files, tables, masked samples and findings in history',
+  );
+  addPart.option('--yes', 'in a terminal, do not ask who may read a database or git history');
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
   addPart.option(
     '--source <command>',

@@ -8,9 +8,9 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import { type BoardSession, openBoardSession } from '../../apps/build/board/index.ts';
 import { findBaseCommit, readWorkerName } from '../../apps/build/git/index.ts';
 import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { releaseDocuments } from '../../apps/documents/files/release-documents.ts';
 import { folderOfAgent, keepKey } from '../../apps/host/agent-home.ts';
 import { saveFile } from '../../apps/host/fetch-file.ts';
-import { releaseFiles } from '../../apps/host/release/release-files.ts';
 import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -232,7 +232,7 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
 
       // A model has named the file, so it gets no exemption as a file that the user typed does.
-      const [withheld] = (await releaseFiles([file.path], 'mesh', { root })).withheld;
+      const [withheld] = (await releaseDocuments([file.path], { root })).withheld;
       if (withheld !== undefined) throw new AmpError('AMP-2204', `${path} ${withheld.reason}.`);
       return upload(agent, file);
     },

@@ -1,13 +1,14 @@
 /** `ampmesh add postgres://…`. */
-
 import { hash } from 'node:crypto';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { databaseNameOf } from '../../apps/sources/kinds/postgres/postgres-share.ts';
+import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
+import { databaseNameOf, openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
 import { readCatalogue } from '../../apps/sources/kinds/postgres/read-catalogue.ts';
 import type { Server } from '../../apps/sources/kinds/postgres/session.ts';
+import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { reasonOf } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
@@ -19,13 +20,23 @@ import { readDailyFlag } from '../access/rule-flags.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { note } from '../screen.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
+import {
+  askForChoices,
+  checkChoices,
+  mayAsk,
+  noFiles,
+  type ReviewFlags,
+  readNames,
+  shortFormMs,
+  showPreview,
+} from './review-share.ts';
 import { saveVariables } from './save-variables.ts';
 
-type PostgresFlags = FolderFlags & {
-  readonly tables?: string;
-  readonly key?: string;
-  readonly daily?: string;
-};
+type PostgresFlags = FolderFlags &
+  ReviewFlags & {
+    readonly key?: string;
+    readonly daily?: string;
+  };
 
 const ownFlags = [
   'tables',
@@ -35,6 +46,9 @@ const ownFlags = [
   'readers',
   'hosted',
   'unmask',
+  'mask',
+  'dryRun',
+  'yes',
   'include',
   'daily',
   'force',
@@ -43,7 +57,11 @@ const ownFlags = [
 const trialMs = 15_000;
 
 /** Connects once, so that a mistake is reported at once. Adding it again keeps the options that are not given. */
-export async function addPostgres(target: string, flags: PostgresFlags): Promise<PartStatus> {
+export async function addPostgres(
+  target: string,
+  flags: PostgresFlags,
+  addAgain: (chosen: ReviewFlags) => Promise<void>,
+): Promise<PartStatus | undefined> {
   refuseFlag(
     listGiven(flags).find((flag) => !ownFlags.includes(flag)),
     'a database',
@@ -67,7 +85,8 @@ export async function addPostgres(target: string, flags: PostgresFlags): Promise
   const server = { url, password: await readPassword(place) };
   const wanted =
     flags.tables?.split(',').map((one) => one.trim()) ?? (earlier?.tables as string[] | undefined);
-  const tables = await chooseTables(server, wanted ?? []);
+  const isAsked = mayAsk(flags) && (earlier ?? flags.with) === undefined;
+  const tables = await chooseTables(server, wanted ?? (isAsked || flags.dryRun ? ['all'] : []));
   const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
   const given = {
     password: place,
@@ -77,6 +96,7 @@ export async function addPostgres(target: string, flags: PostgresFlags): Promise
     hosted,
     unmask,
     include,
+    mask: readNames(flags.mask),
     daily: readDailyFlag(flags.daily),
   };
   const entry = {
@@ -84,6 +104,21 @@ export async function addPostgres(target: string, flags: PostgresFlags): Promise
     ...JSON.parse(JSON.stringify(given)),
   };
   await openPart(entry);
+
+  const share = openPostgresShare(
+    { server, tables, ...toMaskInit(entry), allowsQueries: true },
+    () => undefined,
+  );
+  if (flags.mask !== undefined) checkChoices(await previewShare(share, 0), { mask: flags.mask });
+  if (flags.dryRun === true)
+    return void showPreview(
+      { target: url, audience: entry.with, ...noFiles, ...(await previewShare(share)) },
+      flags,
+    );
+  if (isAsked) {
+    const chosen = await askForChoices(await previewShare(share, shortFormMs), flags, true);
+    return void (await addAgain({ ...chosen, tables: chosen.tables ?? 'all' }));
+  }
 
   if (variable !== undefined) await saveVariables([variable]);
   if (parts[name] === earlier)

@@ -1,11 +1,11 @@
 /** `ampmesh add --source`. */
-
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { fillTemplate, takesIdentifier } from '../../apps/sources/kinds/command/command-template.ts';
+import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
@@ -22,8 +22,10 @@ import { readSpanMs } from '../jobs/as-person.ts';
 import { note } from '../screen.ts';
 import { readToolShare, type ShareFlags } from '../share-flags.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
+import { noFiles, type ReviewFlags, showPreview } from './review-share.ts';
 
 type SourceFlags = FolderFlags &
+  ReviewFlags &
   ShareFlags & { readonly daily?: string; readonly mcp?: string; readonly env: readonly string[] };
 
 const ownFlags = [
@@ -34,6 +36,8 @@ const ownFlags = [
   'readers',
   'hosted',
   'unmask',
+  'dryRun',
+  'yes',
   'include',
   'daily',
   'timeout',
@@ -49,7 +53,7 @@ export async function addSource(
   command: string,
   flags: SourceFlags,
   saveSecrets: (settingsJson: string) => Promise<void>,
-): Promise<PartStatus> {
+): Promise<PartStatus | undefined> {
   const allowed = flags.mcp === undefined ? ownFlags : [...ownFlags, 'key'];
   refuseFlag(
     listGiven(flags).find((flag) => !allowed.includes(flag)),
@@ -76,7 +80,16 @@ export async function addSource(
     ...JSON.parse(JSON.stringify(given)),
   };
 
-  await trySource(name, (await openPart(entry)).settings as SourceSettings);
+  const text = await trySource(name, (await openPart(entry)).settings as SourceSettings);
+  if (flags.dryRun === true) {
+    const inputs = [{ kind: 'output', file: name, text } as const];
+    const preview = await previewShare({
+      unmask: entry.unmask,
+      allowsQueries: true,
+      listInputs: () => ({ inputs }),
+    });
+    return void showPreview({ target: command, audience: entry.with, ...noFiles, ...preview }, flags);
+  }
   await saveSecrets(JSON.stringify(entry));
   if (parts[name] === undefined || isSame(name))
     changeAudienceFile(folderOfAgent(`${name}-0`), {
@@ -89,7 +102,7 @@ export async function addSource(
 
 async function readSettings(source: readonly string[], flags: SourceFlags) {
   const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
-  const { with: _, timeout, daily, ...serverFlags } = flags;
+  const { with: _, timeout, daily, dryRun: __, yes: ___, ...serverFlags } = flags;
   const server = flags.mcp === undefined ? undefined : (await readToolShare(flags.mcp, serverFlags)).settings;
   const timeoutMs = readSpanMs('--timeout', timeout);
   return {
@@ -106,7 +119,7 @@ async function readSettings(source: readonly string[], flags: SourceFlags) {
   };
 }
 
-async function trySource(name: string, settings: SourceSettings): Promise<void> {
+async function trySource(name: string, settings: SourceSettings): Promise<string> {
   const kind = await openSourceKind(name, settings, note);
   const words = fillTemplate(
     settings.source,
@@ -114,7 +127,7 @@ async function trySource(name: string, settings: SourceSettings): Promise<void> 
     '100001',
   );
   try {
-    await kind.run(words, AbortSignal.timeout(sourceTimeoutMs(settings)));
+    return await kind.run(words, AbortSignal.timeout(sourceTimeoutMs(settings)));
   } catch (error) {
     const { message, cause } = error as Error;
     const reason = [message, cause].filter(Boolean).join(': ');
@@ -122,6 +135,7 @@ async function trySource(name: string, settings: SourceSettings): Promise<void> 
     if (!takesIdentifier(settings.source) || !cause)
       throw new AmpError('AMP-1502', `${name} was not added, because ${reason}`);
     note(`Warning: with a made-up identifier, ${reason}`);
+    return '';
   } finally {
     await kind.close();
   }

@@ -13,6 +13,7 @@ import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import type { FolderSettings } from '../../server/service/parts/folder-part.ts';
+import { planShare, previewFolder } from '../../server/service/preview-folder.ts';
 import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
 import { type PartEntry, readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { planFolder } from '../access/planned-changes.ts';
@@ -26,14 +27,23 @@ import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
 import { awaitProvider } from './await-provider.ts';
+import {
+  askForChoices,
+  checkChoices,
+  mayAsk,
+  type ReviewFlags,
+  readNames,
+  shortFormMs,
+  showPreview,
+} from './review-share.ts';
 import { saveVariables } from './save-variables.ts';
 
-export interface AddFlags extends FolderFlags {
+export interface AddFlags extends FolderFlags, ReviewFlags {
   readonly env: readonly string[];
   readonly daily?: string;
   readonly mcp?: string;
   readonly source?: string;
-  readonly tables?: string;
+
   readonly force?: boolean;
   readonly json?: boolean;
 }
@@ -42,23 +52,39 @@ export interface AddFlags extends FolderFlags {
 const trialMs = 4_000;
 /** A folder announces itself when it is read, or else after a second. Until then, a question would miss it silently. */
 const announcedMs = 2_000;
+/** An owner cannot see in a file manager what these hold. */
+const reviewed: readonly Inclusion[] = ['databases', 'history', 'repositories'];
 
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
   if (target !== undefined && /^postgres(?:ql)?:\/\//.test(target)) {
     const { addPostgres } = await import('./add-postgres.ts');
-    return report(await addPostgres(target, flags), flags);
+    const added = await addPostgres(target, flags, (chosen) => add(target, { ...flags, ...chosen }));
+    return added && report(added, flags);
   }
-  if (flags.tables !== undefined) throw new AmpError('AMP-1502', '--tables is for a PostgreSQL database.');
+  const isFile = statSync(target ?? '', { throwIfNoEntry: false })?.isFile() === true;
+  const isAgent = isFile && (/\.ya?ml$/i.test(target!) || languageOf(target!) !== undefined);
+  const isServer =
+    flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target));
+  if (
+    flags.source === undefined &&
+    (isAgent || isServer) &&
+    (flags.dryRun ?? flags.tables ?? flags.mask) !== undefined
+  )
+    throw new AmpError(
+      'AMP-1502',
+      '--dry-run, --tables and --mask are for a folder, a file of data or a database.',
+    );
   if (flags.source !== undefined) {
     if (target !== undefined)
       throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
     const { addSource } = await import('./add-source.ts');
-    await saveVariables(flags.env);
-    return report(await addSource(flags.source, flags, saveSecretsNamedIn), flags);
+    if (!flags.dryRun) await saveVariables(flags.env);
+    const added = await addSource(flags.source, flags, saveSecretsNamedIn);
+    return added && report(added, flags);
   }
-  if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
+  if (isServer) {
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
@@ -72,23 +98,35 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
       'Name a folder, a file, a database or a model server, or give --mcp or --source.',
     );
   refuseServerFlags(flags);
-  await saveVariables(flags.env);
-  const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+  if (!flags.dryRun) await saveVariables(flags.env);
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
-  if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  const daily = readDailyFlag(flags.daily);
-  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
-  const added = await addFolder(target, {
+  const choices = {
     ...(isFile && { isFile }),
-    daily,
-    secrets: flags.env,
     name: flags.name,
-    force: flags.force,
     alsoExclude,
     ...options,
-  });
+    tables: readNames(flags.tables),
+    mask: readNames(flags.mask),
+  };
+  if ((flags.tables ?? flags.mask) !== undefined)
+    checkChoices(await previewFolder(target, choices, 0), flags);
+  if (flags.dryRun === true) return showPreview(await previewFolder(target, choices), flags);
+
+  const plan = mayAsk(flags) ? await planShare(target, choices) : undefined;
+  if (plan?.isNew && plan.with === undefined && plan.include.some((one) => reviewed.includes(one))) {
+    const preview = await previewFolder(target, choices, shortFormMs);
+    return add(target, {
+      ...flags,
+      ...(await askForChoices(preview, flags, plan.include.includes('databases'))),
+    });
+  }
+
+  if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
+  const daily = readDailyFlag(flags.daily);
+  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude, options.include));
+  const added = await addFolder(target, { daily, secrets: flags.env, force: flags.force, ...choices });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
@@ -195,7 +233,7 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
       `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
     );
   // The flags after `first` belong to that command.
-  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted)(=|$)/.test(word)))
+  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted|dry-run|tables|mask)(=|$)/.test(word)))
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));

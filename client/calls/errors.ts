@@ -52,6 +52,11 @@ const codes: Partial<Record<string, ErrorCode>> = {
   offline: 'AMP-1408',
 };
 
+const advice: Partial<Record<CallError['kind'], string>> = {
+  deadline: 'Raise `timeoutMs` if the skill needs longer.',
+  denied: 'Ask the owner of the skill for access, or an operator to add you to a group in its audience.',
+};
+
 /** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. */
 export function failureOf(
   worker: string,
@@ -61,7 +66,7 @@ export function failureOf(
 ): AmpError {
   const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
-  const todo = kind === 'deadline' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
+  const todo = advice[kind];
   const facts = { outcome, kind, reason: message, name, data };
   return new AmpError(
     codes[kind] ?? 'AMP-1407',

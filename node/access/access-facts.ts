@@ -25,6 +25,8 @@ export interface Subject {
 export interface RunningPart extends Resource {
   /** The agent whose rule applies first. */
   readonly parent?: Resource | undefined;
+  /** Set for a part of another machine. */
+  readonly machine?: string | undefined;
   /** It has an audience that its record does not name. */
   readonly isRuleUnknown?: boolean;
 }
@@ -49,8 +51,7 @@ export function readAccessFacts(peer: MeshPeer, machines: Machines): AccessFacts
   return {
     subjects: listSubjects(peer, machines),
     parts: online.flatMap((agent) => {
-      const signer = agent.link?.access?.openKey?.().did ?? peer.self;
-      const owner = peer.tokens.identities.resolve(agent.did, signer, peer.self);
+      const owner = peer.tokens.identities.ofAccess(agent.link?.access);
       return listParts(agent, peer.capabilities.capabilitiesOf(agent.did), owner);
     }),
     reserved: peer.capabilities.names.list(),

@@ -57,9 +57,9 @@ export function gateAgent(
       return undefined;
 
     const isSource = message.type === 'call' && isSourceSkill(message.skill ?? '');
-    const signer = link?.access?.openKey?.().did ?? peer.self;
+
     const source = isSource
-      ? { ...part, admitsTeam: true, owner: peer.tokens.identities.resolve(agent.did, signer, peer.self) }
+      ? { ...part, admitsTeam: true, owner: peer.tokens.identities.ofAccess(link?.access) }
       : undefined;
     const resource = source ?? part;
     const who =

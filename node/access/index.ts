@@ -5,4 +5,6 @@
 
 export type { AccessFacts, RunningPart, Subject } from './access-facts.ts';
 export { findAccessProblems } from './access-problems.ts';
+export { mayApprove } from './approvers.ts';
+export type { DescribeAccess, MachineReport } from './machine-reports.ts';
 export { type NodeAccessControl, openAccessControl } from './open-access-control.ts';

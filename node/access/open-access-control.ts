@@ -1,5 +1,4 @@
 /** Connects the gates and the access log to a running node. */
-
 import type { Store } from '../../protocol/ports.ts';
 import type { RequestRow } from '../../protocol/privacy/index.ts';
 import type { Libp2pTransport } from '../adapters/index.ts';
@@ -8,6 +7,8 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
 import { type Machines, readAccessFacts } from './access-facts.ts';
 import { gateAgent } from './agent-gate.ts';
+import { checkApprover, mayApprove } from './approvers.ts';
+import { type DescribeAccess, openMachineReports } from './machine-reports.ts';
 import { openRequestLog } from './request-log.ts';
 import { openSenders } from './senders.ts';
 
@@ -22,7 +23,15 @@ export type NodeAccessControl = Awaited<ReturnType<typeof openAccessControl>>;
 
 export async function openAccessControl(
   { peer, store, transport, mesh }: AccessControlComponents,
-  { meshId, onFatal }: { readonly meshId: string; readonly onFatal: (error: unknown) => void },
+  {
+    meshId,
+    onFatal,
+    describeAccess,
+  }: {
+    readonly describeAccess?: DescribeAccess | undefined;
+    readonly meshId: string;
+    readonly onFatal: (error: unknown) => void;
+  },
 ) {
   const senders = await openSenders(peer, transport, meshId);
   const log = openRequestLog(peer, store, senders, onFatal);
@@ -31,6 +40,9 @@ export async function openAccessControl(
 
   return {
     close: log.close,
+    readReports: await openMachineReports({ peer, transport, mesh }, meshId, describeAccess),
+    mayApprove: mayApprove.bind(undefined, peer),
+    checkApprover: checkApprover.bind(undefined, peer),
     readFacts: () => readAccessFacts(peer, mesh),
 
     async readLog(sinceMs: number): Promise<readonly RequestRow[]> {

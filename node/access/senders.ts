@@ -112,19 +112,22 @@ function remember<Value>(map: Map<string, Value>, key: string, value: Value): vo
   if (map.size > rememberedMax) map.delete(map.keys().next().value!);
 }
 
-function writeLine(stream: Stream, value: unknown): void {
+export function writeLine(stream: Stream, value: unknown): void {
   stream.send(Buffer.from(`${JSON.stringify(value)}\n`));
 }
 
-async function readLine(stream: Stream): Promise<unknown> {
-  const timer = setTimeout(() => stream.abort(new Error('no reply in time')), replyMs);
+export async function readLine(
+  stream: Stream,
+  { timeoutMs, bytesMax } = { timeoutMs: replyMs, bytesMax: frameBytesMax },
+): Promise<unknown> {
+  const timer = setTimeout(() => stream.abort(new Error('no reply in time')), timeoutMs);
   let text = '';
   try {
     for await (const chunk of stream) {
       text += Buffer.from(chunk.subarray()).toString('latin1');
-      if (text.endsWith('\n') || text.length > frameBytesMax) break;
+      if (text.endsWith('\n') || text.length > bytesMax) break;
     }
-    return JSON.parse(text);
+    return JSON.parse(Buffer.from(text, 'latin1').toString());
   } finally {
     clearTimeout(timer);
   }

@@ -9,6 +9,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { widenWindow } from '../adapters/libp2p-patches/stream-window.ts';
+import type { BlobAudiences } from './blob-audiences.ts';
 import { type BlobStore, sha256Pattern } from './blob-store.ts';
 import { countPassed } from './collect-buffers.ts';
 import { acknowledgeChunks, FilePacer, type PacedTransfer } from './file-pacer.ts';
@@ -17,6 +18,7 @@ import { windowBytesMax } from './send-window.ts';
 
 export interface BlobExchangeComponents {
   readonly blobs: BlobStore;
+  readonly audiences?: BlobAudiences;
   readonly openStream: (node: NodeId, protocol: string, signal?: AbortSignal) => Promise<Stream>;
   readonly handleStream: (protocol: string, handler: (stream: Stream, from: NodeId) => void) => Promise<void>;
   /** Returns the nodes to ask for a blob, the most likely holder first. */
@@ -61,7 +63,8 @@ export interface BlobExchange {
 /** The content of a long message does not wait for its turn behind files. */
 type BlobKind = 'file' | 'message';
 
-const headerBytesMax = 256;
+/** A header may have the file's audiences. */
+const headerBytesMax = 20_000;
 const unpaced: PacedTransfer = { take: async (wantedBytes) => Math.min(wantedBytes, 64 * 1024) };
 /** Maximum number of queued fetches. */
 const fetchesWaitingMax = 256;
@@ -129,7 +132,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     const offset = blobs.partialSize(sha256);
     const stream = await openStream(node, protocol, AbortSignal.timeout(idleMs));
     try {
-      stream.send(utf8(`${JSON.stringify({ sha256, offset, isPaced: true })}\n`));
+      stream.send(utf8(`${JSON.stringify({ sha256, offset, isPaced: true, keepsRules: true })}\n`));
       const reader = readWithHeader(stream, idleMs);
       const header = JSON.parse((await reader.header) || '{}') as Record<string, unknown>;
       if (header.busy === true) return 'busy';
@@ -142,6 +145,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
             bytesMax,
           },
         );
+      if (header.rule !== undefined) components.audiences?.adopt(sha256, header.rule);
       if (header.isPaced === true) widenWindow(stream, windowBytesMax);
       const body = header.isPaced === true ? acknowledgeChunks(stream, reader.body()) : reader.body();
       const startedAtMs = performance.now();
@@ -158,7 +162,10 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     serving += 1;
     try {
       const reader = readWithHeader(stream, idleMs);
-      const { sha256, offset, isPaced } = JSON.parse(await reader.header) as Record<string, unknown>;
+      const { sha256, offset, isPaced, keepsRules } = JSON.parse(await reader.header) as Record<
+        string,
+        unknown
+      >;
       const isValid =
         typeof sha256 === 'string' &&
         sha256Pattern.test(sha256) &&
@@ -168,9 +175,14 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
         stream.send(utf8('{"busy":true}\n'));
         return await stream.close();
       }
-      const bytes = isValid ? blobs.size(sha256 as string) : undefined;
+      const rule = isValid ? components.audiences?.read(sha256) : undefined;
+      // An older node cannot apply the rule, but its agents may be in the job.
+      const isWithheld = rule !== undefined && !components.audiences!.maySend(sha256 as string, to);
+      const bytes = isValid && !isWithheld ? blobs.size(sha256 as string) : undefined;
       stream.send(
-        utf8(`${JSON.stringify(bytes === undefined ? {} : { bytes, isPaced: isPaced === true })}\n`),
+        utf8(
+          `${JSON.stringify(bytes === undefined ? {} : { bytes, isPaced: isPaced === true, ...(keepsRules === true && { rule }) })}\n`,
+        ),
       );
       if (bytes !== undefined && (offset as number) < bytes) {
         const transfer = isPaced === true ? pacer.open(to, stream, reader.rest) : unpaced;

@@ -1,12 +1,12 @@
 /**
  * Stores and loads long message content as blobs. The content is held in memory in full while it is read or written.
  */
-
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import type { BlobPort } from '../../protocol/long-content/index.ts';
 import type { Access } from '../permissions/index.ts';
 import type { BlobShares } from '../quotas/index.ts';
+import type { BlobAudiences } from './blob-audiences.ts';
 import type { BlobExchange } from './blob-exchange.ts';
 import type { BlobStore } from './blob-store.ts';
 
@@ -18,7 +18,13 @@ export function createBlobPorts(
     blobs,
     exchange,
     blobShares,
-  }: { readonly blobs: BlobStore; readonly exchange: BlobExchange; readonly blobShares: BlobShares },
+    audiences,
+  }: {
+    readonly audiences?: BlobAudiences;
+    readonly blobs: BlobStore;
+    readonly exchange: BlobExchange;
+    readonly blobShares: BlobShares;
+  },
   { bytesMax }: { readonly bytesMax: number },
 ): BlobPorts {
   return (access, address) => ({
@@ -29,6 +35,7 @@ export function createBlobPorts(
     },
     async fetch(sha256, from) {
       await exchange.fetch(sha256, from, 'message');
+      audiences?.checkReader(sha256, access());
       return buffer(blobs.read(sha256));
     },
   });

@@ -1,5 +1,4 @@
 /** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
-
 import { createServer, type Server } from 'node:http';
 import { finished, pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -16,6 +15,7 @@ import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError, type Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { guestLimitsSchema } from '../../protocol/privacy/index.ts';
+import { audiencesSchema, type BlobAudiences } from '../blobs/blob-audiences.ts';
 import type { BlobExchange } from '../blobs/blob-exchange.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
@@ -34,6 +34,7 @@ import {
 import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
+import type { PendingApproval } from '../runtime/decisions/index.ts';
 import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
@@ -82,6 +83,7 @@ export interface HttpComponents {
     >
   >;
   readonly events: EventLog;
+  readonly audiences: BlobAudiences;
   readonly maintenance: Maintenance;
   /** Looks up the causal history of messages. */
   readonly trail: { about(ids: readonly string[]): readonly MeshEvent[] };
@@ -116,7 +118,7 @@ export interface HttpInit {
 }
 
 export function createHttpApp(components: HttpComponents, init: HttpInit): Express {
-  const { guard, blobs, exchange, views, events, tokens, sessions } = components;
+  const { guard, blobs, views, events, tokens, sessions } = components;
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
@@ -180,7 +182,10 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       delay(callApprovalsMs, undefined, { ref: false }),
     ]);
     if (!stored?.ok) response.set('x-amp-incomplete', stored?.refusal.code ?? 'AMP-2001');
-    response.json([...(stored?.ok ? stored.value : []), ...(listApprovals() as unknown[])]);
+    const all = [...(stored?.ok ? stored.value : []), ...(listApprovals() as unknown[])] as PendingApproval[];
+    response.json(
+      all.filter((one) => components.offices.accessControl.mayApprove(response.locals.access, one)),
+    );
   });
   serve(
     'POST /approvals/:id',
@@ -194,6 +199,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       const read = matchSchema(approvalRequest, body as JsonObject);
       const { person, access } = response.locals as { person?: string; access: Access };
       const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;
+      const allowed = await components.offices.accessControl.checkApprover(access, id);
+      if (!allowed.ok) return void response.status(404).json({ error: allowed.refusal });
       const answered = read.ok ? await components.answerApproval(id, read.value, by) : read;
       if (answered.ok) response.json(answered.value);
       else
@@ -237,7 +244,9 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     serve(route as Route, components.integration(integration));
   app.use('/blobs', allowPageFiles);
   serve('HEAD /blobs/:sha256', ({ params: { sha256 = '' } }, response) => {
-    const bytes = blobs.size(sha256);
+    const bytes = components.audiences.mayRead(sha256, response.locals.access)
+      ? blobs.size(sha256)
+      : undefined;
     response.set('x-amp-partial-bytes', String(blobs.partialSize(sha256)));
     if (bytes === undefined) response.status(404).end();
     else response.set('content-length', String(bytes)).end();
@@ -247,6 +256,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     const offset = Number(request.query.offset ?? 0);
     if (!Number.isSafeInteger(offset) || offset < 0)
       throw new AmpError('AMP-1332', `"${String(request.query.offset)}" is not a valid offset.`);
+    if (components.audiences.read(sha256) && blobs.size(sha256) !== undefined)
+      await components.audiences.release(sha256, request);
     const share = components.blobShares(response.locals.access as Access, addressOf(request));
     const bytes = await share.write(sha256, offset, request, init.blobBytesMax);
     // A file that the node has already is not read. Closing the connection now would break the client's upload.
@@ -254,7 +265,16 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     if (isUnread && !response.shouldKeepAlive) await finished(request.resume());
     response.status(201).json({ sha256, bytes });
   });
-  serve('GET /blobs/:sha256', async (request, response) => sendBlob(blobs, exchange, request, response));
+  serve(
+    'PUT /blobs/:sha256/audiences',
+    express.json({ type: () => true, limit: '16kb' }),
+    ({ params: { sha256 = '' }, body }, response) => {
+      const read = matchSchema(audiencesSchema, body);
+      if (read.ok) components.audiences.restrict(sha256, read.value, response.locals.access);
+      answer(read, response);
+    },
+  );
+  serve('GET /blobs/:sha256', async (request, response) => sendBlob(components, request, response));
   app.use((request, response) => {
     if (identify(guard, request, response) === undefined) return;
     const isModelRoute = /^\/(?:v1\/v1\/|chat\/completions$|responses$)/.test(request.path);
@@ -399,8 +419,7 @@ function sendEvents(events: HttpComponents['events'], request: Request, response
 }
 
 async function sendBlob(
-  blobs: BlobStore,
-  exchange: BlobExchange,
+  { blobs, exchange, audiences }: { blobs: BlobStore; exchange: BlobExchange; audiences: BlobAudiences },
   request: Request,
   response: Response,
 ): Promise<void> {
@@ -409,6 +428,7 @@ async function sendBlob(
     sha256,
     typeof request.query.from === 'string' ? request.query.from : undefined,
   );
+  audiences.checkReader(sha256, response.locals.access);
   const range = /^bytes=(\d+)-$/.exec(request.headers.range ?? '');
   const start = range === null ? 0 : Number(range[1]);
   if (start > bytes) return void response.status(416).set('content-range', `bytes */${bytes}`).end();

@@ -1,5 +1,4 @@
 /** The HTTP routes behind `ampmesh mesh`, `people`, `access`, `space` and `quotas`. */
-
 import express, { type RequestHandler, type Response } from 'express';
 import { matchSchema } from '../../protocol/decode.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
@@ -29,7 +28,10 @@ export function serveAdminRoutes(
 ): void {
   const json = express.json({ limit: '4kb' });
   serve('GET /quotas', (_request, response) => void response.json(quotas.list()));
-  serve('GET /access', (_request, response) => void response.json(accessControl.readFacts()));
+  serve('GET /access', async ({ query }, response) => {
+    const machines = query.mesh === undefined ? undefined : await accessControl.readReports();
+    response.json({ ...accessControl.readFacts(), machines });
+  });
   serve('GET /access/log', async ({ query }, response) => {
     const read = matchSchema(f.unixMs, Number(query.since ?? 0));
     answer(read.ok ? accept(await accessControl.readLog(read.value)) : read, response);

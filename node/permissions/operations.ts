@@ -34,6 +34,7 @@ export const routes = {
   'HEAD /blobs/:sha256': ask,
   'GET /blobs/:sha256': ask,
   'PUT /blobs/:sha256': ask,
+  'PUT /blobs/:sha256/audiences': ask,
   'GET /resources': join,
   'POST /heartbeats/:id': join,
   'GET /shared-models': ask,

@@ -54,6 +54,7 @@ export const pageRoutes = {
   'POST /page/acts': ask,
   'GET /page/own-folders': operate,
   'POST /page/own-folders': operate,
+  'POST /page/own-folders/preview': operate,
   'GET /page/access': operate,
   'GET /page/permissions': operate,
   'GET /page/files': operate,

@@ -25,6 +25,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
     'Check whether the node stores the file with this hash. After an interrupted upload, the response header `x-amp-partial-bytes` says how many bytes have arrived.',
   'GET /blobs/:sha256':
     'Download a file. If the node does not have the file, it fetches the file from other nodes.',
+  'PUT /blobs/:sha256/audiences':
+    'Limit an uploaded file to those who are within all of these audiences, as in `[["ops"]]`. Uploading it again lifts the limit.',
   'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an interrupted upload at byte N.',
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
@@ -83,7 +85,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /invitations': 'List the invitations that this node has issued, and who used them.',
   'POST /invitations': 'Create or revoke an invitation.',
-  'GET /access': 'List the people of the mesh, and the rules of the parts that run on this node.',
+  'GET /access':
+    'List the people of the mesh, and the rules of the parts that run on this node. On a trusted machine, `?mesh` adds the parts and expectations of all others.',
   'GET /access/log':
     "Count each person's requests to this node's agents, models and queues, from the Unix ms in `since`.",
   'GET /members': 'List the nodes that belong to the mesh.',

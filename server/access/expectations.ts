@@ -21,6 +21,10 @@ export interface Expectation {
   readonly who: string;
   /** The name of a part, or a path. */
   readonly target: string;
+  /** Set for an expectation of another machine. */
+  readonly machine?: string | undefined;
+  /** For a path on that machine: the shares that serve it. */
+  readonly shares?: readonly string[] | undefined;
 }
 
 export interface TestedExpectation extends Expectation {
@@ -63,7 +67,7 @@ export function testExpectation(
   expectation: Expectation,
   { subjects, resources }: AccessState,
 ): TestedExpectation {
-  const { expects, who, target } = expectation;
+  const { expects, who } = expectation;
   const end = (outcome: TestedExpectation['outcome'], reason: string) => ({
     ...expectation,
     outcome,
@@ -74,7 +78,7 @@ export function testExpectation(
     ({ name, identities }) => name === who || identities[0]?.groups.includes(who),
   );
   if (meant.length === 0) return end('unknown', `the mesh has no person, group or machine "${who}"`);
-  const ways = findWays(target, resources);
+  const ways = findWays(expectation, resources);
   if (ways === undefined)
     return end('unknown', 'no folder, queue or running part has this name, and it is no existing path');
 
@@ -91,22 +95,36 @@ export function testExpectation(
   return end('holds', '');
 }
 
-/** The parts with this name, or else the shares that serve a file at or below this path. */
+/** A name means the parts of the expectation's own machine, or else those of the whole mesh. */
 function findWays(
+  { target, machine, shares }: Expectation,
+  resources: readonly ListedResource[],
+): readonly ListedResource[] | undefined {
+  const own = resources.filter((one) => one.machine === machine);
+  if (shares !== undefined) return own.filter(({ kind, name }) => kind === 'folder' && shares.includes(name));
+  const named = [own, resources].map((some) => findNamed(target, some)).find(({ length }) => length > 0);
+  return named ?? (machine === undefined ? findShares(target, own) : undefined);
+}
+
+export function findNamed(target: string, resources: readonly ListedResource[]): readonly ListedResource[] {
+  const isNamed = (name = '') => name === target || name.replace(/-\d+$/, '') === target;
+  return resources.filter(({ name, parent }) => isNamed(name) || isNamed(parent?.name));
+}
+
+/** The shares that serve a file at or below this path. */
+export function findShares(
   target: string,
   resources: readonly ListedResource[],
 ): readonly ListedResource[] | undefined {
-  const isNamed = (name = '') => name === target || name.replace(/-\d+$/, '') === target;
-  const named = resources.filter(({ name, parent }) => isNamed(name) || isNamed(parent?.name));
-  if (named.length > 0) return named;
-
   const path = toRealPath(resolveStatePath(target));
   if (!/[/\\]/.test(target) || !existsSync(path)) return undefined;
   return resources.filter(
     ({ files }) =>
       files &&
       listFolder(files.folder, undefined, files).files.some(
-        (file) => nameInside(path, file.path) !== undefined,
+        (file) =>
+          nameInside(path, files.include?.includes('links') ? toRealPath(file.path) : file.path) !==
+          undefined,
       ),
   );
 }

@@ -7,6 +7,7 @@ import { QueueLink } from '../../client/queue/index.ts';
 import type { AccessFacts, RunningPart } from '../../node/access/index.ts';
 import { type QueueStats, toQueueResource } from '../../protocol/queue/index.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';
+import type { FolderSettings } from '../service/parts/folder-part.ts';
 import { hasService } from '../service/service-client.ts';
 import { readServiceState } from '../service/service-file.ts';
 
@@ -16,6 +17,7 @@ export interface ListedResource extends RunningPart {
     readonly folder: string;
     readonly exclude?: readonly string[] | undefined;
     readonly agentFolder?: string | undefined;
+    readonly include?: FolderSettings['include'];
   };
 }
 
@@ -59,7 +61,8 @@ async function describeFolder(
   const name = share.name.replace(/-0$/, '');
   const keyFile = join(agentFolder!, 'key');
   const did = existsSync(keyFile) ? (await readAgentKey(readFileSync(keyFile, 'utf8'))).did : undefined;
-  const daily = hasService() ? readServiceState().parts[name]?.daily : undefined;
+  const { daily, include } = ((hasService() && readServiceState().parts[name]) ||
+    {}) as Partial<FolderSettings>;
   const folder = listPaths(share).findLast(existsSync);
   const running = parts.find((part) => part.kind === 'folder' && part.did === did);
 
@@ -71,6 +74,6 @@ async function describeFolder(
     daily: typeof daily === 'number' ? daily : undefined,
     parent: running?.parent,
     owner: running?.owner,
-    ...(folder !== undefined && { files: { folder, exclude: exclusions?.patterns, agentFolder } }),
+    ...(folder !== undefined && { files: { folder, exclude: exclusions?.patterns, agentFolder, include } }),
   };
 }

@@ -1,5 +1,4 @@
 /** What each person may do, for `ampmesh access show` and the web UI. Every row comes from the decision that enforces it. */
-
 import type { AccessFacts, RunningPart, Subject } from '../../node/access/index.ts';
 import {
   type AccessAction,
@@ -37,7 +36,7 @@ export function showAccess(
 /** A person may do what any of their machines or tokens may. */
 export function decideFor({ identities }: Subject, action: AccessAction, resource: RunningPart): AccessRow {
   const { kind, name, parent, daily = parent?.daily, isRuleUnknown } = resource;
-  const head = { action, kind, name };
+  const head = { action, kind, name, ...(resource.machine !== undefined && { machine: resource.machine }) };
   const decisions = identities.map((who) => decideWithParent(who, action, resource));
   const decision = decisions.find(({ isAllowed }) => isAllowed) ?? decisions[0];
 

@@ -1,5 +1,4 @@
 /** Lists, adds and removes the parts of this machine, for the command line and the web UI. */
-
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -182,18 +181,13 @@ export async function addFolder(
       ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
       ...alsoExclude,
     ];
-  // Alone, these consents extend what the folder shares.
-  const further = options.include?.every((one) =>
-    ['queries', 'links', 'journal', 'repositories'].includes(one),
-  )
-    ? options.include
-    : [];
-  if (further.length > 0) entry.include = [...new Set([parts[chosen]?.include ?? [], further].flat())];
-  if ((known ?? moved) === undefined && (entry.include === undefined || further.length > 0)) {
-    const { findInclusions } = await import('../../apps/sources/folder/find-inclusions.ts');
-    const found = findInclusions(folder, entry.exclude);
-    if (found.length > 0) entry.include = [...new Set([...found, ...further])];
-  }
+  entry.include = await chooseInclusions(
+    entry,
+    options.include,
+    parts[chosen],
+    (known ?? moved) === undefined,
+  );
+  if (options.tables?.join() === 'all') entry.tables = undefined;
   if (moved === undefined) return addPart(chosen, entry);
   return {
     ...(await savePart(entry, () => moved)),
@@ -202,7 +196,24 @@ export async function addFolder(
   };
 }
 
-function readTarget(path: string, { isFile = false, include = [] }: Omit<FolderSettings, 'folder'>) {
+/** A new share includes what it has. */
+export async function chooseInclusions(
+  { folder, exclude }: Pick<FolderSettings, 'folder' | 'exclude'>,
+  given: FolderSettings['include'],
+  earlier: Pick<FolderSettings, 'include'> | undefined,
+  isNew: boolean,
+): Promise<FolderSettings['include']> {
+  // Alone, these consents extend what the folder shares.
+  const extendsOnly =
+    given?.length && given.every((one) => ['queries', 'links', 'journal', 'repositories'].includes(one));
+  if (given !== undefined && !extendsOnly) return given;
+
+  const { findInclusions } = await import('../../apps/sources/folder/find-inclusions.ts');
+  const all = [...(isNew ? findInclusions(folder, exclude) : (earlier?.include ?? [])), ...(given ?? [])];
+  return all.length === 0 ? earlier?.include : [...new Set(all)];
+}
+
+export function readTarget(path: string, { isFile = false, include = [] }: Omit<FolderSettings, 'folder'>) {
   const given = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
   const info = statSync(given, { throwIfNoEntry: false });
   if (info === undefined) throw new AmpError('AMP-1502', `${given} does not exist.`);
@@ -355,7 +366,7 @@ function chooseName(names: readonly string[], entry: PartEntry, parts: ServiceSt
   throw new AmpError('AMP-1502', `The name "${valid[0]}" belongs to ${target}.`, {}, undefined, todo);
 }
 
-function isSameTarget(a: PartEntry, b: PartEntry): boolean {
+export function isSameTarget(a: PartEntry, b: PartEntry): boolean {
   const [one, other] = [a, b].map((entry) => {
     const { kind, target } = describeEntry(entry);
     const path = resolveStatePath(target);

@@ -1,6 +1,6 @@
 /** The state of the mesh in one answer, with what needs attention first. */
-
 import { QueueLink } from '../../client/queue/index.ts';
+import { mayApprove } from '../../node/access/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { authorize, hasRight, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
 import { listCallApprovals } from '../../node/runtime/all-approvals.ts';
@@ -180,7 +180,9 @@ export function openNow(
       return head && { id: head.id, query: head.query.slice(0, 200) };
     }
     if (may('GET /approvals')) refresh('approvals', readCallApprovals);
-    const asked = may('GET /approvals') ? [...callApprovals, ...peer.approvals.list()] : [];
+    const asked = may('GET /approvals')
+      ? [...callApprovals, ...peer.approvals.list()].filter((one) => mayApprove(peer, access, one))
+      : [];
     const approvals = asked.filter(({ answer }) => answer === undefined);
     const answered = asked.flatMap(({ answer, question: text, space, work = space }) =>
       answer === undefined

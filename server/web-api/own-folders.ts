@@ -2,15 +2,21 @@
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, listParts, removePart } from '../service/index.ts';
+import { previewFolder, type SharePreview } from '../service/preview-folder.ts';
 import { askService } from '../service/service-client.ts';
 import type { PageViewer } from './person.ts';
 
+const names = z.array(z.string().min(1)).optional();
+
+export const folderChoiceSchema = z.object({
+  add: z.string().min(1).max(4_096),
+  with: z.array(z.string()).optional(),
+  tables: names,
+  mask: names,
+});
+
 export const folderChangeSchema = z.union([
-  z.object({
-    add: z.string().min(1).max(4_096),
-    with: z.array(z.string()).optional(),
-    share: z.enum(['passages', 'files']),
-  }),
+  folderChoiceSchema.extend({ share: z.enum(['passages', 'files']) }),
   z.object({ remove: z.string().max(200) }),
 ]);
 export type OwnFolders = Awaited<ReturnType<typeof listOwnFolders>>;
@@ -39,4 +45,14 @@ export async function changeOwnFolders(
   if ('remove' in change) return { removed: await removePart(change.remove) };
   const { add, ...options } = change;
   return addFolder(add, options);
+}
+
+export async function previewOwnFolder(
+  viewer: PageViewer,
+  agentUrl: string,
+  { add, ...options }: z.infer<typeof folderChoiceSchema>,
+): Promise<SharePreview> {
+  const refusal = await findRefusal(viewer, agentUrl);
+  if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
+  return previewFolder(add, options);
 }

@@ -1,5 +1,4 @@
 /** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
-
 import { hash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -28,7 +27,13 @@ import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './overview.ts';
-import { changeOwnFolders, folderChangeSchema, listOwnFolders } from './own-folders.ts';
+import {
+  changeOwnFolders,
+  folderChangeSchema,
+  folderChoiceSchema,
+  listOwnFolders,
+  previewOwnFolder,
+} from './own-folders.ts';
 import { openPerson, type PageViewer } from './person.ts';
 import {
   filesAs,
@@ -111,6 +116,8 @@ export function openPageIntegration(
     'GET /page/own-folders': (viewer) => listOwnFolders(viewer, host.agentUrl),
     'POST /page/own-folders': async (viewer, request) =>
       changeOwnFolders(viewer, host.agentUrl, await read(request, folderChangeSchema)),
+    'POST /page/own-folders/preview': async (viewer, request) =>
+      previewOwnFolder(viewer, host.agentUrl, await read(request, folderChoiceSchema)),
     'GET /page/access': () => listSharedFolders().map((name) => readAccess(name, { limit: 100 })),
     'GET /page/permissions': (viewer) => showAccessOverview(host, viewer),
     'GET /page/files': folder.list,

@@ -1,14 +1,13 @@
 /** Validates the files attached to a request, then streams them to the node. */
-
 import { createHash } from 'node:crypto';
 import { accessSync, constants, createReadStream, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
-import { releaseFiles } from '../../host/release/release-files.ts';
 import type { Withheld } from '../../host/release/withheld.ts';
 import { listFolder } from '../host/list-folder.ts';
+import { releaseDocuments } from './release-documents.ts';
 
 export interface AttachedFile {
   readonly path: string;
@@ -47,7 +46,7 @@ export async function releaseAttachments(
 
     const listed = expandFolder(path, Math.max(filesMax, listedMin));
     const init = { root: path, named: listed.filter((file) => named.has(resolve(file))) };
-    const { released, withheld } = await releaseFiles(listed, 'mesh', init);
+    const { released, withheld } = await releaseDocuments(listed, init);
     if (withheld.length > 0) onWithheld(withheld);
     if (released.length === 0) throw notSent([`${path} holds no files to attach`]);
     for (const file of released) files.push(file);

@@ -1,5 +1,4 @@
 /** The one exit for files. Shares, bundles and attachments send only what it releases. */
-
 import { createReadStream, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { contextualKinds, findCredentials, type MaskInit } from './credentials.ts';
@@ -10,6 +9,8 @@ import type { Withheld, Withholding } from './withheld.ts';
 export interface ReleaseInit extends ExitInit, MaskInit {
   /** The paths that the user typed as files. They are always released. */
   readonly named?: readonly string[] | undefined;
+  /** Judges compressed content. */
+  readonly checkPacked?: (path: string) => Promise<Withholding | undefined>;
 }
 
 export interface Release {
@@ -46,7 +47,10 @@ export async function releaseFiles(
     try {
       const path = realpathSync(given);
       const verdict =
-        checkFolder(dirname(path)) ?? exit.check(path, false) ?? (await checkContent(path, init));
+        checkFolder(dirname(path)) ??
+        exit.check(path, false) ??
+        (await checkContent(path, init)) ??
+        (await init.checkPacked?.(path));
       if (verdict === undefined) passed.push({ given, path, bytes: statSync(path).size });
       else verdicts.set(given, verdict);
     } catch (error) {

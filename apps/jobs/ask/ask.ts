@@ -9,6 +9,7 @@ import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
 import { learnFrom } from './learn.ts';
 import { applyPermissions } from './permissions.ts';
+import { restrictFiles } from './restrict-files.ts';
 import { retrieve } from './retrieve.ts';
 import { mayDetach, type RoutedInit, type Runner } from './runner.ts';
 import { streamAnswer } from './stream-answer.ts';
@@ -25,6 +26,7 @@ export interface Route {
 async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise<RecalledResult> {
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
+  if (!isGuest) await restrictFiles(agent, init);
   // 1. Cache: reuse the answer to the same request.
   const isPlain =
     route.isPlain === true || isGuest || (init.folders ?? init.audience ?? init.label) !== undefined;

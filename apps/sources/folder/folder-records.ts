@@ -1,5 +1,4 @@
 /** The logs, tables, databases and git history of one shared folder. */
-
 import { hash, randomBytes } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { basename, extname } from 'node:path';
@@ -36,13 +35,20 @@ export type FolderRecords = ReturnType<typeof openFolderRecords>;
 export function openFolderRecords(
   init: Omit<FolderHistoryInit, 'wantsDeleted'> &
     ClassifierInit &
-    Pick<FolderInputsInit, 'converters' | 'isFile'> & { readonly onMasked?: () => void },
+    Pick<FolderInputsInit, 'converters' | 'isFile'> & {
+      readonly onMasked?: () => void;
+      readonly tables?: readonly string[] | undefined;
+    },
   include: readonly Inclusion[],
   exitInit: ExitInit = { cursorKey: randomBytes(32) },
 ) {
   const { unmask } = init;
   const masked = watchMasked(init.onProblem, init.onMasked);
-  const classify = createClassifier(init);
+  const classifyAll = createClassifier(init);
+  const classify = (all: readonly ListedFile[]) =>
+    classifyAll(all).map((one) =>
+      one.kind === 'database' && init.tables ? { ...one, sharedTables: init.tables } : one,
+    );
   const current = openFolderInputs({ ...init, include, classify });
   const exit = openExit(
     {

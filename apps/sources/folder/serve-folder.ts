@@ -1,6 +1,5 @@
 /** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
-
-import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
@@ -31,9 +30,11 @@ import { findEnclosingRule } from '../../documents/host/private-places.ts';
 import { isDamage } from '../../documents/host/search/database.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { rememberPlace } from '../../host/release/registry.ts';
+import { hasLogName } from '../../host/release/rotations.ts';
 import { readExitInit } from '../serve/open-exit.ts';
 import { type FolderRecords, openFolderRecords } from './folder-records.ts';
 import type { Inclusion } from './inclusions.ts';
+import { trackSentFiles } from './sent-files.ts';
 import { shareFiles } from './share-files.ts';
 
 export interface Knowledge {
@@ -60,6 +61,8 @@ export interface Knowledge {
   readonly include?: readonly Inclusion[] | undefined;
   /** Fields that are not masked, although their names suggest credentials: `name` or `table.column`. */
   readonly unmask?: readonly string[] | undefined;
+  /** The only tables of its SQLite databases that are shared. @default all */
+  readonly tables?: readonly string[] | undefined;
   /** The zone of times that name none. @default the machine's */
   readonly zone?: string | undefined;
   /** Further formats of times, in the notation of strftime. */
@@ -98,6 +101,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { rule, recovery } = openRule(seat, given, findEnclosingRule(knowledge.folder));
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
+  const sent = trackSentFiles(store);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
   if (recovery === undefined && isPrivate() && index.size === 0) makeErasing(index.db);
@@ -162,8 +166,15 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     const leftOut = folderIndex.leftOut.join('\n');
     const hasPrivateText = isPrivate() || leftOut !== leftOutBefore;
     if (folderIndex.hasRead) leftOutBefore = leftOut;
-    const isRemoved = hasPrivateText && [...before].some(([file, stamp]) => stamps.get(file) !== stamp);
-    if (isRemoved && isPrivate()) audience.raise();
+    const changed = [...before.keys()].filter((file) => stamps.get(file) !== before.get(file));
+    const isRemoved = hasPrivateText && changed.length > 0;
+    // Logs grow and rotate by themselves. Only one that its owner has excluded is withdrawn.
+    const isWithdrawn = (file: string) =>
+      !hasLogName(file) || (!stamps.has(file) && existsSync(join(root, file)));
+    if (isPrivate() && sent.mayHaveLeft(changed.filter(isWithdrawn))) {
+      audience.raise();
+      sent.reset();
+    }
     isErasureDue ||= isRemoved;
     if (!isErasureDue) return;
     try {
@@ -234,7 +245,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     rule,
     epoch: audience.epoch,
     charge: openDailyBudget(seat, knowledge.daily),
-    onAccess: log.record,
+    onAccess(access) {
+      if (isPrivate()) sent.note(access);
+      log.record(access);
+    },
     search: (query, init) => folderIndex.search(query, init),
     lookUp: (identifier) => folderIndex.index.findPhrase(identifier, lookedUpMax),
     async records(request, scope) {

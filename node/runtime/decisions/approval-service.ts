@@ -41,6 +41,8 @@ export interface PendingApproval {
   readonly fromName?: string;
   /** Name of the issued token that the agent connected with. */
   readonly tokenName?: string;
+  /** That of the agent's part. */
+  readonly audience?: readonly string[];
   readonly space?: string;
   /** The task id or job space id that the agent gave in `ext.work`. */
   readonly work?: string;
@@ -105,7 +107,8 @@ export function createApprovalService(
 
   function keep(asked: PendingApproval): void {
     const tokenName = tokenOf(asked.from);
-    const one = tokenName === undefined ? asked : { tokenName, ...asked };
+    const audience = local.get(asked.from)?.link?.access?.part?.audience;
+    const one = { ...(tokenName !== undefined && { tokenName }), ...(audience && { audience }), ...asked };
     waiting.set(one.id, one);
     core.turn.persist(approvalBucket, one.id, JSON.stringify(one));
     if (waiting.size <= approvalsMax) return;

@@ -61,6 +61,12 @@ export class Identities {
     };
   }
 
+  /** The holder of a token on this node. */
+  ofAccess(access: Access | undefined): Identity {
+    const signer = access?.openKey?.().did ?? this.#core.self;
+    return this.resolve(signer, signer, this.#core.self);
+  }
+
   /** A machine as such. It has no groups, so it is cheap to make, and is not for the action `use`. */
   ofMachine(node: string): Identity {
     const machineOwner = this.#people.ownerOfPersonal(node);

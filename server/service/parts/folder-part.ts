@@ -1,11 +1,11 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
-
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
+import { toMaskInit } from '../../../apps/host/release/masker/fields.ts';
 import { inclusions } from '../../../apps/sources/folder/inclusions.ts';
 import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds/log/time-formats.ts';
 import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
@@ -32,6 +32,8 @@ const schema = z
     exclude: z.array(z.string().min(1)).optional(),
     include: z.array(z.enum(inclusions)).optional(),
     unmask: z.array(z.string().min(1)).optional(),
+    mask: z.array(z.string().min(1)).optional(),
+    tables: z.array(z.string().min(1)).optional(),
     zone: z.string().refine(isTimeZone, 'It must be a zone such as UTC or Europe/Berlin').optional(),
     timeFormats: z.array(z.string().refine(compileTimeFormat, timeFormatAdvice)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
@@ -55,6 +57,7 @@ export const folderPart: PartKind<FolderSettings> = {
     const { createShareKind } = await import('../../../apps/launch/folder/share-kind.ts');
     const kind = createShareKind(context.name, {
       ...settings,
+      ...toMaskInit(settings),
       folder: resolveStatePath(folder),
       share,
       converters: checkConverters(Object.entries(converters)),

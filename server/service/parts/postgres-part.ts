@@ -1,7 +1,7 @@
 /** Chosen tables and views of a PostgreSQL database as a source. */
-
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
+import { toMaskInit } from '../../../apps/host/release/masker/fields.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
@@ -20,6 +20,7 @@ const schema = z
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
     unmask: z.array(z.string().min(1)).optional(),
+    mask: z.array(z.string().min(1)).optional(),
     daily: partRuleFields.daily,
     include: z.array(z.literal('queries')).optional(),
     hosted: z.boolean().optional(),
@@ -40,7 +41,7 @@ export const postgresPart: PartKind<z.infer<typeof schema>> = {
     const kind = createPostgresKind(name, {
       server: { url: settings.postgres, password: await readPassword(settings.password) },
       tables: settings.tables,
-      unmask: settings.unmask,
+      ...toMaskInit(settings),
       allowsQueries: settings.include?.includes('queries') ?? false,
       daily: settings.daily,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },

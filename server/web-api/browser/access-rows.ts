@@ -3,6 +3,8 @@ import type { AccessAction, Decision, RequestRow, Resource } from '../../../prot
 
 export interface AccessRow extends Pick<Resource, 'kind' | 'name' | 'daily'> {
   readonly action: AccessAction;
+  /** Set for a part of another machine. */
+  readonly machine?: string;
   /** `null` if only the part's own code knows. */
   readonly isAllowed: boolean | null;
   readonly rule: Decision['rule'] | 'no-key' | 'unknown';
@@ -32,12 +34,20 @@ export function describeSubject({ name, kind, groups, isOperator }: ShownAccess)
 
 export const permissionColumns = ['Action', 'What', 'Allowed', 'Why'];
 
-export function describePermission({ action, kind, name, isAllowed, daily, reason }: AccessRow): string[] {
+export function describePermission({
+  action,
+  kind,
+  name,
+  isAllowed,
+  daily,
+  reason,
+  machine,
+}: AccessRow): string[] {
   const yes = daily === undefined ? 'yes' : `${daily} a day`;
   const verdict = isAllowed ? yes : 'no';
   return [
     action,
-    kind === 'work' ? name : `${kind} ${name}`,
+    kind === 'work' ? name : `${kind} ${name}${machine === undefined ? '' : ` on ${machine}`}`,
     isAllowed === null ? 'unknown' : verdict,
     reason,
   ];

@@ -1,7 +1,7 @@
 /** Decides by its name whether a field holds a credential. Pairs in text and columns of tables share these rules. */
 
 export interface MaskInit {
-  /** Fields that the owner has declared harmless, as `name` or `table.column`. Keys of a known format stay masked. */
+  /** Fields that the owner has declared harmless, as `name` or `table.column`. Keys of a known format stay masked. As in `.gitignore`, `!` negates: such a column is always masked. */
   readonly unmask?: readonly string[] | undefined;
 }
 
@@ -12,7 +12,20 @@ export function normalizeField(name: string): string {
 }
 
 export function isUnmasked(field: string, { unmask = [] }: MaskInit): boolean {
-  return unmask.some((one) => normalizeField(one) === normalizeField(field));
+  return unmask.some((one) => !one.startsWith('!') && normalizeField(one) === normalizeField(field));
+}
+
+/** Whether the owner has chosen to mask this column. */
+export function isMasked(column: string, { unmask = [] }: MaskInit): boolean {
+  return unmask.some((one) => one.startsWith('!') && normalizeField(one) === normalizeField(column));
+}
+
+/** Joins a share's settings `unmask` and `mask`, so that every reader and every cache key has both. */
+export function toMaskInit({
+  unmask,
+  mask,
+}: MaskInit & { readonly mask?: readonly string[] | undefined }): MaskInit {
+  return { unmask: mask?.length ? [...(unmask ?? []), ...mask.map((column) => `!${column}`)] : unmask };
 }
 
 /** Established names of cursors, tokenizer symbols, database keys, filters and flags. */

@@ -2,6 +2,7 @@
 import {
   isFraction,
   isHarmlessField,
+  isMasked,
   isUnmasked,
   type MaskInit,
   normalizeField,
@@ -75,6 +76,8 @@ export function createCellJudge(names: TableNames): (row: readonly unknown[]) =>
   const isAllowed = (field: string) => isUnmasked(field, names) || isUnmasked(`${table}.${field}`, names);
   const hasLogins = columns.some((column) => /passw/i.test(column));
   const secrets = columns.flatMap((field, position) => {
+    if (isMasked(field, names) || isMasked(`${table}.${field}`, names))
+      return { position, field, test: (value: string) => value !== '' };
     const test = judgeColumn(field, normalizeField(table), hasLogins);
     return test === undefined || isAllowed(field) ? [] : { position, field, test };
   });

@@ -1,6 +1,6 @@
 /** A SQLite file that another program may be writing. */
 import { findTimeColumns } from '../../scan/rows.ts';
-import type { FileInput, OpenTable, SourceKind, Table } from '../../source.ts';
+import { type FileInput, isSharedTable, type OpenTable, type SourceKind, type Table } from '../../source.ts';
 import { readStamp } from '../read-file.ts';
 import { readDatabase } from './read-database.ts';
 import { readSqlite, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
@@ -18,7 +18,7 @@ export const sqliteKind: SourceKind<Database> = {
     const version = readVersion(input);
     const tables: Table[] = [];
     for await (const table of readSqlite(input.path))
-      if (table.kind === 'table')
+      if (table.kind === 'table' && isSharedTable(input, table.name))
         tables.push({ name: table.name, version, open: () => openTable(input, table) });
     return tables;
   },

@@ -9,6 +9,7 @@ import {
   toCellNeedles,
 } from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
+import { isSharedTable } from '../../source.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 
 const sampledRowsMax = 20;
@@ -21,6 +22,7 @@ const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ??
 export async function readDatabase(input: RecordFile, scan: Scan): Promise<void> {
   const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
+    if (!isSharedTable(input, table.name)) continue;
     if (table.kind === 'virtual')
       scan.notify(`${input.file}: the virtual table ${table.name} was not read.`, 'unread');
     const rows = table.kind === 'table' ? await openRows(table, input, scan) : undefined;

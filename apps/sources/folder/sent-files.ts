@@ -1,0 +1,38 @@
+/** The files of a folder that have left it since its epoch last grew. A change to any other file outdates no answer. */
+import type { AgentStore } from '../../../client/connection/index.ts';
+import type { DocumentAccess } from '../../documents/client/index.ts';
+import { hasAnnounced } from '../../documents/host/announce-summary.ts';
+
+const bucket = 'sent-files-1';
+/** Present while the list is complete. No file has this name. */
+const completeKey = '/';
+
+export function trackSentFiles(store: AgentStore) {
+  const has = (key: string) => store.load(bucket, key) !== undefined;
+
+  function reset(): void {
+    for (const key of store.keys(bucket)) store.save(bucket, key, null);
+    store.save(bucket, completeKey, '');
+  }
+  // An earlier release has kept no list.
+  if (!hasAnnounced(store)) reset();
+
+  return {
+    reset,
+    note({ action, files }: DocumentAccess): void {
+      // A query names only some of its tables, and no files.
+      if (action === 'query' && files.length > 0) store.save(bucket, completeKey, null);
+      for (const { file } of files) if (!has(file)) store.save(bucket, file, '');
+    },
+    /** The entries of an archive lie below its name. */
+    mayHaveLeft(files: readonly string[]): boolean {
+      if (files.length === 0 || !has(completeKey)) return files.length > 0;
+      const changed = new Set(files);
+      return store
+        .keys(bucket)
+        .some((sent) =>
+          sent.split('/').some((_, at, steps) => changed.has(steps.slice(0, at + 1).join('/'))),
+        );
+    },
+  };
+}

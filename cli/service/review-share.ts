@@ -1,0 +1,137 @@
+/** Lets an owner look before sharing: the preview of `add --dry-run`, and the questions of `add` in a terminal. */
+import { tableName } from '../../apps/documents/client/file-schemas.ts';
+import { tableOfFile } from '../../apps/host/release/mask-file.ts';
+import { normalizeField } from '../../apps/host/release/masker/fields.ts';
+import type { RecordsPreview, TablePreview } from '../../apps/sources/serve/preview-share.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { printableLine } from '../../protocol/printable.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import type { SharePreview } from '../../server/service/preview-folder.ts';
+import { askLine } from '../confirm.ts';
+import { json, note, print, table } from '../screen.ts';
+
+export interface ReviewFlags {
+  readonly tables?: string | undefined;
+  readonly mask?: string | undefined;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+/** A person waits for the short form. */
+export const shortFormMs = 8_000;
+const filesShownMax = 40;
+
+export const noFiles = { fileCount: 0, files: [], withheld: [] } as const;
+
+export function readNames(text: string | undefined): string[] | undefined {
+  return text === 'none' ? [] : text?.split(',').map((one) => one.trim());
+}
+
+export function mayAsk({ yes, json: isJson, dryRun }: ReviewFlags): boolean {
+  return (
+    !(yes || isJson || dryRun || process.env.CI) &&
+    process.stdin.isTTY &&
+    process.stdout.isTTY &&
+    process.stderr.isTTY
+  );
+}
+
+export function showPreview(preview: SharePreview, flags: ReviewFlags): void {
+  if (flags.json === true) return print(json(preview));
+  const { target, audience, fileCount, files, withheld, logs, tables } = preview;
+
+  print(`${printableLine(target)} would be shared with ${audience?.join(', ') ?? 'the whole mesh'}.`);
+  if (fileCount > 0)
+    print(
+      '',
+      `${countOf(fileCount, 'file')}:`,
+      ...files.slice(0, filesShownMax).map(({ file }) => `  ${printableLine(file)}`),
+    );
+  if (fileCount > filesShownMax) print(`  and ${fileCount - filesShownMax} more. --json lists up to 1,000.`);
+  for (const { path, reason } of withheld) print(printableLine(`Left out: ${path} ${reason}.`));
+
+  for (const { name, sample } of logs) print('', printableLine(`Log ${name}:`), `  ${printableLine(sample)}`);
+  for (const { name, file, columns, samples } of tables)
+    print(
+      '',
+      printableLine(`Table ${name} in ${file}:`),
+      table(
+        columns.map((one) => one.name),
+        samples.map((row) => row.map((cell) => cell ?? 'NULL')),
+      ),
+    );
+
+  print(
+    '',
+    ...describeRest(preview),
+    'Nothing was added. Choose with --with, --exclude, --tables and --mask.',
+  );
+}
+
+function describeRest({ history, gaps }: RecordsPreview): string[] {
+  const findings = (history?.findings ?? []).map(
+    ({ file, commit, lineCount }) =>
+      `A credential is masked in ${countOf(lineCount, 'line')} of ${file}, in commit ${commit.slice(0, 8)}.`,
+  );
+  return [
+    ...(history ? [`Git history: ${countOf(history.commitCount, 'commit')}.`] : []),
+    ...findings,
+    ...gaps,
+  ].map((line) => printableLine(line));
+}
+
+/** Shows the short form, and returns the flags that the answers stand for. @throws AmpError AMP-1502 without an answer */
+export async function askForChoices(preview: RecordsPreview, given: ReviewFlags, hasDatabase: boolean) {
+  for (const { name, file, columns } of preview.tables) {
+    const names = columns.map((one) => (one.isMasked ? `${one.name} (masked)` : one.name));
+    note(printableLine(`Table ${name} in ${file}: ${names.join(', ')}`));
+  }
+  note(...describeRest(preview), '--dry-run also shows the files and samples.');
+
+  const audience = await askLine('Who may read it? Name people or groups, or type "all" for the whole mesh:');
+  if (audience === '')
+    throw new AmpError(
+      'AMP-1502',
+      'Nothing was added.',
+      {},
+      undefined,
+      'Give --with, or --yes to share it with the whole mesh.',
+    );
+
+  const ask = async (question: string) => (hasDatabase && (await askLine(question))) || undefined;
+  return {
+    yes: true,
+    ...(audience !== 'all' && { with: audience }),
+    tables: given.tables ?? (await ask('Which tables, separated by commas? [all]')),
+    mask: given.mask ?? (await ask('Which further columns should be masked, as in users.email? [none]')),
+  };
+}
+
+/** A mistyped column would stay readable. @throws AmpError AMP-1502 */
+export function checkChoices({ tables }: RecordsPreview, flags: ReviewFlags): void {
+  // In SQL, namesakes have their file's name as a prefix. The choices use a table's own name.
+  const named = tables.map((one) => ({ ...one, name: ownNameOf(one) }));
+  const known = {
+    tables: ['all', ...named.map(({ name }) => name)],
+    mask: named.flatMap(({ name, columns }) => columns.flatMap((one) => [one.name, `${name}.${one.name}`])),
+  };
+
+  for (const flag of ['tables', 'mask'] as const) {
+    const unknown = readNames(flags[flag])?.find(
+      (one) => !known[flag].some((name) => normalizeField(name) === normalizeField(one)),
+    );
+    if (unknown !== undefined)
+      throw new AmpError(
+        'AMP-1502',
+        `Nothing was added. --${flag}: it shares no ${flag === 'mask' ? 'column' : 'table'} "${unknown}".${suggest(unknown, known[flag])}`,
+      );
+  }
+}
+
+function ownNameOf({ name, file }: TablePreview): string {
+  if (tableName.test(file)) return tableOfFile(file);
+  const prefix = `${file}_`.toLowerCase().replaceAll(/[^\p{L}\p{M}\d]+/gu, '_');
+  return name.startsWith(prefix) ? name.slice(prefix.length) : name;
+}

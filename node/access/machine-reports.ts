@@ -1,0 +1,77 @@
+/** Collects every machine's rules and expectations, for trusted machines only: the protocol `/amp/<mesh>/access/1`. */
+import type { NodeId } from '../../protocol/brand.ts';
+import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { type AccessFacts, type Machines, readAccessFacts } from './access-facts.ts';
+import { readLine, writeLine } from './senders.ts';
+
+/** Adds what only the machine's files know. */
+export type DescribeAccess = (facts: AccessFacts) => Promise<object>;
+
+export interface MachineReport {
+  readonly machine: string;
+  /** Unchecked. It is absent if there is a `problem`. */
+  readonly report?: unknown;
+  readonly problem?: string;
+}
+
+interface ReportComponents {
+  readonly peer: MeshPeer;
+  readonly transport: Libp2pTransport;
+  readonly mesh: Machines;
+}
+
+const limits = { timeoutMs: 10_000, bytesMax: 2 ** 20 } as const;
+const askedAtOnce = 64;
+
+/** Returns the function that asks all other machines. */
+export async function openMachineReports(
+  { peer, transport, mesh }: ReportComponents,
+  meshId: string,
+  describe: DescribeAccess = async ({ parts }) => ({ resources: parts }),
+) {
+  const protocol = `/amp/${meshId}/access/1`;
+  const isTrusted = (node: string) => peer.tokens.identities.mayMachine(node, 'administer');
+
+  await transport.handleStream(protocol, (stream, from) => {
+    const answer = async () => {
+      await readLine(stream);
+      if (!isTrusted(from)) throw new Error('not trusted');
+      writeLine(
+        stream,
+        await describe(readAccessFacts(peer, mesh)).catch((error: Error) => ({ problem: error.message })),
+      );
+      await stream.close();
+    };
+    answer().catch((error: Error) => stream.abort(error));
+  });
+
+  async function ask(node: string): Promise<MachineReport> {
+    const machine = mesh.nameOf(node) ?? node;
+    if (!isTrusted(peer.self)) return { machine, problem: 'it tells only trusted machines' };
+    try {
+      const stream = await transport.openStream(
+        node as NodeId,
+        protocol,
+        AbortSignal.timeout(limits.timeoutMs),
+      );
+      writeLine(stream, {});
+      const report = await readLine(stream, limits).finally(
+        () => stream.status === 'open' && stream.abort(new Error('done')),
+      );
+      return { machine, report };
+    } catch {
+      return { machine, problem: 'it is offline, or older than release 0.8.0' };
+    }
+  }
+
+  return async (): Promise<readonly MachineReport[]> => {
+    const pending = [...new Set(mesh.listMembers())].filter((node) => node !== peer.self).values();
+    const reports: MachineReport[] = [];
+    const work = async () => {
+      for (const node of pending) reports.push(await ask(node));
+    };
+    await Promise.all(Array.from({ length: askedAtOnce }, work));
+    return reports.sort((a, b) => a.machine.localeCompare(b.machine));
+  };
+}
