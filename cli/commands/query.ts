@@ -6,6 +6,7 @@ import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';
 import { readScope, reportCoverage, type SourceFlags, withSources } from '../source-flags.ts';
 
@@ -33,10 +34,7 @@ export function addQueryCommand(program: Command): void {
     .summary('count, compare and join logs, databases and history on all machines, with SQL')
     .addHelpText('before', examples)
     .option('--merge <sql>', 'a second query over the results of all sources, which form the table "parts"')
-    .option(
-      '--on <machines>',
-      'ask only these machines. Give names or patterns such as "web*", separated by commas',
-    )
+    .option(...onFlag)
     .option('--owner <names>', 'ask only these sources, separated by commas')
     .option('--path <pattern>', 'read only these files, as in "access.log*"')
     .option('--contains <text>', 'read only the lines that contain this text')

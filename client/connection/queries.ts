@@ -1,5 +1,4 @@
 /** Queries about the mesh that an agent can send to its node, and their result types. */
-
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
@@ -69,8 +68,6 @@ export interface AttachedAgent {
   /** For such an instance: the names of its skills. */
   readonly skills?: readonly string[];
   readonly node: NodeId;
-  /** For a source: the name that its node chose for itself, if that is known. */
-  readonly machine?: string;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
   readonly isOnline: boolean;

@@ -1,5 +1,4 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
-
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -53,7 +52,7 @@ export function listCapabilities(
   did: string,
   environment = '',
 ): CapabilityAnnouncement[] {
-  const records = skills.flatMap(({ skill }): CapabilityAnnouncement[] => {
+  const records = skills.flatMap(({ skill, tags: own = [] }): CapabilityAnnouncement[] => {
     const schemas = { input: toJsonSchema(skill.input), output: toJsonSchema(skill.output) };
     const text = JSON.stringify(schemas);
     // A message must not have keys such as `prototype`.
@@ -61,6 +60,7 @@ export function listCapabilities(
     const tags = [
       tagOf(skill.name, environment),
       callsTag,
+      ...own,
       ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
       ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),

@@ -1,5 +1,4 @@
 /** What an agent's author writes, and what its handlers receive. */
-
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';
@@ -120,6 +119,8 @@ export interface Skill<In = undefined, Out = undefined, Streams extends boolean 
 }
 
 export interface SkillHandler {
+  /** @internal Further tags of its capability. */
+  readonly tags?: readonly string[];
   readonly skill: SkillInit;
   readonly handler: (input: never, self: Self, work: SkillWork) => unknown;
 }

@@ -8,6 +8,7 @@ import type { MessagingModule } from './messaging/index.ts';
 import type { PresenceModule } from './presence/index.ts';
 import type { ReplicationModule } from './replication/index.ts';
 import type { ReputationModule } from './reputation/index.ts';
+import type { RosterService } from './roster/index.ts';
 import type { SpacesModule } from './spaces/index.ts';
 import type { TokenService } from './tokens/index.ts';
 
@@ -18,6 +19,7 @@ export interface Modules {
   readonly delivery: DeliveryModule;
   readonly spaces: SpacesModule;
   readonly capabilities: CapabilityService;
+  readonly roster: RosterService;
   readonly experience: ReputationModule;
   readonly deciding: DecisionsModule;
   readonly memory: GraphModule;

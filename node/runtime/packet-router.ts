@@ -1,5 +1,4 @@
 /** Decodes each packet from another node and dispatches it to the service that handles it. */
-
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
@@ -72,6 +71,8 @@ export class PacketRouter {
         return this.#modules.presence.attachments.sync?.onPacket(from, body);
       case 'beacon':
         return void this.#modules.capabilities.admitBeacon(body);
+      case 'roster':
+        return this.#modules.roster.onPacket(from, body);
       case 'probe':
         return this.#modules.capabilities.onProbe(from, body);
       case 'consensus':
@@ -148,6 +149,8 @@ export class PacketRouter {
     switch (machine) {
       case 'outcome':
         return this.#modules.experience.outcomes.judgePublished(body);
+      case 'roster':
+        return this.#modules.roster.judgePublished(body);
       case 'play':
         return this.#modules.experience.learning.judgePublished(body);
       case 'beacon':

@@ -82,6 +82,9 @@ function isListed(list: readonly string[], { agent, signer, person, groups }: Id
   return signer !== undefined && [agent, signer, person, ...groups].some((one) => one && list.includes(one));
 }
 
+/** Among the guarantees of a share with `admitsTeam`, so that its own machine misses it while it is offline. */
+export const teamGuarantee = 'amp/team';
+
 /** On the record of a skill or of tools that have an audience. */
 export const restrictedTag = 'amp/audience';
 

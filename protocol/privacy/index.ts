@@ -12,6 +12,7 @@ export {
   isTrustedMachine,
   readAudienceTags,
   restrictedTag,
+  teamGuarantee,
   toAudienceTags,
   unadmittedHosted,
   unlistedReader,

@@ -10,10 +10,22 @@ type Call = (route: string, body?: object) => Promise<string>;
 type Chat = (question: string) => Promise<string>;
 
 export const callTool = (call: Call, name: string, input: object) =>
-  call('POST /mcp', { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name, arguments: input } });
+  call('POST /mcp?model=local', {
+    jsonrpc: '2.0',
+    id: 1,
+    method: 'tools/call',
+    params: { name, arguments: input },
+  });
+
+/** An MCP conversation has a label of its own. */
+export function inNewConversation(call: Call): Call {
+  const conversation = crypto.randomUUID();
+  return (route, body) => call(`${route}&conversation=${conversation}`, body);
+}
 
 export const chats = {
-  mcp(call) {
+  mcp(given) {
+    const call = inNewConversation(given);
     let id: string | undefined;
     return async (question) => {
       const text = await callTool(call, 'ask', { question, continue: id });

@@ -22,7 +22,7 @@ import { checkFilter, type DocumentFilter } from './search-filter.ts';
 /** How an agent reaches the owners, and on whose behalf. */
 export type OwnerAccess = Pick<
   SearchInit,
-  'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal' | 'label' | 'onPrivate'
+  'on' | 'owners' | 'own' | 'delegation' | 'timeoutMs' | 'signal' | 'label' | 'onPrivate'
 >;
 
 export interface OwnedDocument extends ListedDocument {
@@ -59,19 +59,17 @@ export async function listDocuments(
 ): Promise<ListResult> {
   const request = { ...checkFilter(init), kind: 'list' as const, list: { limit: listedFilesMax } };
   const { owners, offline } = await listOwners(agent, 'documents', init);
+  const asked = owners.filter((one) => init.among?.includes(one.agent) ?? true);
   const replies = new Map(
     await Promise.all(
-      owners
-        .filter((one) => init.among?.includes(one.agent) ?? true)
-        .map(async ({ agent: owner }) => {
-          const reply = await send(agent, owner, request, init);
-          return [
-            owner,
-            typeof reply !== 'string' && reply.files === undefined && !reply.isRefused
-              ? earlierRelease
-              : reply,
-          ] as const;
-        }),
+      asked.map(async ({ agent: owner, placement }) => {
+        const sent = await send(agent, owner, request, init);
+        const reply = typeof sent !== 'string' && placement?.peer ? { ...sent, name: placement.name } : sent;
+        return [
+          owner,
+          typeof reply !== 'string' && reply.files === undefined && !reply.isRefused ? earlierRelease : reply,
+        ] as const;
+      }),
     ),
   );
   for (const [owner, reply] of replies)
@@ -79,7 +77,7 @@ export async function listDocuments(
   const lists = [...replies].flatMap(([owner, reply]) =>
     typeof reply === 'string' ? [] : [{ owner, ...reply }],
   );
-  const { unanswered, unreadBy, pendingBy } = await listGaps(agent, replies);
+  const { unanswered, unreadBy, pendingBy } = await listGaps(agent, replies, owners);
   return {
     files: lists
       .sort((a, b) => a.name.localeCompare(b.name))

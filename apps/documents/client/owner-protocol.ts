@@ -45,6 +45,7 @@ import {
   queryCharsMax,
   referredSchema,
 } from './passage.ts';
+import type { Placement } from './read-directory.ts';
 import { filterSchema } from './search-filter.ts';
 
 const mark = 'amp/1/search';
@@ -53,6 +54,7 @@ const searchSkill = 'amp:search';
 const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */
 export const candidatesMax = 64;
+export const unwatchedAwayMs = 3_000;
 const admitMs = 5_000;
 const shortRuleCharsMax = 1_000;
 /** Searches that an owner has accepted and not yet answered. */
@@ -274,6 +276,8 @@ export interface AskOwnerInit {
   readonly signal?: AbortSignal | undefined;
   /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
   readonly delegation?: Delegation | undefined;
+  /** The reply then has the source's unique name. */
+  readonly placement?: Placement | undefined;
   /** Gets the pieces of a long result. */
   readonly onPiece?: (piece: unknown) => void;
 }
@@ -287,7 +291,7 @@ export async function callOwner(
     | OperationMessage
     | z.infer<typeof admitSchema>
     | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
-  { timeoutMs, signal, delegation, onPiece }: AskOwnerInit,
+  { timeoutMs, signal, delegation, onPiece, placement }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
@@ -301,20 +305,27 @@ export async function callOwner(
   const isIdempotent = !isNoteRequest(request.kind ?? 'search');
   const byMail = (_: unknown, leftMs: number) =>
     askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
+  // Without heartbeats, a failed connection is the only sign of a dead machine. Nobody should wait for its return.
+  const awayMsMax = placement?.machine.isUnwatched ? unwatchedAwayMs : undefined;
   return agent.calls
     .call(
-      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, onItem: onPiece },
-      { replicas: () => [{ did: owner }], byMail, waits: true },
+      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
+      { replicas: () => [{ did: owner }], byMail, waits: awayMsMax === undefined },
     )
     .then(
       (content) => {
         if (content === undefined) return late;
         const reply = replySchema.safeParse(Object(content)[mark]);
-        return reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid';
+        if (!reply.success) return 'its reply is invalid';
+        return reply.data.problem ?? { ...reply.data, ...(placement?.peer && { name: placement.name }) };
       },
       (error: unknown) => {
         signal?.throwIfAborted();
-        return error instanceof AmpError && error.code === 'AMP-1505' ? late : reasonOf(error);
+        if (!(error instanceof AmpError)) return reasonOf(error);
+        if (error.code === 'AMP-1505') return late;
+        return awayMsMax !== undefined && ['offline', 'unknown'].includes(String(error.facts.kind))
+          ? 'it is offline'
+          : reasonOf(error);
       },
     );
 }

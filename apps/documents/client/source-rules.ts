@@ -8,8 +8,8 @@ import {
   type RuledSource,
   readAudienceTags,
 } from '../../../protocol/privacy/index.ts';
-import { sourceSkill } from '../../../protocol/sources/index.ts';
 import { askToAdmit } from './owner-protocol.ts';
+import { type ListedSource, readDirectory } from './read-directory.ts';
 
 export interface KnownSource extends RuledSource {
   readonly name: string;
@@ -26,7 +26,6 @@ interface Fresh<Value> {
 /** One round of requests shares its look-ups. A changed rule or group applies after this time. */
 export const freshMs = 1_000;
 const rememberedMax = 4_096;
-const codeSourcesMax = 1_000;
 
 const caches = new WeakMap<object, ReturnType<typeof createCache>>();
 
@@ -34,12 +33,18 @@ function createCache() {
   return {
     sources: new Map<string, Fresh<KnownSource>>(),
     hosts: new Map<string, Fresh<Identity>>(),
+    code: new Map<'all', Fresh<ReadonlyMap<string, ListedSource>>>(),
     batch: undefined as { dids: string[]; found: Promise<readonly Identity[]> } | undefined,
   };
 }
 
 function cacheOf(key: Agent | Delegation) {
   return caches.get(key) ?? caches.set(key, createCache()).get(key)!;
+}
+
+function readFresh<Value>(map: Map<string, Fresh<Value>>, key: string): Promise<Value> | undefined {
+  const known = map.get(key);
+  return known !== undefined && Date.now() < known.untilMs ? known.value : undefined;
 }
 
 function remember<Value>(map: Map<string, Fresh<Value>>, key: string, value: Promise<Value>): Promise<Value> {
@@ -62,10 +67,7 @@ export function noteRule(agent: Agent, source: KnownSource, delegation?: Delegat
 }
 
 export function readSource(agent: Agent, did: string, delegation?: Delegation): Promise<KnownSource> {
-  const known = cacheOf(delegation ?? agent).sources.get(did);
-  return known !== undefined && Date.now() < known.untilMs
-    ? known.value
-    : refreshSource(agent, did, delegation);
+  return readFresh(cacheOf(delegation ?? agent).sources, did) ?? refreshSource(agent, did, delegation);
 }
 
 /** Asks the source now. One that is offline keeps its last known rule. */
@@ -95,22 +97,17 @@ export function refreshSource(agent: Agent, did: string, delegation?: Delegation
 
 /** The node of a source in code announces its audience, and enforces it. */
 async function readCodeSource(agent: Agent, did: string): Promise<KnownSource | undefined> {
-  const [listed] = await agent.listAgents([did as Did]);
-  if (!listed?.capabilities.includes(sourceSkill.description)) return undefined;
+  const { code } = cacheOf(agent);
+  const list = async () =>
+    new Map((await readDirectory(agent)).sources.flatMap((one) => (one.isCode ? [[one.agent, one]] : [])));
+  const listed = (await (readFresh(code, 'all') ?? remember(code, 'all', list()))).get(did);
+  const { audience } = readAudienceTags(listed?.tags);
+  if (listed === undefined || audience === undefined) return undefined;
 
-  const init = {
-    limit: codeSourcesMax,
-    similarityMin: 0,
-    needs: { tags: [sourceSkill.tag] },
-    eachInstance: true,
-  };
-  const [found] = await agent.discover(sourceSkill.description, init);
-  const { audience } = readAudienceTags(found?.hits.find((hit) => hit.agent === did)?.record.tags);
-  if (audience === undefined) return undefined;
   const { signer, person } = await identifyHost(agent, did);
   return {
     agent: did,
-    name: listed.name,
+    name: listed.placement.name,
     epoch: 0,
     isCode: true,
     rule: { audience, admitsTeam: true, owner: { signer, person } },
@@ -120,8 +117,8 @@ async function readCodeSource(agent: Agent, did: string): Promise<KnownSource | 
 /** Who runs an agent. If no node vouches for that, as for a guest's request, the identity has no signer, and nothing admits it. */
 export function identifyHost(agent: Agent, did: string): Promise<Identity> {
   const cache = cacheOf(agent);
-  const known = cache.hosts.get(did);
-  if (known !== undefined && Date.now() < known.untilMs) return known.value;
+  const known = readFresh(cache.hosts, did);
+  if (known !== undefined) return known;
 
   if (cache.batch === undefined) {
     const dids: string[] = [];

@@ -7,7 +7,6 @@
  * time remains, it runs the request itself. Private requests are never merged, and neither are those of a
  * requester who may use a private folder.
  */
-
 import type { Agent, Delivered, Saying } from '../../../client/connection/index.ts';
 import { sha256, within } from '../../../client/internal.ts';
 import { followSpace, type Space } from '../../../client/space/index.ts';
@@ -87,6 +86,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
     init.each ??
     init.id ??
     init.folders ??
+    init.on ??
     init.since ??
     init.until;
   if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)

@@ -1,19 +1,17 @@
 /** One request to one source, of whatever kind. */
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
-import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
-import {
-  type Coverage,
-  hasWhole,
-  type SourceRecord,
-  type SourceRequest,
-} from '../../../protocol/sources/index.ts';
+import type { PrivateOwner, SourceRule } from '../../../protocol/privacy/index.ts';
+import { type Coverage, hasWhole, type SourceRequest } from '../../../protocol/sources/index.ts';
 import { askOwner } from '../../documents/client/ask-owner.ts';
 import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
 import { listPassages } from '../../documents/client/follow-links.ts';
+import { type Placement, readSource } from '../../documents/client/index.ts';
+
 import { answerRequest, type OwnerReply } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
 import { callCodeSource } from './call-code-source.ts';
+import type { FoldedRecord } from './fold-peers.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
 export interface SourceAnswer {
@@ -22,7 +20,11 @@ export interface SourceAnswer {
   readonly owner?: string | undefined;
   /** Set if the answer makes a job private. */
   readonly privateOwner?: PrivateOwner | undefined;
-  readonly records: readonly SourceRecord[];
+  readonly rule?: SourceRule | undefined;
+  readonly placement?: Placement | undefined;
+  readonly records: readonly FoldedRecord[];
+  /** After folding: the findings of its peers that were left out. */
+  readonly omission?: string | undefined;
   /** For a lookup: passages of documents, each with its identifier as `link`, and their number for each identifier. */
   readonly passages: readonly Passage[];
   readonly passageCounts: ReadonlyMap<string, number>;
@@ -49,6 +51,7 @@ export function askSource(
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
   const { signal, delegation, own, label, onPrivate } = access;
+  const { placement } = owner;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
   const asked = { text, limit: passagesWanted, records: request };
@@ -56,6 +59,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
     timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'],
     signal,
     delegation,
+    placement,
     label,
     onPrivate,
   };
@@ -66,8 +70,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 
   if (typeof reply === 'string') {
     if (await excludesRequester(agent, owner, delegation)) return undefined;
-    const [known] = await agent.listAgents([owner.agent]);
-    return { name: known?.name ?? owner.agent, reason: reply };
+    return { name: placement?.name ?? agent.name, placement, reason: reply };
   }
   if (reply.isRefused || reply.isWithheld) return undefined;
 
@@ -83,8 +86,10 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
   const isPrivate = reply.isRestricted ?? owner.isRestricted;
   return {
     name: reply.name,
+    placement,
     owner: owner.agent,
     privateOwner: isPrivate ? { agent: owner.agent, epoch: reply.epoch ?? 0 } : undefined,
+    rule: reply.rule,
     records: reply.records?.records ?? [],
     passages,
     passageCounts: new Map(identifiers.map((identifier, at) => [identifier, countOf(identifier, at)])),
@@ -94,19 +99,16 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 }
 
 async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, access: SourceAccess) {
-  const { name } = source;
+  const { name, placement } = source;
   const reply = await callCodeSource(agent, source, request, { ...access, timeoutMs: timeoutMs.records });
   if (reply === undefined) return undefined;
-  if (typeof reply === 'string') return { name, reason: reply };
+  if (typeof reply === 'string') return { name, placement, reason: reply };
   const { records, notices = [], coverage, privateOwner } = reply;
   if (privateOwner && records.length > 0) access.onPrivate?.(privateOwner);
-  return {
-    name,
-    ...(privateOwner && { owner: privateOwner.agent, privateOwner }),
-    records,
-    notices,
-    coverage,
-    passages: [],
-    passageCounts: new Map(),
+  const privacy = privateOwner && {
+    owner: privateOwner.agent,
+    privateOwner,
+    rule: (await readSource(agent, privateOwner.agent, access.delegation)).rule,
   };
+  return { name, placement, ...privacy, records, notices, coverage, passages: [], passageCounts: new Map() };
 }

@@ -18,6 +18,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { askOwner, excludesRequester } from '../../documents/client/index.ts';
 import { callCodeSource } from './call-code-source.ts';
+import { fanOut } from './fan-out.ts';
 import type { SourceAccess } from './list-sources.ts';
 import type { SelectedSource, Selection } from './select-sources.ts';
 
@@ -55,14 +56,18 @@ export async function askSources<Name extends OperationName>(
   let doneCount = 0;
   access.onProgress?.(0, sources.length);
 
-  const outcomes = sources.map(async (from) => {
-    const outcome = await askOne(agent, from, requestFor(from), access);
-    if (outcome?.privateOwner && hasData(outcome.reply)) access.onPrivate?.(outcome.privateOwner);
-    doneCount += 1;
-    access.onProgress?.(doneCount, sources.length);
-    return outcome === undefined ? [] : { from, ...outcome };
-  });
-  return (await Promise.all(outcomes)).flat() as Outcome<OperationReply<Name>>[];
+  const outcomes = await fanOut(
+    sources,
+    ({ machine }) => machine,
+    async (from) => {
+      const outcome = await askOne(agent, from, requestFor(from), access);
+      if (outcome?.privateOwner && hasData(outcome.reply)) access.onPrivate?.(outcome.privateOwner);
+      doneCount += 1;
+      access.onProgress?.(doneCount, sources.length);
+      return outcome === undefined ? [] : { from, ...outcome };
+    },
+  );
+  return outcomes.flat() as Outcome<OperationReply<Name>>[];
 }
 
 async function askOne(
@@ -71,7 +76,13 @@ async function askOne(
   request: OperationRequest & { timeoutMs: number },
   { signal, delegation, label }: AskAccess,
 ): Promise<Omit<Outcome, 'from'> | undefined> {
-  const init = { timeoutMs: request.timeoutMs + graceMs, signal, delegation, label };
+  const init = {
+    timeoutMs: request.timeoutMs + graceMs,
+    signal,
+    delegation,
+    label,
+    placement: address.placement,
+  };
   const isAnnounced = address.guarantees?.includes(operationTag(request.kind)) === true;
 
   if ('skill' in address) {

@@ -19,7 +19,7 @@ import {
   notInJob,
   readSource,
 } from '../../documents/client/index.ts';
-import type { AskOwnerInit } from '../../documents/client/owner-protocol.ts';
+import { type AskOwnerInit, unwatchedAwayMs } from '../../documents/client/owner-protocol.ts';
 import type { CodeSource } from './list-sources.ts';
 
 type CodeReply = SourceReply & { readonly privateOwner: PrivateOwner | undefined };
@@ -43,8 +43,9 @@ export async function callCodeSource(
   try {
     const asked = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
     const value = privateOwner && delegation ? { ...asked, delegation } : asked;
+    const awayMsMax = source.placement.machine.isUnwatched ? unwatchedAwayMs : undefined;
     const output = await agent.calls.call(
-      { skill: source.skill, value, signal, timeoutMs, isIdempotent: true },
+      { skill: source.skill, value, signal, timeoutMs, awayMsMax, isIdempotent: true },
       { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
     );
     const { data } = sourceReplySchema.safeParse(output);

@@ -15,6 +15,7 @@ import { openAccessLog } from '../../documents/host/access-log.ts';
 import {
   announceRecords,
   describeDocuments,
+  markTeam,
   type SummaryKind,
 } from '../../documents/host/announce-summary.ts';
 import { openDailyBudget } from '../../documents/host/daily-budget.ts';
@@ -141,14 +142,17 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     announceRecords(
       agent,
       store,
-      await describeDocuments(index, {
-        kind: hasRead ? kind : 'none',
-        audience: rule().audience,
-        epoch: audience.epoch(),
-        space,
-        isEmbedding,
-        hasRecords: records?.hasRecords(),
-      }),
+      markTeam(
+        rule(),
+        await describeDocuments(index, {
+          kind: hasRead ? kind : 'none',
+          audience: rule().audience,
+          epoch: audience.epoch(),
+          space,
+          isEmbedding,
+          hasRecords: records?.hasRecords(),
+        }),
+      ),
     );
     if (!hasRead) return;
     const readers = isPrivate()

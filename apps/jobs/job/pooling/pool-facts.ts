@@ -111,13 +111,14 @@ export function isPoolable({
   isTrial,
   each,
   folders,
+  on,
+  label,
   files = [],
   signal,
   conversation,
-  label,
 }: AskInit): boolean {
   const isPrivate = label ?? conversation?.some(({ privateOwners }) => privateOwners);
-  return !(isTrial || each || folders || files.length > 0 || signal?.aborted || isPrivate);
+  return !(isTrial || each || folders || on || files.length > 0 || signal?.aborted || isPrivate);
 }
 
 /** The bidders with notes. After a broadcast with a shortlist, also the agents with notes that did not bid. */
