@@ -91,7 +91,7 @@ export function markTeam(
   { admitsTeam }: AudienceRule,
   [own, ...topics]: readonly CapabilityAnnouncement[],
 ): CapabilityAnnouncement[] {
-  return [admitsTeam ? { ...own!, guarantees: [...own!.guarantees!, teamGuarantee] } : own!, ...topics];
+  return [admitsTeam ? { ...own!, guarantees: [...(own!.guarantees as string[]), teamGuarantee] } : own!, ...topics];
 }
 
 /** Whether an earlier run of this agent has shared a folder. */
