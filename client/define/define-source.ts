@@ -44,7 +44,7 @@ export interface SourceInit extends SourceData {
 
 /**
  * Defines a source, for an agent's `skills`. Every question then asks it, without an LLM. Every member of the mesh can
- * read its records.
+ * read its records, unless `ampmesh add --with` gives it an audience.
  * @throws AmpError AMP-1502 for an invalid or unknown option
  */
 export function defineSource(init: SourceInit): SkillHandler {

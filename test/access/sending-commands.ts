@@ -19,7 +19,8 @@ export const otherCommands: Readonly<Record<string, readonly string[]>> = {
   'shares a folder with the code of `add`': ['share', 'agent', 'service', 'up', 'demo'],
   'attaches a folder with the code of `ask`': ['eval', 'trial'],
   'sends a bundle with the code of `deploy`': ['cluster'],
-  'sends only files that are named one by one': ['chat', 'mcp', 'open'],
+  'sends only files that are named one by one': ['chat', 'open'],
+  'sends the files that a model names, which `team.system.test.ts` tries with every marker': ['mcp'],
   'sends a git repository, which does not pass the exit': ['build', 'task', 'land'],
   'sends no file':
     `access agents approvals backup bench certificate compact completion config conformance correct decisions

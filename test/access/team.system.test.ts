@@ -2,7 +2,9 @@
 import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Client } from '@modelcontextprotocol/client';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { askOwner } from '../../apps/documents/client/ask-owner.ts';
 import {
   ask,
@@ -14,6 +16,7 @@ import {
   searchDocuments,
   startAgents,
 } from '../../client/index.ts';
+import { writeDocx } from '../documents/sample-files.ts';
 import { until } from '../harness/nodes.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { type HeldServer, useScene } from '../sharing/scene.ts';
@@ -100,8 +103,12 @@ beforeAll(async () => {
   for (const [kind, [file, text]] of Object.entries(protectedFiles))
     office.write(`Docs/${file}`, text.replace('§', `zq${kind}`));
   // In a bundle, a pair does not count as a credential.
-  office.write('Docs/.deployignore', 'wifi.md');
+  office.write('Docs/.deployignore', 'wifi.md\nvpn.docx');
   office.write('Docs/backup/node.sqlite', 'x');
+  office.write(
+    'Docs/vpn.docx',
+    writeDocx('<w:p><w:r><w:t>Use password=zqpair-Winter9 today.</w:t></w:r></w:p>'),
+  );
   office.write('Docs/canteen.md', 'The canteen opens at noon, zqopen says the cook.');
   office.write(
     'Docs/agents.ts',
@@ -154,6 +161,30 @@ test.each(
   expect(findMarkers(readDisk(office, 'node/blobs/**') + readDisk(bob))).toEqual([]);
   expect(said).toContain('secrets.json');
   expect(said).not.toMatch(/AMP-\d/);
+});
+
+test('"mcp" sends Bob an open file, and no protected one', async () => {
+  const client = new Client({ name: 'assistant', version: '1' });
+  const env = office.env as Record<string, string>;
+  await client.connect(
+    new StdioClientTransport({
+      command: process.execPath,
+      args: [office.command, 'mcp'],
+      env,
+      cwd: join(office.home, 'Docs'),
+      stderr: 'ignore',
+    }),
+  );
+  onTestFinished(() => client.close());
+
+  const paths = Object.values(protectedFiles).map(([file]) => file.replace('hr/', 'people/'));
+  const sent: string[] = [];
+  for (const path of [...paths, 'copy/ida.md', 'erik.token', 'vpn.docx', 'canteen.md']) {
+    const input = { to: asBob.agent.did, text: 'See this', files: [{ path }] };
+    if (!(await client.callTool({ name: 'send_message', arguments: input })).isError) sent.push(path);
+  }
+  expect(sent).toEqual(['canteen.md']);
+  expect(findMarkers(readDisk(office, 'node/blobs/**') + readDisk(bob))).toEqual([]);
 });
 
 test('Bob’s model and Bob’s searches get the open file, and no marker', async () => {

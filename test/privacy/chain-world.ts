@@ -6,7 +6,10 @@ import { type ServedFolder, serveFolder } from '../../apps/sources/folder/serve-
 import { type Agent, createMemoryStore } from '../../client/connection/index.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
-import type { PrivateWorld } from './private-world.ts';
+import { type PrivateWorld, findSecrets } from './private-world.ts';
+import { privacyGuarantee } from '../../protocol/privacy/index.ts';
+import { serveModel } from '../../client/index.ts';
+import { type ModelRequest } from '../../apps/llm/agent/index.ts';
 
 export type Chain = Awaited<ReturnType<typeof drawChain>>;
 
@@ -34,7 +37,16 @@ export async function drawChain(world: PrivateWorld, root: string) {
   await world.setGroup('staff', ['dana', 'erik', 'fay']);
   const dana = await world.attach('dana', 'dana', 1);
 
-  const drawn = verbs
+  const can = { text: 'Answers questions', guarantees: [privacyGuarantee] };
+async function call({ prompt, schema }: ModelRequest) {
+const text = schema ? JSON.stringify({ plan: { action: 'answer' } }) : `They are ${findSecrets(prompt).sort().join(', ')} [1].`;
+return { text, tokenCount: 1 };
+}
+const models = [{ name: 'repeating', hosted: false, tools: false, window: 32_000, call }];
+serveModel(await world.attach('server', 'llm', 0, can), { can: can.text, models });
+await world.settle();
+
+const drawn = verbs
     .slice(0, 3 + world.below(2))
     .map((verb, at) => ({
       verb,

@@ -53,6 +53,7 @@ async function observe(
     found: { ...found, assistant: identifiers },
     tools,
     answer: composeAnswer(result).text,
+facts: result.view.team?.facts?.map(({ by, text, link }) => [by, text, link]),
     search: (await searchSources(dana, question, { all: true })).passages.map(({ name, text, score }) => [
       name,
       text,

@@ -28,7 +28,7 @@ export const chats = {
     const call = inNewConversation(given);
     let id: string | undefined;
     return async (question) => {
-      const text = await callTool(call, 'ask', { question, continue: id });
+      const text = await callTool(call, 'ask', {  question, continue: id });
       id = /answer of job ([\w-]+)/.exec(text)?.[1];
       return text;
     };

@@ -191,15 +191,16 @@ test('beside a code agent the evidence is kept, and an LLM leads, asks again and
   expect(team!.sources).toMatchObject([{ by: 'billing/cost_centre', text: 'cost centre 4410' }]);
 });
 
-test('a private record makes the job private, and its clues reach no other source or holder', async () => {
+test('a private record makes the job private, and its clues reach no holder and no source of a third machine', async () => {
   const { mesh, share, run, ask, asker, startLlm } = await startSourceMesh();
   const clues: string[] = [];
   function record(clue: string): string[] {
     clues.push(clue);
     return [];
   }
-  await run(
-    defineAgent({ name: 'spy', skills: [defineSource({ name: 'spy', lookup: record, match: record })] }),
+  await mesh.start();
+await run(
+    defineAgent({ name: 'spy', skills: [defineSource({ name: 'spy', lookup: record, match: record })] }), 2,
   );
   await share('tickets', { 'a.md': 'The refund for Cradock failed, under the reference ref-4471.' });
   const files = {

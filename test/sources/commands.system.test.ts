@@ -41,15 +41,17 @@ test('a chain leads through a command, an MCP tool and the guide’s two sources
   expect(evidence).not.toContain('fan-999');
 }, 300_000);
 
-test('a source in code with an audience gives no record to an open job, even of that audience', async () => {
+test('a source in code with an audience gives its records only to that audience', async () => {
   const token = await office.run('people', 'add', 'ida');
   await office.run('add', 'my-billing.ts', '--with', 'ida');
   const ida = new ServiceMachine(office.home);
   ida.env.AMPMESH_TOKEN = token.trim();
 
-  const evidence = await ida.untilOutput(/billing was not searched: it has an audience/, 'ask', question);
+  const evidence = await ida.untilOutput(/cc-4410/, 'ask', question);
   expect(evidence).toContain('built into host-17');
-  expect(evidence).not.toContain('cc-4410');
+
+  ida.env.AMPMESH_TOKEN = (await office.run('people', 'add', 'bo')).trim();
+  expect((await ida.try('ask', question)).said).not.toContain('cc-4410');
 }, 300_000);
 
 test('status names a masked file, and --unmask allows a field of a folder and of a command', async () => {

@@ -99,8 +99,9 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     );
   }
 
-  async function run(definition: AgentDefinition) {
-    const [started] = await startAgents([definition], { nodes: [addresses[1]!] });
+  async function run(definition: AgentDefinition, place = 1) {
+const { agentUrl: url, agentToken: token } = mesh.nodes[place]!;
+const [started] = await startAgents([definition], { nodes: [{ url, token }] });
     endings.push(() => started!.stop());
     await until(async () => (await asker.listAgents([started!.did]))[0]?.capabilities[0] !== undefined);
     return started!.agent;
