@@ -282,6 +282,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk(init);
     printOutcome(outcome, intent, isJson);
+    if (flags.share === true && !isJson && 'notRemembered' in outcome.result)
+      note(...describeRemembered(outcome.result));
     const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
     if (lacksLlm && !isJson) await adviseProvider(flags);
     for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
@@ -322,6 +324,7 @@ export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolea
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
+  if (error.facts.isUncovered === true) return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
   const what = `${error.what} To ask a specific agent, use --agent NAME. If you ask about a file, attach your file with --attach FILE.`;
@@ -386,10 +389,8 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       ? []
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
-    // An answer from sources is never cached, which `why` explains.
-    ...(result.end === 'needs-input' || (result.view.team?.checked?.hasRecords && !('remembered' in result))
-      ? []
-      : describeRemembered(result)),
+    // `ampmesh why` explains why an answer was not cached.
+    ...('remembered' in result ? describeRemembered(result) : []),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
     ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),

@@ -1,5 +1,4 @@
 /** `ampmesh demo`: five nodes and their agents as processes on this machine, and a job on a real file. */
-
 import { rmSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -229,6 +228,7 @@ async function runJob(
   say(`\n> ampmesh ask ${describeQuestion(job)}\n`);
   const folder = join(out, job.name);
   const outcome = await runAsk({
+    showsOffers: true,
     intent: job.intent,
     attach: job.files,
     team: { vote: job.vote },

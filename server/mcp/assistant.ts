@@ -78,7 +78,7 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
   const isOwnQuestion = watchOwnQuestions(jobs.listRunning);
 
   function onMessage(message: Delivered): void {
-    if (message.type === 'broadcast' && isOwnQuestion(message)) return;
+    if (message.type === 'broadcast' && (isOwnQuestion(message) || message.from === caller.key.did)) return;
     if (messages.takeNotice(message)) return void news.emit('change');
     if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));

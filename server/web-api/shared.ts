@@ -1,5 +1,4 @@
 /** What the mesh shares with a viewer: folders and tools. `GET /shared-models` lists the models. */
-
 import { askOwner, listOwners } from '../../apps/documents/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { listTools } from '../../client/tools/index.ts';
@@ -32,7 +31,7 @@ export async function listFolders(
 ): Promise<readonly SharedFolder[]> {
   const agent: Agent = await viewer.person!.agent();
   const { owners, offline } = await listOwners(agent, 'documents', {});
-  const names = new Map(observability.peer.attachments().map((one) => [one.agent, one.name]));
+  const names = new Map(owners.map((one) => [one.agent, one.placement?.name]));
   const describe = (did: Did) => ({
     did,
     name: names.get(did) ?? did.slice(-8),

@@ -1,7 +1,6 @@
 /**
  * The actions of a web UI user. They are sent by the user's own agent, so the node enforces their token's permissions.
  */
-
 import * as z from 'zod';
 import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { askOrRecall, startJob } from '../../apps/jobs/ask/index.ts';
@@ -194,7 +193,10 @@ function startAsk(
   };
   const { id, result } = startJob(agent, order, askOrRecall);
   person.asks.set(id, stop);
-  const stopListening = agent.on('sent', (said) => said.id === id && asked.resolve({ id }));
+  const stopListening = agent.on(
+    'sent',
+    (said) => (said.id === id || said.thread === id) && asked.resolve({ id }),
+  );
   void result
     // A cached answer opens the job that produced it. If the node no longer has that job, it runs again.
     .then((cached) => {

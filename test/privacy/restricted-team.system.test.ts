@@ -174,7 +174,9 @@ describe('the chain', () => {
 
   test('a follow-up reaches the admitted sources, and every source once its person releases it', async () => {
     expect((await dana.try('ask', 'What is 10.4.0.17?', '--continue')).said).toContain('kestrel');
-    expect(readSeen()).toBe('');
+    const say = chats.web(http(dana));
+    await say(question);
+    expect(await say('What is 10.4.0.17?')).toContain('kestrel');
 
     const conversation = continueConversation(await ask(asDana, { query: question }));
     await answer(asDana, { query: 'Is ord-99999 like ord-58213?', conversation, isReleased: true });

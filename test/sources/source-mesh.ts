@@ -1,5 +1,4 @@
 /** Sources of every kind on two real nodes. What a test starts ends with it. */
-
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,15 +43,15 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     for (const end of endings.reverse()) await end();
     await mesh.stop();
   });
-  await mesh.startSome(2);
+  if (mesh.nodes.length === 0) await mesh.startSome(2);
   const addresses = mesh.nodes.map(({ agentUrl: url, agentToken: token }) => ({ url, token }));
   const asker = await mesh.attach(0, 'asker');
   const prompts: ModelRequest[] = [];
 
-  async function connect(name: string, init: Pick<AgentKind, 'capabilities'>): Promise<Agent> {
+  async function connect(name: string, init: Pick<AgentKind, 'capabilities'>, place = 1): Promise<Agent> {
     const { capabilities } = init;
     const agent = await connectAgent({
-      nodes: [addresses[1]!],
+      nodes: [{ url: mesh.nodes[place]!.agentUrl, token: mesh.nodes[place]!.agentToken }],
       name,
       key: await createAgentKey(),
       capabilities,
@@ -62,9 +61,9 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     return agent;
   }
 
-  async function host(kind: AgentKind): Promise<Agent> {
-    const agent = await connect(kind.name, kind);
-    const folder = join(mesh.folder, `${kind.name}-home`);
+  async function host(kind: AgentKind, place = 1): Promise<Agent> {
+    const agent = await connect(kind.name, kind, place);
+    const folder = join(mesh.folder, `${kind.name}-home${place === 1 ? '' : place}`);
     mkdirSync(folder);
     const ready = Promise.withResolvers<unknown>();
     const ignore = () => undefined;
@@ -100,8 +99,8 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
   }
 
   async function run(definition: AgentDefinition, place = 1) {
-const { agentUrl: url, agentToken: token } = mesh.nodes[place]!;
-const [started] = await startAgents([definition], { nodes: [{ url, token }] });
+    const { agentUrl: url, agentToken: token } = mesh.nodes[place]!;
+    const [started] = await startAgents([definition], { nodes: [{ url, token }] });
     endings.push(() => started!.stop());
     await until(async () => (await asker.listAgents([started!.did]))[0]?.capabilities[0] !== undefined);
     return started!.agent;
@@ -216,5 +215,5 @@ const [started] = await startAgents([definition], { nodes: [{ url, token }] });
     });
   }
 
-  return { request, mesh, asker, prompts, kinds, share, command, run, startLlm, ask, folderOf };
+  return { request, mesh, asker, prompts, kinds, host, share, command, run, startLlm, ask, folderOf };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Did } from '../../../protocol/brand.ts';
-import { describeGaps, notFound } from './describe-search.ts';
+import { describeGaps, notFound, quotePassage } from './describe-search.ts';
 
 const agent = 'did:key:a' as Did;
 const offline = [{ agent, name: 'archive', reason: 'it is offline' }];
@@ -37,4 +37,8 @@ test('a search that reached no owner does not claim that nothing is there', () =
 test('the notice about unread files names their owner', () => {
   const gaps = describeGaps({ ...empty, unreadFiles: 1, unreadBy: [{ agent, name: 'legal', count: 1 }] });
   expect(gaps).toContain('legal could not read 1 of its files.');
+});
+
+test('a range of hosts stays readable, unless it would form a link', () => {
+  expect(quotePassage('x', 'log on web[01-06,09], a[1-2](b)')).toContain('web[01-06,09], a\\[1-2\\](b)');
 });

@@ -29,8 +29,10 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
 
   const used = searches.flatMap((search) => search.used);
   for (const one of used) sources.inherit({ owner: one.agent, text: one.text }, one.label ?? []);
+  // Beside records, the follower ranks the passages again.
+  const scoreMin = sources.hasRecords ? 0 : weakScoreMin;
   const nearest = first.result.passages
-    .filter(({ score, agent: owner }) => score >= weakScoreMin && (among?.includes(owner) ?? true))
+    .filter(({ score, agent: owner }) => score >= scoreMin && (among?.includes(owner) ?? true))
     .filter((one) => one.via === undefined && !used.some(({ text }) => text === one.text))
     .map(toBriefed);
   const passages = used.filter(({ via }) => via === undefined).map(toBriefed);

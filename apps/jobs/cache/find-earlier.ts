@@ -1,5 +1,4 @@
 /** Finds the cached answer to the same request and checks that it still holds. Answers to similar requests are only suggested. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Memory } from '../../../client/graph/index.ts';
 import { type TextSimilarity, wordSimilarity } from '../../../protocol/attention/index.ts';
@@ -154,8 +153,8 @@ async function findStaleReason(
   const change =
     describeChange(restsOn, await findKnown(memory, question)) ?? (await describeEdit(agent, makers));
   if (change !== undefined) return change;
-  if (shares !== undefined && shares !== (await digestShares(agent)))
-    return 'the shared folders have changed';
+  const current = shares === undefined ? undefined : await digestShares(agent);
+  if (shares !== current) return `the shared folders ${current === undefined ? 'may have' : 'have'} changed`;
   const team = result.offers.map((offer) => offer.agent);
   if (team.length > 0 && (await agent.listAgents(team)).length === 0)
     return 'none of its agents is known here';

@@ -3,6 +3,7 @@ import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { describeWindow, hasBound, hasWhole } from '../../../protocol/sources/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
 import { graphName } from '../client/graph-source.ts';
 import { type FirstTexts, findStarts, type Start } from './find-starts.ts';
 import { createSourceSearch, type SourceSearch } from './follow-step.ts';
@@ -73,13 +74,18 @@ export async function followSources(
     const dropped = [...search.listDropped(shown)].map(
       ([reason, clues]) => `${limitLines(clues, droppedShownMax).join(', ')} (${reason})`,
     );
+    const closed = listNames(search.listClosed(shown));
+    const held =
+      closed === ''
+        ? []
+        : [`Private clues were not sent to ${closed}, whose hosts their sources do not admit.`];
     const untimed =
       isTimed && !sources.hasRecords ? ['No source has times, so the window selected nothing.'] : [];
     return {
       answered,
       unanswered,
-      notices: [...notices, ...limitLines(omitted), ...untimed],
-      gaps: [...untimed, ...gaps],
+      notices: [...held, ...notices, ...limitLines(omitted), ...untimed],
+      gaps: [...held, ...untimed, ...gaps],
       hasRecords,
       ...(machines && { machines }),
       dropped: limitLines(dropped, droppedShownMax),
@@ -105,7 +111,7 @@ export async function followSources(
 
 /**
  * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * or links three sources, is kept as an aside, which a small LLM does not get, and which is never confined.
+ * or continues a chain of notes, is kept as an aside, which a small LLM does not get, and which is never confined.
  */
 function discardGuesses(
   facts: readonly PooledFact[],
@@ -120,10 +126,17 @@ function discardGuesses(
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
       : !search.isGuess(fact);
 
+  const isNearest = (fact: PooledFact) => starts.some((one) => one.isNearest && one.find.fact === fact);
+  const isChainOfNotes = (path: readonly PooledFact[]) =>
+    path.every(({ isRecord }) => !isRecord) &&
+    (main.has(path[0]!) || new Set(path.map(({ by }) => by)).size > 2);
+
   const paths = facts.map(pathTo);
-  const main = new Set(paths.filter((path) => isSure(path.at(-1)!)).flat());
+  const isSound = (path: readonly PooledFact[]) =>
+    isSure(path.at(-1)!) && path.filter(search.isGuess).length < 2;
+  const main = new Set(paths.filter(isSound).flat());
   const asides = paths
-    .filter((path) => main.has(path.at(-2)!) || new Set(path.map(({ by }) => by)).size > 2)
+    .filter((path) => main.has(path.at(-2)!) || isNearest(path.at(-1)!) || isChainOfNotes(path))
     .filter((path) => path.every((fact) => main.has(fact) || !sources.isConfined(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };

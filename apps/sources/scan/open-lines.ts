@@ -1,5 +1,4 @@
 /** The decoded and masked lines of any input, in blocks. Queries, following and citations all read lines through this. */
-
 import { type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
@@ -7,6 +6,7 @@ import { cutBetweenMessages, isContainerLog } from '../kinds/log/container-lines
 import { decodeLines, type OpenText } from '../kinds/log/open-text.ts';
 import { chooseLogFormat } from '../kinds/log/read-log.ts';
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
+import { yieldTurn } from './turns.ts';
 
 /** Also the longest line. An append changes only the last block. */
 export const blockBytes = 4 * 2 ** 20;
@@ -71,6 +71,7 @@ async function* readBlocks(text: OpenText, start: number): AsyncGenerator<Block>
   let filled = 0;
 
   for (let isLast = false; !isLast; ) {
+    await yieldTurn();
     const count = await text.read(buffer.subarray(filled, end - position), position + filled);
     filled += count;
     isLast = count === 0 || position + filled === end;

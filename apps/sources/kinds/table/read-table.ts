@@ -1,5 +1,4 @@
 /** Reads a CSV or TSV file that has a time column, row by row. */
-
 import { pipeline } from 'node:stream/promises';
 import { parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
@@ -8,6 +7,7 @@ import { tableOfFile } from '../../../host/release/mask-file.ts';
 import { maskRows } from '../../../host/release/mask-rows.ts';
 import { describeRow, findTimeColumns } from '../../scan/rows.ts';
 import type { Scan } from '../../scan/scan.ts';
+import { yieldTurn } from '../../scan/turns.ts';
 import type { FileInput } from '../../source.ts';
 import { decodeLines, type OpenText } from '../log/open-text.ts';
 
@@ -15,7 +15,13 @@ const delimiters = [',', ';', '\t', '|'];
 const sampledRowsMax = 20;
 const headRowsMax = 12;
 const pieceBytes = 64 * 1024;
-const leniency = { relax_quotes: true, relax_column_count: true, skip_empty_lines: true } as const;
+const leniency = {
+  relax_quotes: true,
+  relax_column_count: true,
+  skip_empty_lines: true,
+  // Otherwise the first line end would be the only one.
+  record_delimiter: ['\r\n', '\n', '\r'],
+};
 
 /** Returns `undefined` unless the text has a header and a time column. Titles and further headers may precede the rows. */
 export function readTableLayout(
@@ -70,6 +76,7 @@ export async function readTable(input: FileInput, text: OpenText, scan: Scan): P
   async function* readPieces() {
     for (let position = 0; ; ) {
       await addParsed();
+      await yieldTurn();
       scan.checkTime();
       const piece = Buffer.allocUnsafe(pieceBytes);
       const count = await text.read(piece, position);
