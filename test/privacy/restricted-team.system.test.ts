@@ -355,23 +355,19 @@ describe('an application’s folder', () => {
 });
 
 describe('with the team’s LLM', () => {
-  const takeResults = () =>
-    llm.calls
-      .splice(0)
-      .flatMap(({ prompt }) => prompt.results)
-      .join();
+  const readResults = () => llm.calls.flatMap(({ prompt }) => prompt.results).join();
 
   test('it needs no admission, and its searches reach every private source', async () => {
     await office.run('add', llm.url, '--only', 'searching');
     await dana.untilOutput(/searching/, 'models');
     await answer(asDana);
-    const results = takeResults();
+    const results = readResults();
     for (const text of ['name=kestrel', 'rack-4471', 'does not admit']) expect(results).toContain(text);
   });
 
   test('it can query a private source that no word of the question matches', async () => {
     await answer(asDana, { query: 'Tally everything', audience: ['ops'] });
-    expect(takeResults()).toContain('4711');
+    expect(readResults()).toContain('4711');
   });
 
   test('a code agent that offers does not take the question away', async () => {

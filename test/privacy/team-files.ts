@@ -79,5 +79,5 @@ const lookup = (id) => (id === 'sw-7' ? ['sw-7 stands in rack-4471, password=MKr
 const reboot = defineSkill({ name: 'reboot', description: 'Reboots a rack' });
 export const racks = defineAgent({ name: 'racks', skills: [
   defineSource({ name: 'racks', lookup, mask: true }),
-  reboot.handle(async (_, self) => (await self.approval('Reboot rack-4471?')).isApproved),
+  reboot.handle(async (_, self) => String((await self.approval('Reboot rack-4471?')).isApproved)),
 ] });`;

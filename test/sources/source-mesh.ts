@@ -44,7 +44,7 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     await mesh.stop();
   });
   if (mesh.nodes.length === 0) await mesh.startSome(2);
-  const addresses = mesh.nodes.map(({ agentUrl: url, agentToken: token }) => ({ url, token }));
+
   const asker = await mesh.attach(0, 'asker');
   const prompts: ModelRequest[] = [];
 
