@@ -29,12 +29,18 @@ export interface RuledSource {
 export function createLabelCheck<Source extends RuledSource>(
   sources: readonly Source[],
   requester: Identity,
-): (receiver: Identity) => Source | undefined {
+): (receiver: Identity, isClue?: boolean) => Source | undefined {
   const groups = [
     ...Map.groupBy(sources, ({ rule }) => rule && JSON.stringify({ ...rule, owner: {} })).values(),
   ];
 
-  return (receiver) => {
+  const withoutTeam = sources.find(({ rule }) => !rule?.admitsTeam);
+  const own = new Set(sources.map(({ agent }) => agent));
+
+  return (receiver, isClue) => {
+    // Such an owner has admitted readers, but has not agreed that its values are looked up in other sources.
+    if (isClue && withoutTeam && !own.has(receiver.agent)) return withoutTeam;
+
     const admits = ({ rule }: Source, owner = rule?.owner ?? {}) =>
       rule !== undefined && findReaderFault(rule, { owner, requester }, receiver) === undefined;
 

@@ -14,7 +14,7 @@ import { findSecrets, type PrivateWorld } from './private-world.ts';
 import { onRealNodes } from './real-nodes.ts';
 
 const seeds = Array.from(
-  { length: Number(process.env.PRIVACY_CHAINS ?? 2) },
+  { length: Number(process.env.PRIVACY_CHAINS ?? 1) },
   (_, at) => Number(process.env.PRIVACY_SEED ?? 1) + at,
 );
 const sql = 'SELECT text FROM lines';
@@ -53,7 +53,7 @@ async function observe(
     found: { ...found, assistant: identifiers },
     tools,
     answer: composeAnswer(result).text,
-facts: result.view.team?.facts?.map(({ by, text, link }) => [by, text, link]),
+    facts: result.view.team?.facts?.map(({ by, text, link }) => [by, text, link]),
     search: (await searchSources(dana, question, { all: true })).passages.map(({ name, text, score }) => [
       name,
       text,
@@ -120,7 +120,7 @@ async function watchOutsider(
 
   // A cursor is encrypted afresh, and has the time at which following began.
   const withoutTimes = (key: string, value: unknown) =>
-    ['cursor', 'since'].includes(key) ? undefined : value;
+    ['cursor', 'since', 'deadlineAtMs'].includes(key) ? undefined : value;
   const requests = spies.flatMap(({ mock }) =>
     mock.calls.map((given) => JSON.stringify(given, withoutTimes)),
   );

@@ -91,6 +91,7 @@ test('that lead works for nobody else', async () => {
 });
 
 test('the own lead does not give a private passage to a stranger’s model', async () => {
+  await setRule({ admitsTeam: false });
   expect(await answer(restricted)).toMatch(/would use big on n1, which is run by neither/);
   expect(hasSecret(stranger)).toBe(false);
 });

@@ -44,7 +44,7 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     await mesh.stop();
   });
   if (mesh.nodes.length === 0) await mesh.startSome(2);
-
+  const addresses = mesh.nodes.map(({ agentUrl: url, agentToken: token }) => ({ url, token }));
   const asker = await mesh.attach(0, 'asker');
   const prompts: ModelRequest[] = [];
 
@@ -98,9 +98,8 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     );
   }
 
-  async function run(definition: AgentDefinition, place = 1) {
-    const { agentUrl: url, agentToken: token } = mesh.nodes[place]!;
-    const [started] = await startAgents([definition], { nodes: [{ url, token }] });
+  async function run(definition: AgentDefinition) {
+    const [started] = await startAgents([definition], { nodes: [addresses[1]!] });
     endings.push(() => started!.stop());
     await until(async () => (await asker.listAgents([started!.did]))[0]?.capabilities[0] !== undefined);
     return started!.agent;

@@ -20,12 +20,14 @@ import { freshMs, identifyHost, identifyRequester, type KnownSource, readSource 
 export interface Labelled {
   /** The private sources that the request was derived from. A job's own are in its `delegation`. */
   readonly label?: Label | undefined;
+  /** The request follows a private value automatically. */
+  readonly isClue?: boolean | undefined;
   readonly delegation?: Delegation | undefined;
   /** Gets each private source whose reply has data. */
   readonly onPrivate?: ((source: PrivateOwner) => void) | undefined;
 }
 
-type Check = (receiver: Identity) => KnownSource | undefined;
+type Check = (receiver: Identity, isClue?: boolean) => KnownSource | undefined;
 
 const checks = new WeakMap<
   object,
@@ -54,7 +56,7 @@ export async function checkLabel(
   if ([init.label, init.delegation?.owners].every((owners = []) => owners.every(isOwn))) return undefined;
 
   const [check, host] = await Promise.all([openCheck(agent, init), identifyHost(agent, receiver)]);
-  const refusing = check(host);
+  const refusing = check(host, init.isClue);
   if (refusing === undefined) return undefined;
   const remedy = refusing.rule && !refusing.rule.admitsTeam ? ' (see "ampmesh access set --team")' : '';
   return `this request may hold data of ${refusing.name}, which does not admit its host${remedy}`;

@@ -60,6 +60,7 @@ export async function findReferences(
       ...init,
       about,
       label,
+      isClue: anchor.label !== undefined,
       limit: 24,
       followLinks: false,
     });

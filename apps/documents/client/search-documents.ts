@@ -140,6 +140,7 @@ export async function searchDocuments(
             signal,
             delegation,
             label,
+            isClue: init.isClue,
             placement: placements.get(owner),
           });
     if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
@@ -187,7 +188,7 @@ export async function searchDocuments(
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
   const held = new Set<Did>();
   async function admit(receivers: readonly Did[], label: Label | undefined) {
-    const admitted = new Set(await selectAdmitted(agent, receivers, { label, delegation }));
+    const admitted = new Set(await selectAdmitted(agent, receivers, { label, delegation, isClue: true }));
     for (const one of receivers) if (!admitted.has(one)) held.add(one);
     return [...admitted];
   }

@@ -24,7 +24,12 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
 
   const among = first.only;
   const label = mergeOwners([...(init.label ?? []), ...inheritLabel(init)]);
-  const sources = await openSources(agent, { ...first.scope, among, label }, window, first.isGuest);
+  const sources = await openSources(
+    agent,
+    { ...first.scope, among, label, isClue: inheritLabel(init).length > 0 },
+    window,
+    first.isGuest,
+  );
   for (const { result } of searches) sources.noteSearch(result);
 
   const used = searches.flatMap((search) => search.used);

@@ -7,11 +7,10 @@ import { askOwner } from '../../documents/client/ask-owner.ts';
 import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
 import { listPassages } from '../../documents/client/follow-links.ts';
 import { type Placement, readSource } from '../../documents/client/index.ts';
-
 import { answerRequest, type OwnerReply } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
 import { callCodeSource } from './call-code-source.ts';
-import type { FoldedRecord } from './fold-peers.ts';
+import type { FoldedRecord } from './folded-record.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
 export interface SourceAnswer {
@@ -50,7 +49,7 @@ export function askSource(
 
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
-  const { signal, delegation, own, label, onPrivate } = access;
+  const { signal, delegation, own, label, isClue, onPrivate } = access;
   const { placement } = owner;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
@@ -61,6 +60,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
     delegation,
     placement,
     label,
+    isClue,
     onPrivate,
   };
   const reply: OwnerReply | string =

@@ -32,7 +32,7 @@ export interface Unanswered {
 
 export type SourceAccess = Pick<
   SearchInit,
-  'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal' | 'label' | 'onPrivate'
+  'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal' | 'label' | 'isClue' | 'onPrivate'
 >;
 
 export const idOf = (source: Source) => ('skill' in source ? source.id : source.agent);

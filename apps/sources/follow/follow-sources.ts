@@ -74,11 +74,8 @@ export async function followSources(
     const dropped = [...search.listDropped(shown)].map(
       ([reason, clues]) => `${limitLines(clues, droppedShownMax).join(', ')} (${reason})`,
     );
-    const closed = listNames(search.listClosed(shown));
-    const held =
-      closed === ''
-        ? []
-        : [`Private clues were not sent to ${closed}, whose hosts their sources do not admit.`];
+    const closed = listNames([...sources.heldBack, ...search.listClosed(shown)]);
+    const held = closed === '' ? [] : [`Private clues were not sent to ${closed}.`];
     const untimed =
       isTimed && !sources.hasRecords ? ['No source has times, so the window selected nothing.'] : [];
     return {

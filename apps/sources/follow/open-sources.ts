@@ -40,6 +40,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
 
   const { notePrivate, judgeNoted, isUnconfined, ...labels } = trackLabels(agent, listed.sources);
   const coverage = new JobCoverage(listed.unanswered, listed.gap);
+  const heldBack = new Set<string>();
   const noteFailure = (name: string, reason: string) => coverage.noteFailure({ name, reason });
 
   function noteUnannounced(error: unknown): [] {
@@ -52,9 +53,11 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     if (reply !== undefined && 'records' in reply) return reply;
     // A late source would delay every further round too.
     reachable.delete(source);
+    // A follow-up's label is no failure of the source.
+    if (reply !== undefined && (await checkLabel(agent, hostsOf(source)[0]!, access)) !== undefined)
+      return void heldBack.add(reply.name);
     // A private owner's error may name its files.
-    const reason =
-      source.isRestricted && ((await checkLabel(agent, hostsOf(source)[0]!, access)) ?? 'it did not answer');
+    const reason = source.isRestricted && 'it did not answer';
     if (reply !== undefined) coverage.noteFailure({ ...reply, ...(reason && { reason }) });
     return undefined;
   }
@@ -67,7 +70,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   /** The sources that a clue with this label must not reach. */
   async function listClosed(label: Label): Promise<Source[]> {
     if (label.length === 0) return [];
-    const admitted = new Set(await selectAdmitted(agent, [...reachable].flatMap(hostsOf), { label }));
+    const admitted = new Set(
+      await selectAdmitted(agent, [...reachable].flatMap(hostsOf), { label, isClue: true }),
+    );
     return [...reachable].filter((source) => !hostsOf(source).every((did) => admitted.has(did)));
   }
 
@@ -111,6 +116,8 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     hasRecords: withRecords.length > 0,
     ask,
     ...labels,
+    /** The sources that the question's own label has kept it from. */
+    heldBack,
     async nameClosed(label: Label): Promise<string[]> {
       return (await listClosed(label)).map(({ placement }) => placement?.name ?? agent.name);
     },

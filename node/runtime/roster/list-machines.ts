@@ -10,8 +10,9 @@ import {
   type MachinesExplain,
   nameMachines,
 } from '../../../protocol/machines/index.ts';
+import type { RosterComponents } from './roster-components.ts';
 import { isOwnerRecord, isSourceRecord } from './roster-entry.ts';
-import type { RosterComponents, RosterService } from './roster-service.ts';
+import type { RosterService } from './roster-service.ts';
 
 type Parts = RosterComponents & { readonly roster: RosterService };
 type KnownSource = Omit<MachineSource, 'isOnline'> & { readonly node: NodeId; readonly tags: string[] };
