@@ -3,7 +3,7 @@
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
 export { encodeValue, type IncomingCall, Limiter } from './calls/index.ts';
-export { identifyByNodes } from './connection/identity.ts';
+
 export {
   actOnlyForOthers,
   describeMissing,
@@ -12,6 +12,7 @@ export {
   findTravel,
   hasIdentities,
   identify,
+  identifyByNodes,
   makeId,
   type OwnEffect,
   onePerAgent,

@@ -38,6 +38,7 @@ export {
   actOnlyForOthers,
   hasIdentities,
   identify,
+  identifyByNodes,
   readOwnIdentity,
   readRequesterIdentity,
   signDelegation,

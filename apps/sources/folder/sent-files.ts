@@ -2,6 +2,7 @@
 import type { AgentStore } from '../../../client/connection/index.ts';
 import type { DocumentAccess } from '../../documents/client/index.ts';
 import { hasAnnounced } from '../../documents/host/announce-summary.ts';
+import { historyName } from '../kinds/git/folder-history.ts';
 
 const bucket = 'sent-files-1';
 /** Present while the list is complete. No file has this name. */
@@ -19,6 +20,7 @@ export function trackSentFiles(store: AgentStore) {
 
   return {
     reset,
+    hasHistory: () => store.keys(bucket).some((sent) => sent.endsWith(historyName)),
     note({ action, files }: DocumentAccess): void {
       // A query names only some of its tables, and no files.
       if (action === 'query' && files.length > 0) store.save(bucket, completeKey, null);

@@ -177,7 +177,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     // Logs grow and rotate by themselves. Only one that its owner has excluded is withdrawn.
     const isWithdrawn = (file: string) =>
       !hasLogName(file) || (!stamps.has(file) && existsSync(join(root, file)));
-    if (isPrivate() && sent.mayHaveLeft(changed.filter(isWithdrawn))) {
+    const withdrawn = changed.filter(isWithdrawn);
+    // A file that is gone takes its earlier versions with it.
+    const isAnyGone = withdrawn.some((file) => !stamps.has(file));
+    if (isPrivate() && (sent.mayHaveLeft(withdrawn) || (isAnyGone && sent.hasHistory()))) {
       audience.raise();
       sent.reset();
     }
