@@ -2,7 +2,6 @@
  * The table of a node's settings. Each is a flag, an `AMPMESH_*` variable and a YAML key. Precedence, highest first:
  * flag, environment, file, values saved when joining, default.
  */
-
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -30,6 +29,7 @@ export interface NodeSettings
       | 'onReload'
       | 'openDoors'
       | 'openIntegrations'
+      | 'describeAccess'
       | 'time'
       | 'rules'
       | 'onRuleFailure'

@@ -1,5 +1,4 @@
 /** `ampmesh add` and `ampmesh remove`. */
-
 import { existsSync, statSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
 import { describeRule } from '../../apps/documents/client/index.ts';
@@ -9,12 +8,12 @@ import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { type Inclusion, inclusionWords } from '../../apps/sources/folder/inclusions.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { fetchModels } from '../../client/models/index.ts';
 import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import type { FolderSettings } from '../../server/service/parts/folder-part.ts';
+import { planShare, previewFolder } from '../../server/service/preview-folder.ts';
 import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
 import { type PartEntry, readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { planFolder } from '../access/planned-changes.ts';
@@ -23,20 +22,28 @@ import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
 import { awaitProvider } from './await-provider.ts';
+import {
+  askForChoices,
+  checkChoices,
+  mayAsk,
+  type ReviewFlags,
+  readNames,
+  shortFormMs,
+  showPreview,
+} from './review-share.ts';
 import { saveVariables } from './save-variables.ts';
 
-export interface AddFlags extends FolderFlags {
+export interface AddFlags extends FolderFlags, ReviewFlags {
   readonly env: readonly string[];
   readonly daily?: string;
   readonly mcp?: string;
   readonly source?: string;
-  readonly tables?: string;
+
   readonly force?: boolean;
   readonly json?: boolean;
 }
@@ -45,23 +52,39 @@ export interface AddFlags extends FolderFlags {
 const trialMs = 4_000;
 /** A folder announces itself when it is read, or else after a second. Until then, a question would miss it silently. */
 const announcedMs = 2_000;
+/** An owner cannot see in a file manager what these hold. */
+const reviewed: readonly Inclusion[] = ['databases', 'history', 'repositories'];
 
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
   if (target !== undefined && /^postgres(?:ql)?:\/\//.test(target)) {
     const { addPostgres } = await import('./add-postgres.ts');
-    return report(await addPostgres(target, flags), flags);
+    const added = await addPostgres(target, flags, (chosen) => add(target, { ...flags, ...chosen }));
+    return added && report(added, flags);
   }
-  if (flags.tables !== undefined) throw new AmpError('AMP-1502', '--tables is for a PostgreSQL database.');
+  const isFile = statSync(target ?? '', { throwIfNoEntry: false })?.isFile() === true;
+  const isAgent = isFile && (/\.ya?ml$/i.test(target!) || languageOf(target!) !== undefined);
+  const isServer =
+    flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target));
+  if (
+    flags.source === undefined &&
+    (isAgent || isServer) &&
+    (flags.dryRun ?? flags.tables ?? flags.mask) !== undefined
+  )
+    throw new AmpError(
+      'AMP-1502',
+      '--dry-run, --tables and --mask are for a folder, a file of data or a database.',
+    );
   if (flags.source !== undefined) {
     if (target !== undefined)
       throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
     const { addSource } = await import('./add-source.ts');
-    await saveVariables(flags.env);
-    return report(await addSource(flags.source, flags, saveSecretsNamedIn), flags);
+    if (!flags.dryRun) await saveVariables(flags.env);
+    const added = await addSource(flags.source, flags, saveSecretsNamedIn);
+    return added && report(added, flags);
   }
-  if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
+  if (isServer) {
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
@@ -75,23 +98,35 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
       'Name a folder, a file, a database or a model server, or give --mcp or --source.',
     );
   refuseServerFlags(flags);
-  await saveVariables(flags.env);
-  const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+  if (!flags.dryRun) await saveVariables(flags.env);
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
-  if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  const daily = readDailyFlag(flags.daily);
-  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
-  const added = await addFolder(target, {
+  const choices = {
     ...(isFile && { isFile }),
-    daily,
-    secrets: flags.env,
     name: flags.name,
-    force: flags.force,
     alsoExclude,
     ...options,
-  });
+    tables: readNames(flags.tables),
+    mask: readNames(flags.mask),
+  };
+  if ((flags.tables ?? flags.mask) !== undefined)
+    checkChoices(await previewFolder(target, choices, 0), flags);
+  if (flags.dryRun === true) return showPreview(await previewFolder(target, choices), flags);
+
+  const plan = mayAsk(flags) ? await planShare(target, choices) : undefined;
+  if (plan?.isNew && plan.with === undefined && plan.include.some((one) => reviewed.includes(one))) {
+    const preview = await previewFolder(target, choices, shortFormMs);
+    return add(target, {
+      ...flags,
+      ...(await askForChoices(preview, flags, plan.include.includes('databases'))),
+    });
+  }
+
+  if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
+  const daily = readDailyFlag(flags.daily);
+  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude, options.include));
+  const added = await addFolder(target, { daily, secrets: flags.env, force: flags.force, ...choices });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
@@ -110,7 +145,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
   if (included.length > 0)
     note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
-  await adviseOnReaders(added.name);
+  adviseOnTeam(added.name);
 }
 
 const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);
@@ -128,20 +163,12 @@ async function noteLeftOut(name: string, settings: FolderSettings): Promise<void
   for (const { text } of listGaps(undefined)) note(`Not read: ${text}`);
 }
 
-/** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */
-async function adviseOnReaders(name: string): Promise<void> {
+/** An earlier share admits no other machine, so its answers would be bare passages. */
+function adviseOnTeam(name: string): void {
   const rule = readAudienceFile(folderOfAgent(`${name}-0`))?.rule;
-  if (rule?.audience === undefined || rule.readers !== undefined) return;
-  const service = await askService();
-  if (service?.node.httpUrl === undefined || service.parts.some(({ kind }) => kind === 'models')) return;
-  const { httpUrl, token } = findNodes({ node: service.node.httpUrl }, 'agent')[0]!;
-  // This is only advice. The answer itself names the same remedy.
-  const models = await fetchModels({ baseURL: `${httpUrl}/v1`, apiKey: token }).catch(() => []);
-  const machines = [...new Set(models.map(({ machine }) => machine))];
-  if (machines.length > 0)
+  if (rule?.audience !== undefined && !rule.admitsTeam)
     note(
-      `The mesh's LLMs run on ${machines.join(' and ')}, so they may not read this folder, and answers will be bare passages.`,
-      `To allow it, run: ampmesh access set "${name}" --readers ${/^\w[\w.-]*$/.test(machines[0]!) ? machines[0] : models[0]!.node}`,
+      `To use it yourself, and with the team's servers and LLMs, run: ampmesh access set "${name}" --team`,
     );
 }
 
@@ -206,7 +233,7 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
       `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
     );
   // The flags after `first` belong to that command.
-  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted)(=|$)/.test(word)))
+  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted|dry-run|tables|mask)(=|$)/.test(word)))
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));

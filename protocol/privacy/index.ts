@@ -4,12 +4,17 @@
  */
 export {
   type AudienceRule,
+  coversRule,
+  findHostedFault,
   findReaderFault,
   isInAudience,
   isSamePerson,
+  isTrustedMachine,
   readAudienceTags,
   restrictedTag,
+  teamGuarantee,
   toAudienceTags,
+  unadmittedHosted,
   unlistedReader,
 } from './audience.ts';
 export { type AccessAction, accessActions, type Decision, decide, type Resource } from './decide.ts';
@@ -24,6 +29,7 @@ export {
   grantSchema,
   isAudienceLabel,
   isPrivateJob,
+  jobLabelMax,
   mergeOwners,
   type PrivateOwner,
   privateMark,
@@ -51,6 +57,13 @@ export {
   readGuestName,
   signatureField,
 } from './identity.ts';
+export {
+  createLabelCheck,
+  type Label,
+  type RuledSource,
+  type SourceRule,
+  sourceRuleSchema,
+} from './label.ts';
 export {
   accessFeature,
   attachPartRule,

@@ -2,7 +2,6 @@
  * Keeps the processes of this machine equal to its state file: the node, one host for all folders, agents, models and
  * tools, and one process for each command or source file.
  */
-
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { dirname, extname, isAbsolute } from 'node:path';

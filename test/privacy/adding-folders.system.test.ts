@@ -6,12 +6,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-adding-')));
+const asOutsider = (...words: string[]) => machine.try(...words, '--token-file', 'eve.token');
 const salary = 'What does Olga earn?';
 
 beforeAll(async () => {
   machine.write('office/leave.md', 'Every employee has 30 vacation days.');
   machine.write('office/pay/olga.md', 'Olga earns zq91000 euros.');
   await machine.run('up', ...(await ownPortFlags()));
+  machine.write('eve.token', await machine.run('people', 'add', 'eve'));
   machine.write('dana.token', await machine.run('people', 'add', 'dana'));
   expect(await machine.run('group', 'add', 'finance', 'dana')).toContain('the new group finance');
 });
@@ -25,7 +27,7 @@ test('a folder that becomes private leaves the share around it, and its index', 
   await machine.untilOutput(/zq91000/, 'search', salary);
   expect(await machine.run('add', 'office/pay', '--with', 'finance')).toContain('is shared with finance');
   await machine.untilPart('office', ({ summary }) => summary?.includes('from 1 file'));
-  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  expect((await asOutsider('search', salary)).said).not.toContain('zq91000');
   const index = join(machine.home, '.ampmesh/agents/office-0');
   const files = readdirSync(index).filter((file) => file.startsWith('documents-2.db'));
   expect(files.map((file) => readFileSync(join(index, file), 'latin1')).join()).not.toContain('zq91000');
@@ -37,7 +39,7 @@ test('a private answer is saved for its reader only, also inside a shared folder
     await machine.try('ask', salary, '--token-file', 'dana.token', '--out', out);
   machine.write('office/parking.md', 'Visitors park in the yard.');
   await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
-  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  expect((await asOutsider('search', salary)).said).not.toContain('zq91000');
   const page = join(machine.home, 'office/answers/answer.md');
   expect([readFileSync(page, 'utf8'), statSync(page).mode & 0o077]).toEqual([
     expect.stringContaining('zq91000'),
@@ -61,11 +63,11 @@ test('a private folder that is moved stays out of the share around it, and keeps
   renameSync(join(machine.home, 'office/pay'), join(machine.home, 'office/old/pay-2026'));
   machine.write('office/later.md', 'The canteen opens at noon.');
   await machine.untilOutput(/later.md/, 'search', 'When does the canteen open?');
-  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  expect((await asOutsider('search', salary)).said).not.toContain('zq91000');
   const added = await machine.run('add', 'office/old/pay-2026', '--name', 'pay-2026');
   expect(added).toContain('is shared with finance, eric.');
   await machine.untilOutput(/pay-2026: olga.md/, 'search', salary, '--token-file', 'dana.token');
-  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  expect((await asOutsider('search', salary)).said).not.toContain('zq91000');
 });
 
 test('the audience of a removed share is not changed in place of its successor’s', async () => {
@@ -94,7 +96,7 @@ test('an open folder that moves to another drive does not expose the private fol
   });
   expect(await machine.run('add', 'nas/works')).toContain('works has moved');
   await machine.untilOutput(/rota.md/, ...shift);
-  expect((await machine.try(...merger)).said).not.toContain('zqfalcon');
+  expect((await asOutsider(...merger)).said).not.toContain('zqfalcon');
   expect(await machine.run('add', 'nas/works/board')).toContain('board has moved');
   await machine.untilOutput(/zqfalcon/, ...merger, '--token-file', 'dana.token');
 });
@@ -107,5 +109,5 @@ test('a share inside a private folder is private, even with the name of a remove
   expect(await machine.run('add', 'nas/works/board/plans')).toContain('is shared with finance.');
   const buyer = ['search', 'What is the buyer called?'];
   await machine.untilOutput(/plans: sale.md/, ...buyer, '--token-file', 'dana.token');
-  expect((await machine.try(...buyer)).said).not.toContain('zqheron');
+  expect((await asOutsider(...buyer)).said).not.toContain('zqheron');
 });

@@ -2,7 +2,6 @@
  * A company on three nodes, in which every socket, packet, disk and LLM is searched for secrets. Node 0 has the
  * private folders, node 1 their audience, and node 2 only an outsider's agents.
  */
-
 import { type DocumentSource, serveDocuments, watchAudience } from '../../apps/documents/client/index.ts';
 import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
@@ -155,7 +154,7 @@ export function createCompany() {
   }
 
   return {
-    ...{ leaks, peers, parts, inspect, watchPorts, watchAgents, share, openStore },
+    ...{ leaks, secrets, peers, parts, inspect, watchPorts, watchAgents, share, openStore },
     /** The secrets on the nodes' disks, each with its bucket. */
     listStored: () =>
       parts.flatMap(({ store }, place) =>

@@ -10,9 +10,9 @@ import { join } from 'node:path';
 /** The file, the guard's code, and its replacement. */
 const guards: Record<string, readonly [string, string, string]> = {
   audience: ['apps/documents/client/gate.ts', '!decision.isAllowed', 'false'],
-  'open-job': ['apps/documents/client/gate.ts', 'if (delegation === undefined) return', 'if (true) return'],
+  'open-job': ['apps/documents/client/gate.ts', 'if (delegation === undefined)', 'if (true)'],
   runner: ['protocol/privacy/audience.ts', 'isSamePerson(owner, reader) ||', 'true ||'],
-  hosted: ['protocol/privacy/audience.ts', 'reader.isHosted && !allowsHosted', 'false'],
+  hosted: ['protocol/privacy/audience.ts', 'if (allowsHosted === false)', 'if (false)'],
   'equal-job': ['apps/jobs/ask/equal-job.ts', 'isPrivateJob(job.space.view())', 'false'],
   watcher: ['apps/jobs/job/requester/run-job.ts', 'isOpen && (init.isWatched', '(init.isWatched'],
   'late-offer': [
@@ -26,7 +26,7 @@ const guards: Record<string, readonly [string, string, string]> = {
   journal: ['apps/llm/agent/confine.ts', 'context.isPrivate === true', 'false'],
   subtask: ['apps/llm/agent/model-work.ts', 'ignores: isSubtask,', ''],
   outsider: ['apps/llm/agent/team/team-tools.ts', 'callContext.isPrivate === true ||', ''],
-  'second-search': ['apps/documents/client/owner-protocol.ts', 'refusal !== undefined', 'false'],
+  label: ['apps/documents/client/check-label.ts', 'refusing === undefined', 'true'],
   'own-identity': ['client/connection/identity.ts', 'servants.add(agent);', ''],
   'own-folder': ['apps/llm/agent/documents/own-documents.ts', '!isOpenSource(documents)', 'false'],
   logs: ['node/runtime/core/private-spaces.ts', '!this.covers(about)', 'true'],
@@ -48,9 +48,10 @@ try {
     const args = [
       'node_modules/vitest/vitest.mjs',
       'run',
-      'test/privacy/histories.system.test.ts',
       '--bail=1',
-      '--testNamePattern=simulated',
+      ...(name === 'label'
+        ? ['test/privacy/equality.system.test.ts']
+        : ['test/privacy/histories.system.test.ts', '--testNamePattern=simulated']),
     ];
     const env = { PRIVACY_HISTORIES: '200', ...process.env };
     const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: copy, env, encoding: 'utf8' });

@@ -67,6 +67,9 @@ test('a service of 0.7.0 keeps its audiences, and its database answers SQL only 
   await people.ida.untilOutput(/471100/, 'query', 'FROM wages');
   expect(readFileSync(join(office.home, '.ampmesh/service.yaml'), 'utf8')).toMatch(/\bbo\b/);
   expect((await people.bo.try('query', 'FROM wages')).said).not.toContain('471100');
+  expect((await office.try('query', 'FROM wages')).said).not.toContain('471100');
+  await office.run('access', 'set', '--team');
+  expect((await office.try('query', 'FROM wages')).said).toContain('471100');
 
   await office.untilPart('shop', ({ summary }) => summary);
   const refused = await office.try('query', 'FROM customers');

@@ -1,5 +1,4 @@
 /** The chat in a real browser and in the terminal, with a token that may only ask. */
-
 import { spawn } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

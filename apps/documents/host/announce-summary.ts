@@ -1,5 +1,4 @@
 /** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
-
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../../client/connection/index.ts';
 import { writeVector } from '../../../discovery/internal.ts';
 import { openWordVectors } from '../../../node/internal.ts';
@@ -10,7 +9,13 @@ import {
   noDocumentsTag,
   noSummaryTag,
 } from '../../../protocol/own-marks.ts';
-import { epochTag, privacyGuarantee, toAudienceTags } from '../../../protocol/privacy/index.ts';
+import {
+  type AudienceRule,
+  epochTag,
+  privacyGuarantee,
+  teamGuarantee,
+  toAudienceTags,
+} from '../../../protocol/privacy/index.ts';
 import { operationTags, recordsTag } from '../../../protocol/sources/index.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { sampleSize, summarise } from './summarise.ts';
@@ -85,6 +90,17 @@ export function describeOwner(
     // The answer cache drops an agent's answers when its version changes.
     version: { name: version, trafficShare: 1 },
   };
+}
+
+/** Adds the mark of a share that admits the team to its own record. */
+export function markTeam(
+  { admitsTeam }: AudienceRule,
+  [own, ...topics]: readonly CapabilityAnnouncement[],
+): CapabilityAnnouncement[] {
+  return [
+    admitsTeam ? { ...own!, guarantees: [...(own!.guarantees as string[]), teamGuarantee] } : own!,
+    ...topics,
+  ];
 }
 
 /** Whether an earlier run of this agent has shared a folder. */

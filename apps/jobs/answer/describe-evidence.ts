@@ -1,5 +1,4 @@
 /** A job's evidence and coverage in words, for an answer that no LLM has written and below one that it has. */
-
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';

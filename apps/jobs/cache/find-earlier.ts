@@ -1,5 +1,4 @@
 /** Finds the cached answer to the same request and checks that it still holds. Answers to similar requests are only suggested. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Memory } from '../../../client/graph/index.ts';
 import { type TextSimilarity, wordSimilarity } from '../../../protocol/attention/index.ts';

@@ -1,5 +1,4 @@
 /** The operations of sources as tools, with which a lead or an assistant asks again. */
-
 import * as z from 'zod';
 import { countOf } from '../../../protocol/count-of.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -1,5 +1,4 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
-
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import {
   findIdentifiers,
@@ -72,7 +71,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
   const wanted = findIdentifiers(question);
   const isExact = (text: string) => wanted.some((one) => hasWhole(text, one));
   const definitions = candidates.filter(
-    (one) => one.record?.place === 'definition' && !sources.isPrivate(one),
+    (one) => one.record?.place === 'definition' && !sources.isConfined(one),
   );
   const defined = codes.filter((name) => definitions.some(({ record }) => record!.identifier === name));
   const isAboutAnother = (text: string) =>
@@ -94,19 +93,19 @@ export async function findStarts(sources: JobSources, question: string, first: F
   const ranked = candidates
     .map((one) => ({ ...one, cover: rate(one) }))
     .filter(
-      (one) => one.cover >= coverMin[!one.record ? 'tried' : sources.isPrivate(one) ? 'quoted' : 'nearest'],
+      (one) => one.cover >= coverMin[!one.record ? 'tried' : sources.isConfined(one) ? 'quoted' : 'nearest'],
     )
     .sort((a, b) => b.cover - a.cover);
 
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
   const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
-  const leagues = Map.groupBy(ranked, (one) => `${sources.isPrivate(one)} ${isTimed(one)}`);
-  const bestOpen = ranked.find((one) => !sources.isPrivate(one))?.cover ?? 0;
+  const leagues = Map.groupBy(ranked, (one) => `${sources.isConfined(one)} ${isTimed(one)}`);
+  const bestOpen = ranked.find((one) => !sources.isConfined(one))?.cover ?? 0;
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
     const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
     const isWeak =
-      sources.hasRecords && !isTimed(league[0]!) && !sources.isPrivate(league[0]!) && best < coverMin.answer;
+      sources.hasRecords && !isTimed(league[0]!) && !sources.isConfined(league[0]!) && best < coverMin.answer;
     const near = isWeak ? chooseWeak(league) : league.filter(({ cover }) => cover >= shareOfBestMin * best);
     function strengthOf(one: (typeof near)[number]): number {
       if (!sources.hasRecords || !isBulk(one) || isExact(one.text)) return isWeak ? 1 : one.cover / best;
@@ -126,7 +125,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
   });
 
   const isGiven = ({ passage }: Candidate) => passage !== undefined && first.passages.includes(passage);
-  const isVisible = (one: Candidate) => !sources.isPrivate(one) || isGiven(one);
+  const isVisible = (one: Candidate) => !sources.isConfined(one) || isGiven(one);
   const isUnknown =
     wanted.length > 0 &&
     ![...candidates.filter(isVisible), ...chosen.filter(({ record }) => record)].some(({ text }) =>
@@ -231,7 +230,7 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     })),
   ];
 
-  const listOpen = () => candidates.filter((one) => !sources.isPrivate(one));
+  const listOpen = () => candidates.filter((one) => !sources.isConfined(one));
   function weigh() {
     const folded = new Map(listOpen().map(({ text, record }) => [record ? foldRecord(record) : text, text]));
     return weighQuestion(question, [...folded.values()]);

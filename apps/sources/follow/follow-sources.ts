@@ -1,9 +1,9 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
-
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { describeWindow, hasBound, hasWhole } from '../../../protocol/sources/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
 import { graphName } from '../client/graph-source.ts';
 import { type FirstTexts, findStarts, type Start } from './find-starts.ts';
 import { createSourceSearch, type SourceSearch } from './follow-step.ts';
@@ -74,13 +74,15 @@ export async function followSources(
     const dropped = [...search.listDropped(shown)].map(
       ([reason, clues]) => `${limitLines(clues, droppedShownMax).join(', ')} (${reason})`,
     );
+    const closed = listNames([...sources.heldBack, ...search.listClosed(shown)]);
+    const held = closed === '' ? [] : [`Private clues were not sent to ${closed}.`];
     const untimed =
       isTimed && !sources.hasRecords ? ['No source has times, so the window selected nothing.'] : [];
     return {
       answered,
       unanswered,
-      notices: [...notices, ...limitLines(omitted), ...untimed],
-      gaps: [...untimed, ...gaps],
+      notices: [...held, ...notices, ...limitLines(omitted), ...untimed],
+      gaps: [...held, ...untimed, ...gaps],
       hasRecords,
       ...(machines && { machines }),
       dropped: limitLines(dropped, droppedShownMax),
@@ -106,7 +108,7 @@ export async function followSources(
 
 /**
  * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * or continues a chain of notes, is kept as an aside, which a small LLM does not get, and which never makes a job private.
+ * or continues a chain of notes, is kept as an aside, which a small LLM does not get, and which is never confined.
  */
 function discardGuesses(
   facts: readonly PooledFact[],
@@ -132,7 +134,7 @@ function discardGuesses(
   const main = new Set(paths.filter(isSound).flat());
   const asides = paths
     .filter((path) => main.has(path.at(-2)!) || isNearest(path.at(-1)!) || isChainOfNotes(path))
-    .filter((path) => path.every((fact) => main.has(fact) || !sources.isPrivate(fact)))
+    .filter((path) => path.every((fact) => main.has(fact) || !sources.isConfined(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };
 }

@@ -1,9 +1,8 @@
 /** Makes an agent the owner of a share without documents. It has the audience, the budget and the access log of a shared folder. */
-
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import { describeRule, serveDocuments, watchAudience } from '../../documents/client/index.ts';
 import { openAccessLog } from '../../documents/host/access-log.ts';
-import { announceRecords, describeOwner } from '../../documents/host/announce-summary.ts';
+import { announceRecords, describeOwner, markTeam } from '../../documents/host/announce-summary.ts';
 import { openAudienceFile } from '../../documents/host/audience-file.ts';
 import { openDailyBudget } from '../../documents/host/daily-budget.ts';
 import { watchMasked } from '../../documents/host/describe-masked.ts';
@@ -37,7 +36,7 @@ export function serveShare(
       hasRecords: true,
       hasOnlyRecords: true,
     };
-    announceRecords(agent, store, [describeOwner(facts, version, false)]);
+    announceRecords(agent, store, markTeam(rule(), [describeOwner(facts, version, false)]));
     seat.onHealth?.({ summary: `The source ${describeRule(rule())}` });
   }
 

@@ -2,7 +2,6 @@
  * Drives discovery: announcements of local agents, records and beacons of the others, and searches, through the
  * gossip index, the DHT index, or both.
  */
-
 import {
   type CapabilityContext,
   type CapabilityRecord,

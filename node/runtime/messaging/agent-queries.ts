@@ -1,5 +1,4 @@
 /** Answers agents' `query` messages with `found` messages. */
-
 import * as z from 'zod';
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
@@ -15,6 +14,7 @@ import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { assistantTag } from '../../../protocol/own-marks.ts';
+import { teamGuarantee } from '../../../protocol/privacy/index.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 import { bidFactsSchema } from '../../../protocol/selection/index.ts';
 import { planTravelMs } from '../../../protocol/travel-time.ts';
@@ -141,8 +141,16 @@ function pageMachines(parts: MessagingComponents, { did, name, link }: LocalAgen
       name,
       spaces: parts.spaces.membershipOf(did),
       isGuest: guestLimits !== undefined,
-      maySee: ({ agent, tags, isOnline }) =>
-        maySeeAgent(guestLimits, agent) && (isOnline || isInAnnouncedAudience(parts, did, tags)),
+      maySee({ agent, tags, guarantees, isOnline }) {
+        const { local } = parts.presence;
+        const isOwn =
+          guarantees.includes(teamGuarantee) &&
+          local.get(agent) !== undefined &&
+          local.get(did)?.link?.access?.hash === undefined;
+        return (
+          maySeeAgent(guestLimits, agent) && (isOnline || isOwn || isInAnnouncedAudience(parts, did, tags))
+        );
+      },
     },
     typeof filter?.after === 'string' ? filter.after : '',
   );

@@ -1,5 +1,4 @@
 /** Handles mesh-wide messages: publishes them, caches them, and delivers them to the relevant local agents. */
-
 import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';

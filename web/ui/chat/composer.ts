@@ -1,5 +1,4 @@
 /** The box in which a question is written, with its attachments and the choice of folders and of a vote. */
-
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { AskOptions } from '../../../protocol/job/ask-options.ts';

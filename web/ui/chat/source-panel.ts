@@ -1,5 +1,4 @@
 /** A cited passage in its page or section, read from its owner with the user's own permissions. */
-
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import {

@@ -1,5 +1,4 @@
 /** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
-
 import { type ComponentChildren, h } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { listCitations, withdrawnNotice } from '../../../apps/documents/client/index.ts';

@@ -2,7 +2,6 @@
  * The stage before a team works: the requester pools the facts that agents hold, and puts them into the brief. So every
  * lead and voter has them all, and each holder applies its permissions to the requester.
  */
-
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { makeId, onePerAgent, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -113,11 +112,12 @@ export function isPoolable({
   each,
   folders,
   on,
+  label,
   files = [],
   signal,
   conversation,
 }: AskInit): boolean {
-  const isPrivate = conversation?.some(({ privateOwners }) => privateOwners);
+  const isPrivate = label ?? conversation?.some(({ privateOwners }) => privateOwners);
   return !(isTrial || each || folders || on || files.length > 0 || signal?.aborted || isPrivate);
 }
 

@@ -1,5 +1,4 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
-
 import type { Agent, AttachedAgent, FoundAgent } from '../../../../client/connection/index.ts';
 import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -40,8 +39,15 @@ export async function sendRequest(
     const ttlMs = Math.max(1_000, init.deadlineMs ?? askDeadlineMs);
     await agent.broadcast(init.query, { ...rest, ...(Object.keys(ext).length > 0 && { ext }), id, ttlMs });
   }
-  const ext = { ...marks, chosen: init.chosen ?? 'by-name', ...(init.audience && { [privateMark]: true }) };
-  for (const to of init.only ?? []) await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
+  const ext = {
+    ...marks,
+    chosen: init.chosen ?? 'by-name',
+    ...((init.audience ?? init.label) && { [privateMark]: true }),
+  };
+  // Even if nobody may get a private request, it shows the job to the requester's own node.
+  const isAlone = init.only?.length === 0 && (init.audience ?? init.label) !== undefined;
+  for (const to of isAlone ? [agent.did] : (init.only ?? []))
+    await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
 }
 
 /** Repeats the request without a shortlist, also for an agent that was started for it and missed the broadcast. */

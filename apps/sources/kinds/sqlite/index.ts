@@ -1,8 +1,15 @@
 /** A SQLite file that another program may be writing. */
-
 import type { TimeWindow } from '../../../../protocol/sources/index.ts';
 import { findTimeColumns } from '../../scan/rows.ts';
-import type { FileInput, OpenTable, SourceKind, Table, TableGap, TableHints } from '../../source.ts';
+import {
+  type FileInput,
+  isSharedTable,
+  type OpenTable,
+  type SourceKind,
+  type Table,
+  type TableGap,
+  type TableHints,
+} from '../../source.ts';
 import { readStamp } from '../read-file.ts';
 import { readDatabase } from './read-database.ts';
 import {
@@ -30,6 +37,7 @@ export const sqliteKind: SourceKind<Database> = {
     const tables: Table[] = [];
     for await (const table of readSqlite(input.path)) {
       const { name, kind } = table;
+      if (!isSharedTable(input, name)) continue;
       // A view may depend on the current time, so it is not cached.
       if (kind === 'view') tables.push({ name, open: (hints) => openView(input, table, hints) });
       if (kind === 'table')

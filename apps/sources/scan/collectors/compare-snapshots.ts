@@ -1,5 +1,4 @@
 /** Compares a command's output that describes a state, as `kubectl describe` does, with its earlier outputs. */
-
 import { countOf } from '../../../../protocol/count-of.ts';
 import {
   failureMark,
