@@ -277,7 +277,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk(init);
     printOutcome(outcome, intent, isJson);
-    if (flags.share === true && !isJson && 'notRemembered' in outcome.result)
+    if (flags.share === true && !isJson && !isRemembered(outcome.result))
       note(...describeRemembered(outcome.result));
     const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
     if (lacksLlm && !isJson) await adviseProvider(flags);
@@ -359,6 +359,8 @@ function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
   );
 }
 
+const isRemembered = (result: AskOutcome['result']): boolean => 'remembered' in result;
+
 const filesShown = 6;
 
 /** Describes how the job ended, what is missing, and where its files are. */
@@ -385,7 +387,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
     // `ampmesh why` explains why an answer was not cached.
-    ...('remembered' in result ? describeRemembered(result) : []),
+    ...(isRemembered(result) ? describeRemembered(result) : []),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
     ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),

@@ -164,7 +164,7 @@ function explainChoice({ out, json: isJson }: WhyFlags): void {
     ...describeChecked(checked).map((line) => printableLine(line, 4_000)),
   ];
   if (chain.length > 0) print(printableLine(intent, 200), ...chain, '');
-  if (team !== undefined && bids.length > 0) print(...describeChoice(team));
+  if (team && bids.length > 0) print(...describeChoice(team));
   else print(`No LLM agent took part. For the messages that led to the answer: ampmesh why ${job}`);
   if (notRemembered) print(printableLine(`Cache: ${notRemembered}.`, 700));
 }
