@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { BenchFlags } from '../index.ts';
 import { listReleases, type Release } from '../lookup-mesh.ts';
 import {
   atLeast,
@@ -20,6 +19,16 @@ import { type Score, scoreAnswer } from './score-answer.ts';
 import { shareFolders } from './share-folders.ts';
 import { writeWorld } from './write-world.ts';
 
+interface PrecisionInit {
+  /** A folder with one subfolder for each unrelated source. */
+  readonly data?: string | undefined;
+  /** The set of questions. @default 'held-out' */
+  readonly part?: string | undefined;
+  readonly release?: string | undefined;
+  readonly size?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
+
 type Measured = Score & { readonly cpuMs: number; readonly repeatCount: number };
 
 /** The other release gets only every fifth plain question, because 0.7.0 needs seconds for each. */
@@ -31,7 +40,7 @@ const cpuShareMax = 0.2;
 /** The first lookups read the diffs of each history, as far as their time allows. */
 const warmUp = { question: 'Why was the new server of Amberly Ltd slow to start?', count: 4 } as const;
 
-export async function runPrecisionBench(flags: BenchFlags): Promise<BenchReport> {
+export async function runPrecisionBench(flags: PrecisionInit): Promise<BenchReport> {
   const isTiny = flags.size === 'tiny';
   if (flags.data === undefined && !isTiny)
     throw new AmpError('AMP-1502', '--data must name a folder with one subfolder for each unrelated source.');
@@ -61,7 +70,7 @@ async function askAll(
   release: Release,
   { root, folders }: { readonly root: string; readonly folders: readonly string[] },
   questions: readonly Question[],
-  { progress }: BenchFlags,
+  { progress }: PrecisionInit,
 ): Promise<Measured[]> {
   const endings: (() => unknown)[] = [];
   try {
