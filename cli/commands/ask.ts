@@ -1,4 +1,5 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -23,6 +24,7 @@ import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
+import { groupFlags } from '../group-flags.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { splitLabels } from '../labels/split-labels.ts';
 import { onFlag } from '../on-flag.ts';
@@ -64,7 +66,7 @@ interface AskFlags {
 }
 
 export function addAskCommand(program: Command): void {
-  program
+  const command = program
     .command('ask [intent]')
     .summary('ask the agents of the mesh and print their answer')
     .showHelpAfterError('(attach your file with --attach FILE; add --help for examples)')
@@ -169,6 +171,13 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
     .option('--json', 'print the result as JSON, and do not print the timeline of events')
     .action(runCommand);
+  groupFlags(command, {
+    'What to read': 'since until on folders attach continue',
+    'Who answers': 'agent needs review vote options byzantine each columns',
+    Privacy: 'with as-me release',
+    'Earlier answers': 'fresh max-age same-as share',
+    'Limits and output': 'budget timeout detach priority out json',
+  });
 }
 
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {

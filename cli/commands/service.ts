@@ -1,9 +1,11 @@
 /** The flags of `ampmesh up|down|invite|add|remove|logs|service`. The commands are in `cli/service/`. */
+
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { hostFolder } from '../../node/local/home-folder.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { addFolderFlags } from '../folder-flags.ts';
+import { groupFlags } from '../group-flags.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { note } from '../screen.ts';
 import { addModelFlags, addServerFlags, addToolFlags } from '../share-flags.ts';
@@ -145,6 +147,12 @@ export function addServiceCommands(program: Command): void {
     'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)',
   );
   addToolFlags(addModelFlags(addServerFlags(addPart)));
+  groupFlags(addPart, {
+    'What to share': 'name dry-run include exclude tables mask unmask files',
+    'Who may use it': 'with readers hosted daily keep-log',
+    'How files are read': 'zone time-format convert summary embeddings embeddings-model',
+    'Commands, tools and models': 'source mcp env key only',
+  });
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart
       .command(`${name} [words...]`)

@@ -64,3 +64,13 @@ test('status names a masked file, and --unmask allows a field of a folder and of
   const found = await office.untilOutput(/^(?=.*cursor-4471)(?=.*run-4472)/s, 'search', 'job-70001');
   expect(found).not.toContain('tulip');
 }, 300_000);
+
+test('a command has a daily budget, as a folder does', async () => {
+  await office.run('add', '--source', 'echo tank-4471 is full', '--name', 'tank', '--daily', '1');
+  const ada = new ServiceMachine(office.home);
+  ada.env.AMPMESH_TOKEN = (await office.run('people', 'add', 'ada')).trim();
+
+  const search = ['search', 'tank-4471', '--owner', 'tank'];
+  await ada.untilOutput(/is full/, ...search);
+  expect((await ada.try(...search)).said).toContain('tank was not searched');
+});

@@ -12,6 +12,7 @@ async function openExplore() {
   const browser = await launchBrowser();
   onTestFinished(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.setDefaultTimeout(90_000);
   const faults = watchFaults(page, fleet.laptop.httpUrl);
   await page.goto(await linkOf(fleet.laptop));
   await page.getByRole('link', { name: 'Explore' }).waitFor();

@@ -1,10 +1,12 @@
 /** The Shared page's routes add and remove a folder through a real service, and only with the node's own key. */
+
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
-import { callRoute } from './scene.ts';
+import { hasChromium, inspectView, launchBrowser } from './browser.ts';
+import { callRoute, linkOf } from './scene.ts';
 
 test('the owner of a machine adds and removes a folder, and an issued token cannot', async () => {
   const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-own-folders-')));
@@ -29,5 +31,21 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   expect(await call(owner, { add, share: 'files' })).toMatchObject({ name: 'Notes', state: 'running' });
   expect((await call(owner)).folders).toMatchObject([{ target: add }]);
   await call(owner, { remove: 'Notes' });
+  expect(await call(owner)).toEqual({ folders: [] });
+  if (!hasChromium) return;
+
+  machine.write('Notes/users.csv', 'name,password\nada,tulip42x\n');
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(`${await linkOf(owner)}&page=shared`);
+  await page.getByLabel('Path of a folder').fill(add);
+  await page.keyboard.press('Enter');
+  await page.getByText('Table users in users.csv').click({ timeout: 90_000 });
+  await page.getByText('Share a command').click();
+  const preview = await page.getByRole('region', { name: 'Preview' }).textContent();
+  expect(preview).toContain('password (masked)');
+  expect(preview).not.toContain('tulip42x');
+  expect(await inspectView(page, 'explore-preview')).toEqual([]);
   expect(await call(owner)).toEqual({ folders: [] });
 });

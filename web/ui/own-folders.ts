@@ -1,33 +1,58 @@
 /** Adds and removes the folders of the user's own machine. */
+
 import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { SharePreview } from '../../server/service/preview-folder.ts';
 import type { OwnFolders } from '../../server/web-api/own-folders.ts';
-import { icon } from './parts/icons.ts';
+import { CopyButton, icon } from './parts/icons.ts';
 import { postToNode, usePolled } from './parts/node-calls.ts';
 import {
   card,
   checkable,
   div,
   failure,
+  folded,
   labelled,
   li,
   loading,
   para,
+  pre,
   small,
   strong,
   ul,
 } from './parts/tags.ts';
 import { ActForm, textIn } from './parts/widgets.ts';
+import { drawPreview } from './share-preview.ts';
+
+/** A page must not start commands or take keys, so it shows the line for a terminal. */
+const terminalLines = {
+  'A command’s output': 'ampmesh add --source "df -h" --name disks',
+  'A PostgreSQL database, with its password in PGPASSWORD':
+    'ampmesh add postgres://USER@HOST/NAME --tables orders',
+  'A hosted model, with its key in OPENAI_API_KEY': 'ampmesh add openai',
+  'The models of Ollama': 'ampmesh add ollama',
+};
 
 export function OwnFoldersCard() {
+  const [preview, setPreview] = useState<SharePreview>();
   const { value, error } = usePolled<OwnFolders>('page/own-folders', 2_000);
   if (value === undefined || value.refusal !== undefined)
     return card('On this machine', value === undefined ? loading(error) : para('quiet', value.refusal));
-  const add = (_pressed: string, fields: FormData) =>
-    postToNode('page/own-folders', {
+
+  async function send(pressed: string, fields: FormData): Promise<void> {
+    const listIn = (name: string) => textIn(fields, name)?.split(/\s*,\s*/);
+    const choice = {
       add: textIn(fields, 'path'),
-      with: textIn(fields, 'with')?.split(/\s*,\s*/),
-      share: fields.has('files') ? 'files' : 'passages',
-    });
+      with: listIn('with'),
+      tables: listIn('tables'),
+      mask: listIn('mask'),
+    };
+    setPreview(undefined);
+    if (pressed === 'preview') setPreview(await postToNode<SharePreview>('page/own-folders/preview', choice));
+    else
+      await postToNode('page/own-folders', { ...choice, share: fields.has('files') ? 'files' : 'passages' });
+  }
+
   const rows = value.folders.map(({ name, target, state, summary, progress, problem, warning }) =>
     li(
       { key: name },
@@ -57,10 +82,24 @@ export function OwnFoldersCard() {
     ul('list', rows),
     h(
       ActForm,
-      { key: rows.length, buttons: { add: 'Share the folder' }, onSend: add },
+      { key: rows.length, buttons: { preview: 'Preview', add: 'Share the folder' }, onSend: send },
       labelled('Path of a folder', { name: 'path', required: true, placeholder: '~/Documents' }),
       labelled('Only with these people or groups (optional)', { name: 'with', placeholder: 'dana, finance' }),
       checkable('Readers may open the original files', { name: 'files', type: 'checkbox' }),
+      folded(
+        'Choose tables and columns',
+        labelled('Only these tables (optional)', { name: 'tables', placeholder: 'orders, products' }),
+        labelled('Mask these columns (optional)', { name: 'mask', placeholder: 'email, phone' }),
+      ),
+    ),
+    preview && drawPreview(preview),
+    folded(
+      'Share a command, a database or a model',
+      para('quiet', 'Run one of these in a terminal on this machine.'),
+      Object.entries(terminalLines).map(([title, line]) => [
+        small(title),
+        div('row', pre('grow', line), h(CopyButton, { text: line, words: `Copy ${line}` })),
+      ]),
     ),
   );
 }
