@@ -1,5 +1,4 @@
 /** Runs `ampmesh ask`: uploads the attachments, shows a timeline, and writes the answer and its files to a folder. */
-
 import { type AttachedFile, upload } from '../apps/documents/files/attachments.ts';
 import {
   type Agent,

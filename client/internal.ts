@@ -3,6 +3,7 @@
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
 export { encodeValue, type IncomingCall, Limiter } from './calls/index.ts';
+
 export {
   actOnlyForOthers,
   describeMissing,
@@ -11,6 +12,7 @@ export {
   findTravel,
   hasIdentities,
   identify,
+  identifyByNodes,
   makeId,
   type OwnEffect,
   onePerAgent,

@@ -24,6 +24,7 @@ import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
+import { groupFlags } from '../group-flags.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { splitLabels } from '../labels/split-labels.ts';
 import { onFlag } from '../on-flag.ts';
@@ -47,6 +48,7 @@ interface AskFlags {
   readonly folders?: string;
   readonly with?: readonly string[];
   readonly on?: string;
+  readonly release?: boolean;
   readonly since?: string;
   readonly until?: string;
   readonly maxAge?: string;
@@ -64,7 +66,7 @@ interface AskFlags {
 }
 
 export function addAskCommand(program: Command): void {
-  program
+  const command = program
     .command('ask [intent]')
     .summary('ask the agents of the mesh and print their answer')
     .showHelpAfterError('(attach your file with --attach FILE; add --help for examples)')
@@ -107,6 +109,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .option(
+      '--release',
+      'in a private conversation: your own questions hold nothing private, so every source may get them',
+    )
     .option(
       '--with <names>',
       'keep the question from other people: only these people and groups, you and the team’s servers get it',
@@ -165,6 +171,13 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
     .option('--json', 'print the result as JSON, and do not print the timeline of events')
     .action(runCommand);
+  groupFlags(command, {
+    'What to read': 'since until on folders attach continue',
+    'Who answers': 'agent needs review vote options byzantine each columns',
+    Privacy: 'with as-me release',
+    'Earlier answers': 'fresh max-age same-as share',
+    'Limits and output': 'budget timeout detach priority out json',
+  });
 }
 
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
@@ -194,6 +207,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     ...(until !== undefined && { until: new Date(until).toISOString() }),
     ...(flags.on !== undefined && { on: flags.on }),
     ...(flags.with && { audience: flags.with }),
+    ...(flags.release && { isReleased: true }),
     conversation: earlier?.conversation,
     vote,
     options: flags.options,
@@ -277,7 +291,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk(init);
     printOutcome(outcome, intent, isJson);
-    if (flags.share === true && !isJson && 'notRemembered' in outcome.result)
+    if (flags.share === true && !isJson && !isRemembered(outcome.result))
       note(...describeRemembered(outcome.result));
     const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
     if (lacksLlm && !isJson) await adviseProvider(flags);
@@ -359,6 +373,8 @@ function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
   );
 }
 
+const isRemembered = (result: AskOutcome['result']): boolean => 'remembered' in result;
+
 const filesShown = 6;
 
 /** Describes how the job ended, what is missing, and where its files are. */
@@ -385,7 +401,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
     ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
     // `ampmesh why` explains why an answer was not cached.
-    ...('remembered' in result ? describeRemembered(result) : []),
+    ...(isRemembered(result) ? describeRemembered(result) : []),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
     ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),

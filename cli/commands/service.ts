@@ -5,6 +5,7 @@ import { type Command, Option } from 'commander';
 import { hostFolder } from '../../node/local/home-folder.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { addFolderFlags } from '../folder-flags.ts';
+import { groupFlags } from '../group-flags.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { note } from '../screen.ts';
 import { addModelFlags, addServerFlags, addToolFlags } from '../share-flags.ts';
@@ -103,6 +104,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml --with legal --daily 50
   ampmesh add /var/log/nginx
+  ampmesh add ./shop --dry-run            look at what would be shared
   ampmesh add app.log                     one log with its rotations, or any other file
   ampmesh add postgres://reader@db/shop --tables orders
   ampmesh add --source "kubectl get pods -o wide"
@@ -128,14 +130,29 @@ export function addServiceCommands(program: Command): void {
   );
   addPart.option(
     '--tables <names>',
-    'the tables and views of a PostgreSQL database to share, separated by commas, or all',
+    'the tables of a SQLite or PostgreSQL database to share, separated by commas, or all',
   );
+  addPart.option(
+    '--mask <columns>',
+    'also mask these columns of its tables. Give names or table.column, separated by commas, or none',
+  );
+  addPart.option(
+    '--dry-run',
+    'share nothing, and show the files, tables, masked samples and findings in history',
+  );
+  addPart.option('--yes', 'in a terminal, do not ask who may read a database or git history');
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
   addPart.option(
     '--source <command>',
     'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)',
   );
   addToolFlags(addModelFlags(addServerFlags(addPart)));
+  groupFlags(addPart, {
+    'What to share': 'name dry-run include exclude tables mask unmask files',
+    'Who may use it': 'with readers hosted daily keep-log',
+    'How files are read': 'zone time-format convert summary embeddings embeddings-model',
+    'Commands, tools and models': 'source mcp env key only',
+  });
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart
       .command(`${name} [words...]`)

@@ -1,5 +1,4 @@
 /** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
-
 import { existsSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
@@ -9,9 +8,9 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import { type BoardSession, openBoardSession } from '../../apps/build/board/index.ts';
 import { findBaseCommit, readWorkerName } from '../../apps/build/git/index.ts';
 import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { releaseDocuments } from '../../apps/documents/files/release-documents.ts';
 import { folderOfAgent, keepKey } from '../../apps/host/agent-home.ts';
 import { saveFile } from '../../apps/host/fetch-file.ts';
-import { releaseFiles } from '../../apps/host/release/release-files.ts';
 import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -35,6 +34,7 @@ export interface McpFlags extends NodeChoice, ConsentFlags {
   readonly tools?: 'few' | 'all' | undefined;
   readonly name?: string;
   readonly files?: string;
+  readonly localModel?: boolean | undefined;
 }
 
 /** The number of characters of a message in a wake-up notification. `read_inbox` returns the whole message. */
@@ -81,6 +81,7 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
   const assistant = openAssistant(caller, {
     exchangeMax: consent.exchangeMax,
     hasShortList: flags.tools === 'few',
+    isLocal: flags.localModel === true,
     isAnsweredByNotes,
   });
   const hasNotes = workerName === undefined && (flags.assistant ?? flags.share ?? flags.tools) !== undefined;
@@ -231,7 +232,7 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
 
       // A model has named the file, so it gets no exemption as a file that the user typed does.
-      const [withheld] = (await releaseFiles([file.path], 'mesh', { root })).withheld;
+      const [withheld] = (await releaseDocuments([file.path], { root })).withheld;
       if (withheld !== undefined) throw new AmpError('AMP-2204', `${path} ${withheld.reason}.`);
       return upload(agent, file);
     },

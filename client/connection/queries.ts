@@ -1,5 +1,4 @@
 /** Queries about the mesh that an agent can send to its node, and their result types. */
-
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';

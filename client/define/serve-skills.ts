@@ -1,5 +1,4 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
-
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,5 +1,4 @@
 /** `ampmesh bench <name>`: runs a benchmark and reports whether its targets are met. */
-
 import Table from 'cli-table3';
 import { type Command, Option } from 'commander';
 import { exitCodes } from '../../cli/exit.ts';

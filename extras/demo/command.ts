@@ -1,5 +1,4 @@
 /** `ampmesh demo`: five nodes and their agents as processes on this machine, and a job on a real file. */
-
 import { rmSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';

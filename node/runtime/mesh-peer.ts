@@ -3,7 +3,6 @@
  * node and the simulator execute the same code. Agents connect through {@link AgentLink}s, other nodes through the
  * transport, and observers read the event log.
  */
-
 import type { Independence } from '../../crdt/index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';

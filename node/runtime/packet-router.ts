@@ -1,5 +1,4 @@
 /** Decodes each packet from another node and dispatches it to the service that handles it. */
-
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';

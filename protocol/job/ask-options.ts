@@ -2,7 +2,6 @@
  * The options of a request that every interface accepts. Interfaces parse them with `askOptions` and pass them on with
  * `pickAskOptions`, so an option that is added here reaches the job from all of them.
  */
-
 import * as z from 'zod';
 import { AmpError } from '../errors.ts';
 import { selectorCharsMax } from '../machines/index.ts';

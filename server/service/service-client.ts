@@ -1,5 +1,4 @@
 /** Talks to this machine's service over its control socket. `ampmesh status` loads this file, so it imports little. */
-
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';

@@ -1,5 +1,4 @@
 /** What the mesh shares with a viewer: folders and tools. `GET /shared-models` lists the models. */
-
 import { askOwner, listOwners } from '../../apps/documents/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { listTools } from '../../client/tools/index.ts';

@@ -109,7 +109,12 @@ beforeAll(async () => {
       };
     }
     const agent = await connect(tokens[runner]!, `${runner}-llm`, 1, 'Answers questions');
-    atEnd(serveModel(agent, { can: 'Answers questions', models: [{ name: 'mock', call: repeat }] }));
+    atEnd(
+      serveModel(agent, {
+        can: 'Answers questions',
+        models: [{ name: 'mock', hosted: false, call: repeat }],
+      }),
+    );
   }
   await until(async () => (await search('dana')).includes(secret));
 });

@@ -80,7 +80,10 @@ export async function onRealNodes(seed: number, play: (world: PrivateWorld) => P
     },
     async attach(person, name, place, capability) {
       const offered = capability && { capabilities: [{ text: '', ...capability }], threshold: 0 };
-      const address = { url: mesh.nodes[place]!.agentUrl, token: tokens.get(person)! };
+      const address = {
+        url: mesh.nodes[place]!.agentUrl,
+        token: person === 'server' ? mesh.nodes[place]!.agentToken : tokens.get(person)!,
+      };
       const agent = await connectAgent({
         nodes: [address],
         name,

@@ -1,5 +1,4 @@
 /** One machine as a host of one deployer: follows its plan, publishes a report, and runs its share of the replicas. */
-
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

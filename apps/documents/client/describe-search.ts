@@ -1,5 +1,4 @@
 /** A search result in words, for people and for LLMs. */
-
 import { countOf } from '../../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
@@ -143,4 +142,11 @@ export function describeSearch(result: SearchResult): string {
     }),
   );
   return [...quoted, ...describeGaps(result)].join('\n\n');
+}
+
+/** Only the requester may see this, because it shows that a private source has a match. */
+export function describeHeldBack({ heldBack }: SearchResult): string[] {
+  return heldBack
+    ? [`Names from private passages were not sent to ${oneLine(heldBack.join(', '), 300)}.`]
+    : [];
 }

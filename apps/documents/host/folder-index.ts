@@ -1,5 +1,4 @@
 /** Keeps the index of a folder current: reads what changed, embeds it in the background, and watches for edits. */
-
 import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** The path from a question to its answer. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type RecalledResult, type RecallInit, reportRequest } from '../cache/index.ts';
@@ -10,6 +9,7 @@ import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
 import { learnFrom } from './learn.ts';
 import { applyPermissions } from './permissions.ts';
+import { restrictFiles } from './restrict-files.ts';
 import { retrieve } from './retrieve.ts';
 import { mayDetach, type RoutedInit, type Runner } from './runner.ts';
 import { streamAnswer } from './stream-answer.ts';
@@ -26,9 +26,12 @@ export interface Route {
 async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise<RecalledResult> {
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
+  if (!isGuest) await restrictFiles(agent, init);
   // 1. Cache: reuse the answer to the same request.
   const isPlain =
-    route.isPlain === true || isGuest || (init.folders ?? init.on ?? init.audience) !== undefined;
+    route.isPlain === true ||
+    isGuest ||
+    (init.folders ?? init.on ?? init.audience ?? init.label) !== undefined;
   if (isPlain && init.isShared === true)
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   const cache = isPlain ? undefined : await readCache(agent, init);

@@ -1,5 +1,4 @@
 /** Tracks the authors of a cached answer, to detect whether one has been edited since. */
-
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import { sha256 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';

@@ -1,5 +1,4 @@
 /** Turns records into sources that an answer can cite. */
-
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';

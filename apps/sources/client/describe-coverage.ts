@@ -1,5 +1,4 @@
 /** A result's coverage in sentences, for people and LLMs. */
-
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { foldNames, withoutMachine } from '../../../protocol/machines/index.ts';

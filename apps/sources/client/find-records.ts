@@ -1,5 +1,4 @@
 /** Lookups, matches and comparisons at all sources, and the opening of a cited record. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity, reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -24,10 +24,12 @@ const rangesMax = 12;
 
 /** Returns every answer, the machines with the best findings first among their peers. */
 export function foldPeers(answers: readonly SourceAnswer[]): SourceAnswer[] {
-  // What a private source has must not show in the counts of an open one.
+  // What a private source has must not show in the counts of one with other readers.
   const groups = Map.groupBy(answers, (answer) => {
     const key = answer.placement?.peerKey;
-    return key === undefined ? answer : `${key} ${answer.privateOwner !== undefined}`;
+    const { privateOwner, rule } = answer;
+    const readers = rule ? JSON.stringify({ ...rule, owner: undefined }) : privateOwner?.agent;
+    return key === undefined ? answer : `${key} ${readers}`;
   });
   return [...groups.values()].flatMap((peers) => (peers.length === 1 ? peers : foldGroup(peers)));
 }

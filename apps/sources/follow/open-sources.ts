@@ -1,11 +1,10 @@
 /** One job's access to all sources. It remembers who answered, who did not, and which owners are private. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
-import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
+import type { Label, PrivateOwner } from '../../../protocol/privacy/index.ts';
 import type { SourceRequest, TimeWindow } from '../../../protocol/sources/index.ts';
-import type { SearchResult } from '../../documents/client/index.ts';
+import { checkLabel, type SearchResult, selectAdmitted } from '../../documents/client/index.ts';
 import { openAnnouncementSource } from '../client/announcement-source.ts';
 import { openGraphSource } from '../client/graph-source.ts';
 import {
@@ -20,6 +19,7 @@ import {
   type SourceAnswer,
 } from '../client/index.ts';
 import { JobCoverage } from './job-coverage.ts';
+import { hostsOf, trackLabels } from './track-labels.ts';
 
 export type JobSources = Awaited<ReturnType<typeof openSources>>;
 
@@ -38,8 +38,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   const askGraph = isWholeMesh ? openGraphSource(agent) : undefined;
   const announcements = isWholeMesh ? openAnnouncementSource(agent) : undefined;
 
-  const privateOwners = new Map<string, PrivateOwner>();
+  const { notePrivate, judgeNoted, isUnconfined, ...labels } = trackLabels(agent, listed.sources);
   const coverage = new JobCoverage(listed.unanswered, listed.gap);
+  const heldBack = new Set<string>();
   const noteFailure = (name: string, reason: string) => coverage.noteFailure({ name, reason });
 
   function noteUnannounced(error: unknown): [] {
@@ -52,10 +53,12 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     if (reply !== undefined && 'records' in reply) return reply;
     // A late source would delay every further round too.
     reachable.delete(source);
+    // A follow-up's label is no failure of the source.
+    if (reply !== undefined && (await checkLabel(agent, hostsOf(source)[0]!, access)) !== undefined)
+      return void heldBack.add(reply.name);
     // A private owner's error may name its files.
-    const isPrivate = 'agent' in source && source.isRestricted;
-    if (reply !== undefined)
-      coverage.noteFailure({ ...reply, ...(isPrivate && { reason: 'it did not answer' }) });
+    const reason = source.isRestricted && 'it did not answer';
+    if (reply !== undefined) coverage.noteFailure({ ...reply, ...(reason && { reason }) });
     return undefined;
   }
 
@@ -64,13 +67,28 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     return foldPeers(replies.filter((reply) => reply !== undefined));
   }
 
-  /** With `only`, the request goes to that owner alone. */
-  async function ask(wanted: Omit<SourceRequest, keyof TimeWindow>, only?: string, isForRecords = false) {
+  /** The sources that a clue with this label must not reach. */
+  async function listClosed(label: Label): Promise<Source[]> {
+    if (label.length === 0) return [];
+    const admitted = new Set(
+      await selectAdmitted(agent, [...reachable].flatMap(hostsOf), { label, isClue: true }),
+    );
+    return [...reachable].filter((source) => !hostsOf(source).every((did) => admitted.has(did)));
+  }
+
+  /** With `only`, the request goes to that owner alone. `label` is that of its clues. */
+  async function ask(
+    wanted: Omit<SourceRequest, keyof TimeWindow>,
+    only?: string,
+    isForRecords = false,
+    label: Label = [],
+  ) {
+    const closed = new Set(await listClosed(label));
     const request = { ...wanted, ...window };
     const isForAll = request.kind === 'lookup' && !isForRecords;
     const chosen = [...reachable]
-      .filter((source) => source.hasRecords || isForAll)
-      .filter((source) => only === undefined || ('agent' in source && source.agent === only));
+      .filter((source) => (source.hasRecords || isForAll) && !closed.has(source))
+      .filter((source) => only === undefined || hostsOf(source).some((did) => did === only));
     const asked: Promise<SourceAnswer[] | SourceAnswer | undefined>[] = [askAll(chosen, request)];
     if (request.kind === 'lookup' && only === undefined && askGraph !== undefined)
       asked.push(
@@ -86,15 +104,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
       coverage.noteAnswer(reply);
       if (reply.privateOwner !== undefined) notePrivate(reply.privateOwner);
     }
+    await judgeNoted();
     return replies;
   }
-
-  /** The first epoch counts, so that a change during the job outdates it. */
-  function notePrivate({ agent: did, epoch }: PrivateOwner): void {
-    if (!privateOwners.has(did)) privateOwners.set(did, { agent: did, epoch });
-  }
-
-  const isPrivate = ({ owner }: { readonly owner?: string | undefined }) => privateOwners.has(owner ?? '');
 
   return {
     agent,
@@ -103,19 +115,29 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     isEmpty: listed.sources.length === 0,
     hasRecords: withRecords.length > 0,
     ask,
-    /** Looks words up in the documents of the open folders, without reading their records. */
+    ...labels,
+    /** The sources that the question's own label has kept it from. */
+    heldBack,
+    async nameClosed(label: Label): Promise<string[]> {
+      return (await listClosed(label)).map(({ placement }) => placement?.name ?? agent.name);
+    },
+    /** Looks words up in the documents of the folders that are not confined, without reading their records. */
     async askOpenDocuments(identifiers: string[]): Promise<SourceAnswer[]> {
       const open = [...reachable].filter(
-        (source) => 'agent' in source && !source.isRestricted && !source.hasOnlyRecords,
+        (source) =>
+          'agent' in source && (!source.isRestricted || isUnconfined(source.agent)) && !source.hasOnlyRecords,
       );
       const replies = await askAll(open, { kind: 'lookup', identifiers, skipsRecords: true });
-      return replies.filter(({ privateOwner }) => privateOwner === undefined);
+      return replies.filter(
+        ({ privateOwner }) => privateOwner === undefined || isUnconfined(privateOwner.agent),
+      );
     },
     listAnnouncements: async () => (await announcements?.list().catch(noteUnannounced)) ?? [],
-    isPrivate,
     /** Every search whose passages become facts must pass through here first. */
     noteSearch(result: SearchResult): void {
       for (const owner of result.privateOwners ?? []) notePrivate(owner);
+      for (const { agent: owner, text, label = [] } of result.passages)
+        labels.inherit({ owner, text }, label);
       const failures = new Map(result.unanswered.map((one) => [one.agent as string, one]));
       for (const source of reachable) {
         const failure = failures.get(idOf(source));
@@ -124,13 +146,11 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
         coverage.noteFailure({ ...failure, placement: source.placement });
       }
     },
-    /** The private owners of these facts. */
-    listPrivateOwners: (facts: readonly { readonly owner?: string | undefined }[]) =>
-      [...privateOwners.values()].filter((one) => facts.some(({ owner }) => owner === one.agent)),
+
     /** A private owner's notices name its files, so they are shown only if it is among `inJob`. */
     describe(inJob: readonly PrivateOwner[]): Omit<Checked, 'dropped'> {
       const included = new Set<string | undefined>(inJob.map((one) => one.agent));
-      const checked = coverage.describe((source) => !isPrivate(source) || included.has(source.owner));
+      const checked = coverage.describe((source) => !labels.isPrivate(source) || included.has(source.owner));
       return { ...checked, hasRecords: withRecords.length > 0 };
     },
   };

@@ -1,5 +1,4 @@
 /** Answers a lookup, a match or a comparison from inputs of any kind. The records of logs are not masked yet. */
-
 import {
   type Gap,
   joinWindows,

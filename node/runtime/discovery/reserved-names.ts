@@ -2,7 +2,6 @@
  * A name that is deployed or has an audience belongs to its provider. The caller's node applies this, so no client
  * sends work to a personal machine that has taken somebody else's name.
  */
-
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';

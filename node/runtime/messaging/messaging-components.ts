@@ -1,5 +1,4 @@
 /** The lower modules that the messaging services depend on. */
-
 import type { Did } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { DecisionsModule } from '../decisions/index.ts';

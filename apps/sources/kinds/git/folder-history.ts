@@ -1,5 +1,4 @@
 /** The history of one repository in a shared folder, under the folder's own rules. */
-
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

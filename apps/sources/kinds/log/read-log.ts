@@ -1,5 +1,4 @@
 /** Reads a log in place, without an index. A stack trace stays with the line that it follows. */
-
 import { hasBound, joinWindows, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { credentialMask } from '../../../host/release/credentials.ts';
 import { createNeedleFinder } from '../../../host/release/masker/find-needles.ts';

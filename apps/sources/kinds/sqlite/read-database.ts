@@ -10,6 +10,7 @@ import {
 } from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
 import { yieldTurn } from '../../scan/turns.ts';
+import { isSharedTable } from '../../source.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 import { findTimeRange, scannedRowsMax } from './time-range.ts';
 
@@ -22,6 +23,7 @@ const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ??
 export async function readDatabase(input: RecordFile, scan: Scan): Promise<void> {
   const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
+    if (!isSharedTable(input, table.name)) continue;
     if (table.kind === 'virtual')
       scan.notify(`${input.file}: the virtual table ${table.name} was not read.`, 'unread');
     const rows = table.kind === 'table' ? await openRows(table, input, scan) : undefined;
