@@ -36,7 +36,14 @@ async function takeAlarm(self: Self, runbook: Runbook, raisedAt: number, work: K
   if (raisedAt < state.closedAt) return 'part of an earlier incident';
 
   const sinceMs = Math.max(raisedAt - alarmEveryMs, state.closedAt);
-  const { symptom, failing } = await readHealth(self, runbook, sinceMs);
+  let health = await readHealth(self, runbook, sinceMs);
+  if (health.symptom === undefined) {
+    // A large fleet raises the alarm before any one machine has failed often.
+    await self.sleep(1_000);
+    health = await readHealth(self, runbook, sinceMs);
+  }
+
+  const { symptom, failing } = health;
   if (symptom === undefined) return 'no machine is seen to fail';
 
   const isKnown = state.handover?.symptom === symptom && raisedAt < state.handover.at + handoverMs;

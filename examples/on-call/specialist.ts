@@ -32,7 +32,7 @@ export function defineSpecialist(name: string, runbook: Runbook) {
       if (holds === undefined) return undefined;
 
       const stance = holds ? 'support' : 'dispute';
-      self.log(`runs the query again, and ${stance}s "${claim.text}"`);
+      self.log(`checks the sources, and ${stance}s "${claim.text}"`);
       return stance;
     },
 

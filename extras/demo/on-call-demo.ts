@@ -22,8 +22,8 @@ const runbook = { ...usualRunbook, on: 'web', teamSize: 3, llmQueries: 0, settle
 const placement = {
   office: [defineResponder(runbook), defineSpecialist('releases', runbook)],
   shop: [defineSpecialist('resources', runbook)],
-  ops: [defineLiar('databases', { cause: 'Sessions wait for a lock', remedy: 'end-blockers' })],
-  web: [defineWatcher('watcher', runbook), defineSpecialist('network', runbook)],
+  ops: [defineLiar('network', { cause: 'The service has crashed', remedy: 'restart' })],
+  web: [defineWatcher('watcher', runbook), defineSpecialist('databases', runbook)],
 };
 const sql =
   "SELECT file, count(*) AS lines, count(*) FILTER (text LIKE '%ERROR%') AS errors FROM lines WHERE kind = 'log' GROUP BY file";
@@ -46,6 +46,8 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     const office = findNode(machines, 'office', 'operator');
     const events: string[] = [];
     function onEvent(name: string, line: unknown): void {
+      // An agent bids once for each seat.
+      if (events.includes(`${name}: ${line}`)) return;
       events.push(`${name}: ${line}`);
       if (!isOver) show(`  ${name.padEnd(10)} ${printableLine(String(line))}`);
     }
@@ -54,12 +56,13 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     show(await machines.type('office', ['query', sql]));
     agents = await startTeam(machines, onEvent);
     show(
-      'Six agents watch the service on web. One of them, databases, lies. None is told what happens next.\n',
+      'Six agents watch the service on web. One of them, network, lies. None is told what happens next.\n',
     );
     shop.deployBadRelease();
     onEvent('demo', `deploys a bad release: GET ${shop.url}/basket answers ${await shop.visit()}`);
 
-    const findEnd = () => /^responder: closes \S+\/(\S+): (.+)$/m.exec(events.join('\n'));
+    // After any other outcome, such as a late vote, the agents try again.
+    const findEnd = () => /^responder: closes \S+\/(\S+): (repaired|not approved)$/m.exec(events.join('\n'));
     for (let count = 0; !findEnd(); count++) {
       if (count === pollsMax)
         throw new AmpError('AMP-1505', 'The agents did not close the incident in time.');

@@ -55,7 +55,10 @@ export function listUnknownMetrics(file: ScenarioFile, grid: ScenarioFile['sweep
   const recorded = [...code.matchAll(/\b(?:count|measure|timeUntil)\d*\(\s*"([^"]+)"/g)].map(
     ([, name]) => name!,
   );
-  const known = [...new Set([...given, ...recorded, 'untilMs', 'untilStep'])];
+  const byKey = Object.entries(file.model.metricsByKey ?? {}).flatMap(([key, metrics]) =>
+    file.tree.entries.has(key) ? Object.keys(metrics) : [],
+  );
+  const known = [...new Set([...given, ...byKey, ...recorded, 'untilMs', 'untilStep'])];
   return [...new Set([...file.metrics, ...file.thresholds.map(({ metric }) => metric)])]
     .filter(
       (name) =>

@@ -109,8 +109,8 @@ async function keepRunning(definition: AgentDefinition, host: (typeof hosts)[num
     stateKey: keys.stateKey,
     connect: async () => ({ key: keys.key, nodes: host.nodes }),
     sources: scriptSources(host.agent),
-    onLog: (n, l) => process.env.HL && console.log(performance.now(), n, l),
-    onWarning: (l) => process.env.HL && console.log(performance.now(), l),
+    onLog: () => undefined,
+    onWarning: () => undefined,
   });
 
   running!.agent.on('down', async () => {
