@@ -1,5 +1,5 @@
 /** The service of the study. Simulated nodes run no SQL, so each host answers the runbook's queries from this model. */
-import type { Agent, SourceQuery, StartAgentsInit } from 'ampmesh/client';
+import type { Agent, FollowRequest, SourceQuery } from 'ampmesh/client';
 import { runbook } from '../../../examples/on-call/runbook.ts';
 
 export const statusByCure = { 'roll-back': 500, 'end-blockers': 503, 'free-disk': 507, restart: 502 };
@@ -41,7 +41,7 @@ export function answerQuery(name: string, { sql, since = '' }: { sql: string; si
 }
 
 /** Each request goes to every host over the simulated network, so it costs messages and meets the faults. */
-export function scriptSources(host: Agent): NonNullable<StartAgentsInit['sources']> {
+export function scriptSources(host: Agent) {
   async function query({ sql, since }: SourceQuery) {
     const request = { skill: 'query', value: { sql, since }, timeoutMs };
     const replies = await Promise.allSettled(
@@ -56,7 +56,7 @@ export function scriptSources(host: Agent): NonNullable<StartAgentsInit['sources
 
   return {
     query,
-    async follow({ cursor: since } = {}) {
+    async follow({ cursor: since }: FollowRequest = {}) {
       const cursor = new Date().toISOString();
       const { rows, coverage } = await query({ sql: 'FROM requests', since: since ?? cursor });
       const records = rows.flatMap(([machine, , , failed]) => Array(failed).fill({ machine }));

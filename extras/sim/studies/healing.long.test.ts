@@ -1,0 +1,14 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ServiceMachine } from '../../../test/service/service-machine.ts';
+
+test('the copied study repairs a fault although a specialist lies', async () => {
+  const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-healing-')));
+  onTestFinished(() => rmSync(machine.home, { recursive: true }));
+  await machine.run('sim', 'examples', '.');
+
+  const output = await machine.run(...'sim run healing.yaml --seed 1 --set design=mesh --set liars=1'.split(' '));
+  expect(output).toMatch(/repaired 1 .*wrongRemedies 0 /s);
+});
