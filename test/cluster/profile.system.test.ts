@@ -1,4 +1,5 @@
 /** Hosts that share what a profile describes: through real OpenSSH, and with the command of the DaemonSet. */
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
@@ -10,7 +11,7 @@ import { modelSocket } from '../../node/adapters/embedders/release-models.ts';
 import { sentenceModels } from '../../node/adapters/embedders/sentence-model.ts';
 import { ServiceMachine } from '../service/service-machine.ts';
 import { configureServices, hasClusterServices } from './hosts/cluster-services.ts';
-import { type Namespace, TestNetwork, whyNoHosts } from './hosts/network.ts';
+import { cutOff, type Namespace, TestNetwork, whyNoHosts } from './hosts/network.ts';
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 300_000 });
 
@@ -20,6 +21,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
   const logLine = '2026-03-10T16:31:04.895Z INFO loaded config cfg-20931\n';
   let network: TestNetwork;
   let head: ServiceMachine;
+  let container: ChildProcess;
   let web01: ServiceMachine;
   let profile: { parts: Record<string, object> } & Record<string, unknown>;
 
@@ -108,7 +110,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('web02');
   });
 
-  test('a pod of the DaemonSet answers under its machine’s name, at low priority, until it ends', async () => {
+  test('a pod of the DaemonSet answers under its machine’s name, at low priority', async () => {
     const pod = new ServiceMachine(join(network.folder, 'pod'), hosts.get('pod'));
     pod.write('log/pods/shop_cart_1/cart/0.log', `2026-03-10T16:31:04.895000000Z stdout F ${logLine}`);
     hosts.get('pod')!.sh(`mount --bind ${pod.home}/log /var/log`);
@@ -116,7 +118,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     pod.write('profile/profile.yaml', readFileSync('deploy/profiles/kubernetes-node.yaml'));
     const args: string[] = parse(readFileSync('deploy/daemonset.yaml', 'utf8')).spec.template.spec
       .containers[0].args;
-    const child = pod.spawn(
+    container = pod.spawn(
       args.map((word) => word.replace('$(MACHINE)', 'worker7').replace(/^\//, '')),
       { stdio: 'ignore' },
     );
@@ -127,17 +129,15 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
       getPriority(Number(thread)),
     );
     expect(Math.max(...priorities)).toBeGreaterThanOrEqual(5);
-
-    child.kill();
-    await once(child, 'exit');
-    expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('worker7');
   });
 
-  test('a host that is cut off is named as missing', async () => {
-    hosts.get('web01')!.sh('ip link set eth0 down');
-    await vi.waitFor(
-      async () => expect((await head.try(...ask())).said).toMatch(/0 of 1 machines? answered.*web01/s),
-      { timeout: 90_000 },
-    );
+  test('a host that is cut off is named as missing, and a pod that has ended is not', async () => {
+    const reconnect = cutOff(hosts.get('web01')!);
+    await head.untilOutput(/1 of 2 machines answered.*web01/s, ...ask());
+    reconnect();
+
+    container.kill();
+    await once(container, 'exit');
+    expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('worker7');
   });
 });

@@ -13,6 +13,7 @@ import { commandFlags } from '../../../node/local/own-command.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
 import { buildPackage } from './build-package.ts';
+import { readTreeCpuSeconds } from './read-usage.ts';
 import { errorText, writeLog } from './write-log.ts';
 
 export interface FleetInit {
@@ -61,10 +62,15 @@ async function measure(folder: string, hosts: readonly string[], run: RunOnHead,
   }
 
   async function time(name: string, act: () => Promise<string>): Promise<string> {
+    const cpuBefore = readTreeCpuSeconds(process.pid);
     const startMs = performance.now();
     const output = await act();
-    seconds.set(name, [...(seconds.get(name) ?? []), (performance.now() - startMs) / 1_000]);
-    progress?.(`${name}: ${round(seconds.get(name)!.at(-1)!)} s`);
+    const wall = (performance.now() - startMs) / 1_000;
+    const cpu = readTreeCpuSeconds(process.pid) - cpuBefore;
+
+    seconds.set(name, [...(seconds.get(name) ?? []), wall]);
+    seconds.set(`${name}Cpu`, [...(seconds.get(`${name}Cpu`) ?? []), cpu]);
+    progress?.(`${name}: ${round(wall)} s, and ${round(cpu)} s of CPU time on all machines`);
     return output;
   }
 
@@ -75,8 +81,7 @@ async function measure(folder: string, hosts: readonly string[], run: RunOnHead,
   const counters = {
     query: () => ampmesh('query', sql, '--owner', 'logs', '--csv', '--timeout', '4m'),
     clush: () => grep(sshOptions),
-    clushMultiplexed: () =>
-      grep(`${sshOptions} -oControlMaster=auto -oControlPersist=600 -oControlPath=${folder}/%h.socket`),
+    clushMultiplexed: () => grep(`-F ${join(folder, 'multiplexed.conf')}`),
   };
 
   async function countAll(phase: string): Promise<void> {

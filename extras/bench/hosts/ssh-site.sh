@@ -12,6 +12,7 @@ user=47000
 for key in host-key user-key; do ssh-keygen -q -t ed25519 -N '' -f $key; done
 echo "* $(cat host-key.pub)" > known-hosts
 printf 'User ops\nIdentityFile %s\nUserKnownHostsFile %s\n' "$site/user-key" "$site/known-hosts" > ssh.conf
+{ cat ssh.conf; printf 'ControlMaster auto\nControlPersist 600\nControlPath %s\n' "$site/%h.socket"; } > multiplexed.conf
 printf 'HostKey /run/host-key\nAuthorizedKeysFile /run/user-key.pub\nStrictModes no\nPasswordAuthentication no\nPidFile none\n' > sshd.conf
 { grep -v '^ops:' /etc/passwd; echo "ops:*:$user:$user::/home/ops:/bin/sh"; } > passwd
 printf '127.0.0.1 localhost\n10.9.0.254 head\n' > hosts
