@@ -5,4 +5,6 @@
  * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
  */
 export { listMachines } from './list-machines.ts';
-export { type RosterInit, RosterService } from './roster-service.ts';
+export { listOffers } from './list-offers.ts';
+export type { RosterInit } from './roster-components.ts';
+export { RosterService } from './roster-service.ts';
