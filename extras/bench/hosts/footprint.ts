@@ -2,7 +2,6 @@
  * `bench footprint`: what a host with 20 logs costs, against another release and node-exporter. Each host is a real service,
  * built as it is published, in a mesh with an asker of its own release.
  */
-import assert from 'node:assert/strict';
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +16,7 @@ import { commandFlags } from '../../../node/local/own-command.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { tryPort } from '../../../server/joined-mesh.ts';
-import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
+import { atLeast, atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
 import { buildPackage } from './build-package.ts';
 import { listProcessTree, readProc, readUsage } from './read-usage.ts';
 import { writeLog } from './write-log.ts';
@@ -62,11 +61,14 @@ export async function runFootprintBench(init: FootprintInit): Promise<BenchRepor
       bench: 'footprint',
       machine: describeMachine(),
       figures,
-      goals: goals.map(([what, figure, bound]) => {
-        const name = `${what} with lowMemory, as a share of the other release`;
-        if (init.release === undefined) return skippedGoal(name, `<= ${bound}`, 'no --release');
-        return atMost(name, round(figures[`lowMemory.${figure}`]! / figures[`release.${figure}`]!), bound);
-      }),
+      goals: [
+        atLeast('right answers', figures['lowMemory.rightCount']!, orders.length),
+        ...goals.map(([what, figure, bound]) => {
+          const name = `${what} with lowMemory, as a share of the other release`;
+          if (init.release === undefined) return skippedGoal(name, `<= ${bound}`, 'no --release');
+          return atMost(name, round(figures[`lowMemory.${figure}`]! / figures[`release.${figure}`]!), bound);
+        }),
+      ],
     };
   } finally {
     await Promise.allSettled(stage.endings.map((end) => end()));
@@ -80,6 +82,7 @@ async function measure(
 ): Promise<Figures> {
   const figures: Figures = {};
   function record(name: string, own: Figures): void {
+    progress?.(`${name}: ${JSON.stringify(own)}`);
     for (const [figure, value] of Object.entries(own)) figures[`${name}.${figure}`] = round(value);
   }
 
@@ -114,7 +117,9 @@ async function measureQuestions({ pid, ask }: Host): Promise<Figures> {
   const figures: Figures = {};
   for (const [at, order] of orders.entries()) {
     const before = readUsage(listProcessTree(pid));
-    assert.match(await ask('ask', `What happened to ${order}?`), /card declined/);
+    // On a busy machine, a question may time out. It has still cost its host.
+    const answer = await ask('ask', `What happened to ${order}?`).catch(String);
+    figures.rightCount = (figures.rightCount ?? 0) + Number(answer.includes('card declined'));
     const { megabytes, cpuSeconds } = readUsage(listProcessTree(pid));
     figures[`question${at + 1}CpuSeconds`] = cpuSeconds - before.cpuSeconds;
     figures.askedMb = Math.max(figures.askedMb ?? 0, megabytes);

@@ -12,9 +12,12 @@ export interface ProfilePatch extends Profile {
   readonly removed: readonly string[];
 }
 
-/** In these lists, the host's own items stay. Losing an exclusion would share its files. */
+const listItems = (value: unknown) => [value ?? []].flat().map(String);
+
+/** In these lists, the host's own items stay. Losing an exclusion or a mask would share its data. */
 const mergedLists = new Map([
-  ['exclude', (value: unknown) => [value ?? []].flat().map(String)],
+  ['exclude', listItems],
+  ['mask', listItems],
   ['labels', listLabels],
 ]);
 
