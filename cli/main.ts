@@ -1,5 +1,4 @@
 /** The command line: `ampmesh <command>`. Data goes to stdout, messages to stderr. */
-
 import { Command, CommanderError } from 'commander';
 import { followSupervisor } from '../node/local/follow-supervisor.ts';
 import { separateHost } from '../node/local/shared-home.ts';

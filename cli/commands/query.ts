@@ -1,5 +1,4 @@
 /** `ampmesh query`: read-only SQL at every source, and a merge of the results. */
-
 import { type Command, Option } from 'commander';
 import { describeCatalogue, describeLack } from '../../apps/sources/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';

@@ -1,5 +1,4 @@
 /** `ampmesh search`: federated search over documents that stay on their owners' machines. */
-
 import type { Command } from 'commander';
 import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';

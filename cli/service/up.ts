@@ -1,5 +1,4 @@
 /** `ampmesh up` and `ampmesh down`. */
-
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,5 +1,4 @@
 /** A source in an agent's code. It is a read-only skill, so it runs wherever the agent does, also with replicas. */
-
 import * as z from 'zod';
 import {
   isSourceRequest,
@@ -45,7 +44,7 @@ export interface SourceInit extends SourceData {
 
 /**
  * Defines a source, for an agent's `skills`. Every question then asks it, without an LLM. Every member of the mesh can
- * read its records.
+ * read its records, unless `ampmesh add --with` gives it an audience.
  * @throws AmpError AMP-1502 for an invalid or unknown option
  */
 export function defineSource(init: SourceInit): SkillHandler {

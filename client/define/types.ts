@@ -1,5 +1,4 @@
 /** What an agent's author writes, and what its handlers receive. */
-
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import type { Identity } from '../../protocol/privacy/index.ts';

@@ -1,5 +1,4 @@
 /** Lists and searches the shared tools that an agent may call. */
-
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { environmentOf } from '../../protocol/environment.ts';

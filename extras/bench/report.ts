@@ -1,5 +1,4 @@
 /** The report that every benchmark returns, with helpers for goals. */
-
 import { readFileSync } from 'node:fs';
 import { describeMachine, type Machine } from '../../analysis/machine.ts';
 import { medianOf } from '../../analysis/statistics.ts';

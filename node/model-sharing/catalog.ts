@@ -1,5 +1,4 @@
 /** The shared models that this node knows from capability records. */
-
 import type { CapabilityRecord } from '../../discovery/capability-record.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';

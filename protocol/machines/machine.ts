@@ -1,5 +1,4 @@
 /** The items of the query `machines`. `docs/reference/machines.md` specifies them. */
-
 import type { Did } from '../brand.ts';
 import { AmpError } from '../errors.ts';
 

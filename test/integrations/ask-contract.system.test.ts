@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import type { DetachedProgress } from '../../apps/jobs/detached/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
@@ -223,6 +224,8 @@ describe('with LLM agents', () => {
       };
       const home = join(llms.home.AMPMESH_HOME, 'agents', name);
       llms.atEnd((await startOwner(await mesh.attach(0, name), home, knowledge)).stop);
+      // Without the team, the owner's token is an outsider's, and an assistant needs no admission.
+      if (audience) writeAudienceFile(home, { audience }, { audience });
     }
     const can = 'Answers questions';
     for (const by of ['first', 'second', 'third']) {

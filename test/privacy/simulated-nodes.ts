@@ -24,6 +24,10 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
       trailMax: 100,
       operators: [parts[0]!.transport.self as Did],
     });
+    peer.tokens.identifyByNode = async (agent) => {
+      const host = peers.find((one) => one.local.get(agent) !== undefined);
+      return host?.tokens.identities.ofAccess(host.local.get(agent)!.link?.access) ?? { agent, groups: [] };
+    };
     const connect = peer.agents.connect.bind(peer.agents);
     peer.agents.connect = (agent, link, join) =>
       connect(agent, Object.assign(link, { access: accesses.get(agent.name) ?? link.access }), join);

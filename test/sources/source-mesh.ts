@@ -1,5 +1,4 @@
 /** Sources of every kind on two real nodes. What a test starts ends with it. */
-
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

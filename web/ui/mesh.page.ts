@@ -1,5 +1,4 @@
 /** The web UI's entry point: sign-in, the layout around all views, and routing. */
-
 import inter from '@fontsource-variable/inter/files/inter-latin-wght-normal.woff2';
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';

@@ -1,5 +1,4 @@
 /** What the mesh shares with the user: folders, models and tools, with their owners and their state. */
-
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListResult } from '../../apps/documents/client/index.ts';

@@ -1,5 +1,4 @@
 /** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
-
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';

@@ -7,7 +7,6 @@
  * time remains, it runs the request itself. Private requests are never merged, and neither are those of a
  * requester who may use a private folder.
  */
-
 import type { Agent, Delivered, Saying } from '../../../client/connection/index.ts';
 import { sha256, within } from '../../../client/internal.ts';
 import { followSpace, type Space } from '../../../client/space/index.ts';

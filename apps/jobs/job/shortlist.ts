@@ -2,7 +2,6 @@
  * Decides whose offers a requester waits for. In a small mesh it knows every agent. In a large mesh it limits the bids. Every LLM agent hears every request, and a thousand bids would flood the requester.
  * The request therefore names the best matches of discovery. Other LLM agents bid only if their private knowledge fits.
  */
-
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';

@@ -1,30 +1,15 @@
 /** One request to one source, of whatever kind. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
-import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
-import {
-  type Coverage,
-  hasWhole,
-  isSourceRequest,
-  type OperationRequest,
-  type SourceReply,
-  type SourceRequest,
-  sourceReplySchema,
-} from '../../../protocol/sources/index.ts';
+import type { PrivateOwner, SourceRule } from '../../../protocol/privacy/index.ts';
+import { type Coverage, hasWhole, type SourceRequest } from '../../../protocol/sources/index.ts';
+import { askOwner } from '../../documents/client/ask-owner.ts';
 import { excludesRequester, type Owner } from '../../documents/client/find-owners.ts';
 import { listPassages } from '../../documents/client/follow-links.ts';
-import type { Placement } from '../../documents/client/index.ts';
-import { findForeignWords, learnWords } from '../../documents/client/known-words.ts';
-import {
-  type AskOwnerInit,
-  answerRequest,
-  askOwner,
-  type OwnerReply,
-  unwatchedAwayMs,
-} from '../../documents/client/owner-protocol.ts';
+import { type Placement, readSource } from '../../documents/client/index.ts';
+import { answerRequest, type OwnerReply } from '../../documents/client/owner-protocol.ts';
 import { type Passage, queryCharsMax } from '../../documents/client/passage.ts';
+import { callCodeSource } from './call-code-source.ts';
 import type { FoldedRecord } from './folded-record.ts';
 import type { CodeSource, Source, SourceAccess, Unanswered } from './list-sources.ts';
 
@@ -34,6 +19,7 @@ export interface SourceAnswer {
   readonly owner?: string | undefined;
   /** Set if the answer makes a job private. */
   readonly privateOwner?: PrivateOwner | undefined;
+  readonly rule?: SourceRule | undefined;
   readonly placement?: Placement | undefined;
   readonly records: readonly FoldedRecord[];
   /** After folding: the findings of its peers that were left out. */
@@ -63,7 +49,7 @@ export function askSource(
 
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
-  const { signal, delegation, own } = access;
+  const { signal, delegation, own, label, isClue, onPrivate } = access;
   const { placement } = owner;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
@@ -73,6 +59,9 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
     signal,
     delegation,
     placement,
+    label,
+    isClue,
+    onPrivate,
   };
   const reply: OwnerReply | string =
     owner.agent === agent.did
@@ -100,6 +89,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
     placement,
     owner: owner.agent,
     privateOwner: isPrivate ? { agent: owner.agent, epoch: reply.epoch ?? 0 } : undefined,
+    rule: reply.rule,
     records: reply.records?.records ?? [],
     passages,
     passageCounts: new Map(identifiers.map((identifier, at) => [identifier, countOf(identifier, at)])),
@@ -111,34 +101,14 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, access: SourceAccess) {
   const { name, placement } = source;
   const reply = await callCodeSource(agent, source, request, { ...access, timeoutMs: timeoutMs.records });
+  if (reply === undefined) return undefined;
   if (typeof reply === 'string') return { name, placement, reason: reply };
-  const { records, notices = [], coverage } = reply;
-  return { name, placement, records, notices, coverage, passages: [], passageCounts: new Map() };
-}
-
-/** Returns the reply of one replica, or the reason why there is none. */
-export async function callCodeSource(
-  agent: Agent,
-  { skill, replicas, placement }: CodeSource,
-  request: SourceRequest | OperationRequest,
-  { signal, delegation, ...init }: AskOwnerInit,
-): Promise<SourceReply | string> {
-  const refusal = delegation && findForeignWords(delegation, skill, request);
-  if (refusal !== undefined) return refusal;
-
-  try {
-    const value = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
-    const awayMsMax = placement.machine.isUnwatched ? unwatchedAwayMs : undefined;
-    const output = await agent.calls.call(
-      { skill, value, signal, timeoutMs: init.timeoutMs, awayMsMax, isIdempotent: true },
-      { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
-    );
-    const { data } = sourceReplySchema.safeParse(output);
-    if (data === undefined) return 'its reply is invalid';
-    if (delegation !== undefined) learnWords(delegation, skill, data);
-    return data;
-  } catch (error) {
-    signal?.throwIfAborted();
-    return error instanceof AmpError ? error.what : reasonOf(error);
-  }
+  const { records, notices = [], coverage, privateOwner } = reply;
+  if (privateOwner && records.length > 0) access.onPrivate?.(privateOwner);
+  const privacy = privateOwner && {
+    owner: privateOwner.agent,
+    privateOwner,
+    rule: (await readSource(agent, privateOwner.agent, access.delegation)).rule,
+  };
+  return { name, placement, ...privacy, records, notices, coverage, passages: [], passageCounts: new Map() };
 }

@@ -1,5 +1,4 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { readAudienceTags, restrictedTag } from '../../../protocol/privacy/index.ts';
@@ -16,6 +15,8 @@ export interface CodeSource {
   readonly placement: Placement;
   readonly replicas: readonly { readonly did: Did; readonly name: string }[];
   readonly hasRecords: true;
+  /** From `ampmesh add --with`. */
+  readonly isRestricted?: boolean;
   /** They name the operations that it answers. */
   readonly guarantees: readonly string[];
 }
@@ -31,7 +32,7 @@ export interface Unanswered {
 
 export type SourceAccess = Pick<
   SearchInit,
-  'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'
+  'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal' | 'label' | 'isClue' | 'onPrivate'
 >;
 
 export const idOf = (source: Source) => ('skill' in source ? source.id : source.agent);
@@ -59,10 +60,7 @@ export async function listSources(agent: Agent, given: SourceAccess, isGuest = f
   return { sources, unanswered, gap };
 }
 
-/** From the skill's own `audience`, or from `ampmesh add --with`. */
-function hasAudience(tags: readonly string[] = []): boolean {
-  return tags.includes(restrictedTag) || readAudienceTags(tags).audience !== undefined;
-}
+const audienceOf = ({ tags }: ListedSource) => readAudienceTags(tags).audience?.join();
 
 /** Sources in code with one name are replicas, unless each machine has its own data. */
 function groupReplicas(listed: readonly ListedSource[]) {
@@ -77,17 +75,30 @@ function groupReplicas(listed: readonly ListedSource[]) {
     const { name } = placement;
     if (online.length === 0) {
       unanswered.push({ agent, name, placement, reason: placement.machine.absence ?? 'it is offline' });
-    } else if (online.some(({ tags }) => hasAudience(tags))) {
+    } else if (online.some(({ tags }) => tags.includes(restrictedTag))) {
       unanswered.push({
         agent,
         name,
         placement,
-        reason: 'it has an audience, which a source in code cannot have',
+        reason: 'its audience must come from "ampmesh add --with"',
       });
     } else {
       const guarantees = operationTags.filter((tag) => online.some((one) => one.guarantees.includes(tag)));
-      const replicas = online.map((one) => ({ did: one.agent, name: placement.source }));
-      sources.push({ id, name, skill, placement, replicas, hasRecords: true, guarantees });
+      // An open namesake must not stand in for a private source.
+      const audience = online.map(audienceOf).find(Boolean);
+      const replicas = online
+        .filter((one) => audienceOf(one) === audience)
+        .map((one) => ({ did: one.agent, name: placement.source }));
+      sources.push({
+        id,
+        name,
+        skill,
+        placement,
+        replicas,
+        hasRecords: true,
+        guarantees,
+        ...(audience && { isRestricted: true }),
+      });
     }
   }
   return { sources, unanswered };

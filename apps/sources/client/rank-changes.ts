@@ -1,5 +1,4 @@
 /** Ranks what several sources report as changed. A rank says where to look first, and is no diagnosis. */
-
 import { type SourceRecord, toTemplate } from '../../../protocol/sources/index.ts';
 import type { SourceAnswer } from './ask-source.ts';
 

@@ -1,5 +1,4 @@
 /** `search` over every source that `ask` reaches, and with the same times. */
-
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import {
@@ -10,6 +9,7 @@ import {
   showTime,
 } from '../../../protocol/sources/index.ts';
 import {
+  describeHeldBack,
   matchesFilter,
   type Passage,
   type SearchInit,
@@ -75,7 +75,7 @@ export async function searchSources(
       ...(one.spread && { heading: [one.place ?? [], showSpread(one.spread)].flat().join('. ') }),
       agent: owner as Did,
       name,
-      ...(privateOwner && { isRestricted: true }),
+      ...(privateOwner && { isRestricted: true, label: [privateOwner] }),
     })),
   );
   const missed = new Set(result.unanswered.map(({ name }) => name));
@@ -84,6 +84,7 @@ export async function searchSources(
   );
   const notices = [
     ...new Set([...(result.notices ?? []), ...describeGapLines(gaps)]),
+    ...describeHeldBack(result),
     ...folded.flatMap(({ omission }) => omission ?? []),
     ...(isFleet ? [describeMachines(coverage)] : []),
   ];

@@ -1,5 +1,4 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
-
 import { lstat, open, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import {

@@ -1,5 +1,4 @@
 /** The decoded and masked lines of any input, in blocks. Queries, following and citations all read lines through this. */
-
 import { type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
 import { maskFile } from '../../host/release/mask-file.ts';
 import { type Input, kindOf } from '../kinds/index.ts';

@@ -1,5 +1,4 @@
 /** The records of a node's own agents: signed when they announce, again before they expire, and withdrawn. */
-
 import * as z from 'zod';
 import {
   type CapabilityContext,

@@ -1,5 +1,4 @@
 /** Publishes this machine's entry, takes in those of the others, and knows which machines are out of reach. */
-
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { sealRecord } from '../../../discovery/signed-record.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';

@@ -1,5 +1,4 @@
 /** Reads a CSV or TSV file that has a time column, row by row. */
-
 import { pipeline } from 'node:stream/promises';
 import { parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
