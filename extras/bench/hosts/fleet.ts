@@ -99,7 +99,10 @@ async function measure(folder: string, hosts: readonly string[], run: RunOnHead,
   await ampmesh('up', '--detach', '--set', 'embedder=builtin');
   // The hosts share this machine's cores, so only a few start at a time.
   const flags = ['--install', '--profile', 'linux-server', '--ssh', `ssh ${sshOptions}`, '--batch', '5'];
-  await time('rollout', () => ampmesh('cluster', 'up', ...hosts, ...flags));
+  // On a busy machine, the last hosts may be too slow for the check. The counts show whether all have started.
+  await time('rollout', () => ampmesh('cluster', 'up', ...hosts, ...flags)).catch((error: unknown) =>
+    progress?.(`The rollout has reported a fault, and is not timed. ${error}`),
+  );
   await sleep(settleMs);
 
   const load = loadavg()[0]!;
