@@ -40,6 +40,7 @@ export const guestOperations: ReadonlySet<string> = new Set<Operation>([
   'space invite',
   'query agents',
   'query discover',
+  'query machines',
   'query credential',
   'query spaces',
   'query space',
