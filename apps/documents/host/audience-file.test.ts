@@ -32,7 +32,7 @@ test.each<[string, AudienceRule, AudienceRule, AudienceRule, AudienceRule]>([
     { audience: both },
     { audience: both, allowsHosted: false },
   ],
-  ['a first audience', {}, {}, { audience: finance }, { audience: finance }],
+  ['a first audience', {}, {}, { audience: finance }, { audience: finance, admitsTeam: true }],
 ])('a restart with %s gives nobody else access', (_, first, changed, options, expected) => {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-audience-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
