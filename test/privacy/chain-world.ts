@@ -1,15 +1,15 @@
 /** A chain of facts over real folders. A seed draws its length, and each link's kind, host and audience. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { listSources } from '../../apps/sources/client/index.ts';
 import { type ServedFolder, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
 import { type Agent, createMemoryStore } from '../../client/connection/index.ts';
+import { serveModel } from '../../client/index.ts';
+import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
-import { type PrivateWorld, findSecrets } from './private-world.ts';
-import { privacyGuarantee } from '../../protocol/privacy/index.ts';
-import { serveModel } from '../../client/index.ts';
-import { type ModelRequest } from '../../apps/llm/agent/index.ts';
+import { findSecrets, type PrivateWorld } from './private-world.ts';
 
 export type Chain = Awaited<ReturnType<typeof drawChain>>;
 
@@ -38,22 +38,22 @@ export async function drawChain(world: PrivateWorld, root: string) {
   const dana = await world.attach('dana', 'dana', 1);
 
   const can = { text: 'Answers questions', guarantees: [privacyGuarantee] };
-async function call({ prompt, schema }: ModelRequest) {
-const text = schema ? JSON.stringify({ plan: { action: 'answer' } }) : `They are ${findSecrets(prompt).sort().join(', ')} [1].`;
-return { text, tokenCount: 1 };
-}
-const models = [{ name: 'repeating', hosted: false, tools: false, window: 32_000, call }];
-serveModel(await world.attach('server', 'llm', 0, can), { can: can.text, models });
-await world.settle();
+  async function call({ prompt, schema }: ModelRequest) {
+    const text = schema
+      ? JSON.stringify({ plan: { action: 'answer' } })
+      : `They are ${findSecrets(prompt).sort().join(', ')} [1].`;
+    return { text, tokenCount: 1 };
+  }
+  const models = [{ name: 'repeating', hosted: false, tools: false, window: 32_000, call }];
+  serveModel(await world.attach('server', 'llm', 0, can), { can: can.text, models });
+  await world.settle();
 
-const drawn = verbs
-    .slice(0, 3 + world.below(2))
-    .map((verb, at) => ({
-      verb,
-      host: pick(hosts),
-      audience: pick(audiences),
-      write: at === 0 ? files.log : pick(Object.values(files)),
-    }));
+  const drawn = verbs.slice(0, 3 + world.below(2)).map((verb, at) => ({
+    verb,
+    host: pick(hosts),
+    audience: pick(audiences),
+    write: at === 0 ? files.log : pick(Object.values(files)),
+  }));
   const links = await Promise.all(
     drawn.map(async (link, at) => ({
       ...link,
