@@ -5,7 +5,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { decide, type Identity } from '../../protocol/privacy/index.ts';
 import type { Access } from '../permissions/index.ts';
-import type { Identities } from '../runtime/tokens/identities.ts';
+import type { Identities } from '../runtime/tokens/index.ts';
 import type { BlobStore } from './blob-store.ts';
 
 const name = z.string().max(200);

@@ -1,6 +1,7 @@
 /** Operator-signed access tokens, people, groups and node admissions, distributed to all nodes with acknowledgements. */
 export { type AdmissionChange, otherNodes } from './admissions.ts';
 export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
+export type { Identities } from './identities.ts';
 export { isMachineRecord, type NameChange, type NameRecord } from './people.ts';
 export {
   type OperatorUpdate,
