@@ -1,9 +1,11 @@
 /** The Explore page's requests. They are the operations of `/sources`, made by the viewer's own agent. */
+
 import * as z from 'zod';
 import { excludesRequester, readDirectory, searchDocuments } from '../../apps/documents/client/index.ts';
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { did } from '../../protocol/message-fields.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
 import type { PageViewer } from './person.ts';
 import { searchSchema, showSearch } from './search.ts';
@@ -28,23 +30,25 @@ export interface PageSources extends Sources {
   }): Promise<ReturnType<typeof showSearch>>;
 }
 
-export const sourcesBodySchema = z.looseObject({});
+/** `label` has the DIDs of the private sources from which the view has taken a value. */
+export const sourcesBodySchema = z.looseObject({ label: z.array(did).max(5_000).optional() });
 
 /** `signal` ends the work of the sources when the page no longer waits. */
 export async function operateAs(
   { person, access }: PageViewer,
   name: string,
-  body: object,
+  { label: owners = [], ...body }: z.infer<typeof sourcesBodySchema>,
   signal: AbortSignal,
 ) {
   const agent = await person!.agent();
+  const label = owners.map((owner) => ({ agent: owner, epoch: 0 }));
   const isGuest = access.limits !== undefined;
   const operations: Partial<PageSources> = {
-    ...(!isGuest && connectSources(agent, { signal })),
+    ...(!isGuest && connectSources(agent, { signal, label })),
     machines: () => listMachines(agent, isGuest),
     async documents(request) {
       const { text = '', on } = searchSchema.safeParse(request).data ?? {};
-      return showSearch(await searchDocuments(agent, text, { on, signal, skipsRecords: !isGuest }));
+      return showSearch(await searchDocuments(agent, text, { on, signal, label, skipsRecords: !isGuest }));
     },
   };
   if (!Object.hasOwn(operations, name))

@@ -1,7 +1,7 @@
 /** An incident in real Chromium, from a spike to its commit. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
 import { tier } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
@@ -91,6 +91,7 @@ test.skipIf(!hasChromium)(
     });
     await share(1, 'audit', { 'audit.log': '2026-03-09T08:00:00Z zq-marker\n' }, { with: ['auditors'] });
     const other = await browser.newPage();
+    other.setDefaultTimeout(90_000);
     await other.goto(page.url());
     await other.locator('[name=token]').fill((await made.json()).token);
     await other.keyboard.press('Enter');
@@ -99,6 +100,15 @@ test.skipIf(!hasChromium)(
     await other.getByText('A link opens only what is shared with you.').waitFor();
     await other.getByText('2,281 log lines').waitFor();
     expect(await other.content()).not.toContain('zq-marker');
+
+    // She may read this one, but the other machines may not get its values.
+    await share(1, 'pay', { 'pay.log': '2026-03-09T08:00:00Z paid acct-771204\n' }, { with: ['dana'] });
+    const arrivals = vi.spyOn(mesh.nodes[2]!.peer.calls, 'fromNode');
+    await other.goto(`${laptop.httpUrl}/#/search?tab=changes&machine=web1&source=pay&file=pay.log&line=1`);
+    await other.getByRole('link', { name: 'Look up acct-771204 everywhere' }).click();
+    await other.getByText('1 record.').waitFor();
+    await other.getByText(/^Searched/).waitFor();
+    expect(arrivals.mock.calls.filter(([, bytes]) => Buffer.from(bytes).includes('acct-771204'))).toEqual([]);
     await other.close();
 
     await page.keyboard.press('Escape');

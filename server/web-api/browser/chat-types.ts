@@ -67,6 +67,8 @@ export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'text' | 'body' 
   readonly notes: readonly string[];
   /** The answer is a question to the user. */
   readonly needsInput: boolean;
+  /** The private sources that it was derived from. */
+  readonly label?: readonly string[] | undefined;
   /** The source `[1]` comes first. */
   readonly sources: readonly Evidence[];
   readonly related?: readonly RelatedSource[];

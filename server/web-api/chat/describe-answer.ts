@@ -13,6 +13,7 @@ import type { Did } from '../../../protocol/brand.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
+import { isAudienceLabel } from '../../../protocol/privacy/index.ts';
 import type { ChatAnswer, Participant } from '../browser/chat-types.ts';
 import { listRelated } from './list-related.ts';
 
@@ -42,6 +43,7 @@ export function describeAnswer(
   const files = contributions.flatMap(({ attachments, author }) =>
     attachments.map((file) => ({ ...file, from: author })),
   );
+  const { privateOwners } = listTurns(view, text).at(-1)!;
   return {
     ...{ outcome, text, open, sources, conflicts, files },
     body: body || text,
@@ -58,7 +60,8 @@ export function describeAnswer(
     },
     basis: readAnswerBasis(view),
     authors: [...new Set(contributions.map(({ author }) => author))],
-    privateOwners: listTurns(view, text).at(-1)!.privateOwners,
+    privateOwners,
+    label: privateOwners?.filter((one) => !isAudienceLabel(one)).map(({ agent }) => agent),
   };
 }
 

@@ -58,7 +58,7 @@ export function NewChat({ now }: { readonly now: ShownNow }) {
 
 export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: string }) {
   const { value: chat, error } = useChat(id);
-  const [source, setSource] = useState<{ source: Evidence; claim: string }>();
+  const [source, setSource] = useState<{ source: Evidence; claim: string; label: string | undefined }>();
   const scroller = useRef<HTMLDivElement>(null);
   const [isAtEnd, setAtEnd] = useState(true);
   const turns = chat?.turns ?? [];
@@ -101,7 +101,7 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
         groups.map((versions) =>
           h(TurnView, {
             ...{ key: versions.at(-1)!.id, now, chat: id, versions, isLast: versions === groups.at(-1) },
-            onOpen: (opened, claim) => setSource({ source: opened, claim }),
+            onOpen: (opened, claim, label) => setSource({ source: opened, claim, label }),
           }),
         ),
       ),

@@ -23,6 +23,8 @@ interface SourceProps {
   readonly source: Evidence;
   /** The words of the answer that cite it. */
   readonly claim: string;
+  /** The private sources of the answer. Its query may quote them. */
+  readonly label?: string | undefined;
   onClose(): void;
 }
 
@@ -46,7 +48,7 @@ export function nameSource({ by, place, file, page, version }: Evidence) {
   return { title: file.split('/').at(-1)!, where: [by, within].filter(Boolean).join(' · ') };
 }
 
-export function SourcePanel({ source, claim, onClose }: SourceProps) {
+export function SourcePanel({ source, claim, label, onClose }: SourceProps) {
   const { owner, file, page, text, by, version, query } = source;
   const { title, isCorrection } = nameSource(source);
   const view = viewOfEvidence(source);
@@ -140,7 +142,15 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
           span('grow'),
           labelledButton('download', 'Download', save),
         ),
-      view && para('', viewLink(view, '', view.sql ? 'Open the query' : 'Open in Explore')),
+      view &&
+        para(
+          '',
+          viewLink(
+            { ...view, label: view.sql && label },
+            '',
+            view.sql ? 'Open the query' : 'Open in Explore',
+          ),
+        ),
       failure(actionError),
     ),
     div(

@@ -39,7 +39,7 @@ interface TurnProps {
   readonly versions: readonly ChatTurn[];
   readonly isLast: boolean;
   /** `claim` is the part of the answer that cites the source. */
-  onOpen(source: Evidence, claim: string): void;
+  onOpen(source: Evidence, claim: string, label?: string): void;
 }
 
 const notice = (tone: Tone, name: IconName, ...children: ComponentChildren[]) =>
@@ -294,6 +294,7 @@ function AnswerView({
     onOpen(
       sources[number - 1]!,
       sentences.filter((one) => listCitations(one).includes(number)).join(' ') || body,
+      answer.label?.join(),
     );
   }
   function cite(number: number) {

@@ -168,7 +168,10 @@ function drawSwitches(view: View, run: (change: View) => void) {
 }
 
 /** Only the filters that apply in this tab. */
-function drawFilters({ tab, owner, path, like, contains, has = [] }: View, run: (change: View) => void) {
+function drawFilters(
+  { tab, owner, path, like, label, contains, has = [] }: View,
+  run: (change: View) => void,
+) {
   const chip = (words: string, without: View) =>
     span(
       'chip',
@@ -178,6 +181,7 @@ function drawFilters({ tab, owner, path, like, contains, has = [] }: View, run: 
 
   return div(
     'chips',
+    label && chip('Private value: only admitted machines are asked', { label: undefined }),
     owner && chip(`Source: ${owner}`, { owner: undefined }),
     path && (tab === undefined || tab === 'sql') && chip(`File: ${path}`, { path: undefined }),
     contains && tab === 'sql' && chip(contains, { contains: undefined }),

@@ -11,7 +11,7 @@ import { chooseStepMs, countByMachine, countByTime, foldLines, listLines, readLi
 import { drawBars, drawRecords, viewLink, withoutTime } from './record-list.ts';
 import { useSources } from './source-calls.ts';
 import { TimeChart } from './time-chart.ts';
-import { goTo, toIso, type View, viewOfQuery } from './view.ts';
+import { goTo, joinLabel, toIso, type View, viewOfQuery } from './view.ts';
 
 export interface PaneProps {
   readonly view: View;
@@ -57,7 +57,11 @@ export function LogsPane({ view, scope }: PaneProps) {
   return [
     tag('section')(
       { class: 'card', 'aria-label': 'Counts' },
-      div('head', coverage, viewLink(viewOfQuery(totals.value.query), '', 'Open as SQL')),
+      div(
+        'head',
+        coverage,
+        viewLink({ ...viewOfQuery(totals.value.query), label: view.label }, '', 'Open as SQL'),
+      ),
       steps &&
         (counts.value
           ? h(Histogram, { view, steps, result: counts.value })
@@ -68,7 +72,10 @@ export function LogsPane({ view, scope }: PaneProps) {
     tag('section')(
       { class: 'card flush', 'aria-label': 'Lines' },
       rows === undefined && loading(lines.error),
-      rows && (isFolded ? drawFolded(view, rows) : drawRecords(view, rows.map(readLine))),
+      rows &&
+        (isFolded
+          ? drawFolded({ ...view, label: joinLabel(view, lines.value!.coverage) }, rows)
+          : drawRecords(view, rows.map(readLine))),
       rows?.length === limit &&
         para(
           'quiet',
@@ -86,7 +93,12 @@ function suggestWidening(view: View) {
     'row links',
     (view.since ?? view.until) &&
       viewLink({ ...view, since: undefined, until: undefined }, '', 'Search at any time'),
-    view.q && viewLink({ tab: 'everywhere', q: view.q }, '', 'Look in code, commits and databases'),
+    view.q &&
+      viewLink(
+        { tab: 'everywhere', q: view.q, label: view.label },
+        '',
+        'Look in code, commits and databases',
+      ),
   );
 }
 

@@ -8,7 +8,7 @@ import { type Field, listFields } from './list-fields.ts';
 import { viewLink } from './record-list.ts';
 import { useSources } from './source-calls.ts';
 import { showMoment } from './time-chart.ts';
-import { linkTo, noRecord, type View, viewOfRecord } from './view.ts';
+import { joinLabel, linkTo, noRecord, type View, viewOfRecord } from './view.ts';
 
 const contextLines = { first: 10, more: 100 } as const;
 const diffLooks: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed' };
@@ -31,6 +31,7 @@ export function RecordView({ view }: { readonly view: View }) {
   const [record] = own;
   if (record === undefined) return drawCoverage('This record cannot be read now.', coverage);
 
+  const labelled = { ...view, label: joinLabel(view, coverage) };
   const isCommit = record.place?.startsWith('commit ') === true;
   const code = isCommit
     ? undefined
@@ -47,7 +48,7 @@ export function RecordView({ view }: { readonly view: View }) {
   const text = own.map((one) => one.text).join('\n');
   return div(
     'record-view',
-    drawFacts(view, record),
+    drawFacts(labelled, record),
     hasMoved &&
       para(
         'notice warning',
@@ -70,11 +71,15 @@ export function RecordView({ view }: { readonly view: View }) {
         context < contextLines.more &&
         button('More lines', () => setContext(contextLines.more), 'slight'),
       code &&
-        viewLink({ tab: 'everywhere', q: `${file}:${record.line}` }, '', 'Find the commit of this line'),
+        viewLink(
+          { tab: 'everywhere', q: `${file}:${record.line}`, label: labelled.label },
+          '',
+          'Find the commit of this line',
+        ),
     ),
     ul(
       { class: 'values', 'aria-label': 'Fields' },
-      listFields(text).map((field) => drawField(view, field, text)),
+      listFields(text).map((field) => drawField(labelled, field, text)),
     ),
   );
 }
@@ -110,6 +115,6 @@ function drawField(view: View, { name, value, filter }: Field, text: string) {
     span('quiet cut', name || 'text'),
     span('code', value),
     span('', text.includes(filter) && link('Filter', `Filter by ${value}`, withFilter(view, { has }))),
-    link('Look up', `Look up ${value} everywhere`, { tab: 'everywhere', q: value }),
+    link('Look up', `Look up ${value} everywhere`, { tab: 'everywhere', q: value, label: view.label }),
   );
 }

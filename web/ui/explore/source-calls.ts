@@ -11,7 +11,9 @@ export async function callSources<Name extends keyof PageSources>(
   request: Request<Name>,
   signal: AbortSignal,
 ): Promise<Result<Name>> {
-  return (await callNode(`page/sources/${name}`, { ...asJson(request), signal })).json();
+  // No request of a view may lack its label, so it is read here.
+  const label = new URLSearchParams(location.hash.split('?')[1]).get('label')?.split(',');
+  return (await callNode(`page/sources/${name}`, { ...asJson({ ...request, label }), signal })).json();
 }
 
 /** Asks again when the request changes, and never returns the result of an earlier one. Without a request, it waits. */

@@ -3,6 +3,7 @@ import type { Evidence } from '../../../protocol/job/messages.ts';
 import {
   type FileScope,
   type FoundRecord,
+  type MeshCoverage,
   readWindow,
   type SourceQuery,
 } from '../../../protocol/sources/index.ts';
@@ -19,7 +20,7 @@ const questionFields = [
   'merge',
   'contains',
 ] as const;
-const scopeFields = ['on', 'owner', 'path', 'since', 'until'] as const;
+const scopeFields = ['on', 'owner', 'path', 'since', 'until', 'label'] as const;
 /** They name the open record or passage. */
 const recordFields = ['machine', 'source', 'file', 'line', 'place', 'at', 'passage'] as const;
 const textFields = [...questionFields, ...scopeFields, ...recordFields];
@@ -46,6 +47,13 @@ export function linkTo(view: View): string {
       .map((text) => [field, text]),
   );
   return `#/search?${new URLSearchParams(pairs)}`;
+}
+
+/** The view's `label` after a value of this result has entered it. Requests then reach only the hosts that its sources admit. */
+export function joinLabel(view: View, { label }: MeshCoverage): string | undefined {
+  return (
+    [...new Set([...(view.label?.split(',') ?? []), ...label.map(({ agent }) => agent)])].join() || undefined
+  );
 }
 
 export const goTo = (view: View) => location.assign(linkTo(view));
