@@ -1,5 +1,5 @@
 /** The service of the study. Simulated nodes run no SQL, so each host answers the runbook's queries from this model. */
-import type { Agent, FollowRequest, SourceQuery } from 'ampmesh/client';
+import type { Agent, SourceQuery } from 'ampmesh/client';
 import { runbook } from '../../../examples/on-call/runbook.ts';
 
 export const statusByCure = { 'roll-back': 500, 'end-blockers': 503, 'free-disk': 507, restart: 502 };
@@ -56,7 +56,7 @@ export function scriptSources(host: Agent) {
 
   return {
     query,
-    async follow({ cursor: since }: FollowRequest = {}) {
+    async follow({ cursor: since }: { cursor?: string | undefined } = {}) {
       const cursor = new Date().toISOString();
       const { rows, coverage } = await query({ sql: 'FROM requests', since: since ?? cursor });
       const records = rows.flatMap(([machine, , , failed]) => Array(failed).fill({ machine }));

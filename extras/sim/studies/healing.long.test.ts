@@ -9,6 +9,7 @@ test('the copied study repairs a fault although a specialist lies', async () => 
   onTestFinished(() => rmSync(machine.home, { recursive: true }));
   await machine.run('sim', 'examples', '.');
 
-  const output = await machine.run(...'sim run healing.yaml --seed 1 --set design=mesh --set liars=1'.split(' '));
+  const command = 'sim run healing.yaml --seed 1 --set design=mesh --set liars=1';
+  const output = await machine.run(...command.split(' '));
   expect(output).toMatch(/repaired 1 .*wrongRemedies 0 /s);
 });
