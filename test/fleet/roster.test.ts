@@ -177,3 +177,11 @@ test('without the gossip index, every shared model and tool server is listed whi
     await pass(65_000);
     expect(listOffers(fleet.peer, modelsTag)).toHaveLength(3);
   }));
+
+test('hosts that share only logs place nothing in the DHT while gossip serves', () =>
+  runFleet({ hostCount: 10 }, async ({ world, asker, peer }) => {
+    asker.announce({ text: 'Repairs bicycles' });
+    await pass(200_000);
+    expect(peer.capabilities.dhtSizes().announcedCount).toBeGreaterThan(0);
+    expect(world.places[0]!.peer!.capabilities.dhtSizes().announcedCount).toBe(0);
+  }));

@@ -16,6 +16,7 @@ import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { noDocumentsTag } from '../../../protocol/own-marks.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
@@ -228,6 +229,8 @@ export class DhtService implements TimerOwner {
   }
 
   announce(entry: OpenedEntry): void {
+    // The first record costs seconds of CPU time, for the codebook. The roster already lists a host's logs.
+    if (this.index.isReserve && entry.capability.body.tags?.includes(noDocumentsTag)) return;
     this.#step({ type: 'announce', entry, atMs: this.#core.clock.nowMs() });
   }
 
