@@ -62,6 +62,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   replicas: 'test/launch/replicas.long.test.ts',
   access: 'test/access/team.system.test.ts',
   durable: 'test/state/data.system.test.ts',
+  'private-sources': 'test/privacy/restricted-team.system.test.ts',
   query: 'test/sources/query-guide.system.test.ts',
   sources: 'test/sources/commands.system.test.ts',
 };
