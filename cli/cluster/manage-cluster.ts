@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
@@ -50,6 +51,7 @@ type UpFlags = ClusterFlags &
     'agents' | 'add' | 'set' | 'env' | 'ssh' | 'sbatch' | 'profile' | 'install' | 'allowDeploy'
   > & { readonly slurm?: string; readonly batch?: string; readonly label: readonly string[] };
 
+const connectMs = 60_000;
 const hourMs = 3_600_000;
 /** A job may wait in the queue, and each requeue brings new nodes. `cluster down` revokes the invitation. */
 const jobInvitation = { usesMax: 10_000, lifeMs: 30 * 24 * hourMs };
@@ -119,9 +121,10 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
       return startCluster(hosts, flags);
     }
     savePlan(folder, { ...plan, unreached });
-    if (unreached.length > 0 && flags.json !== true)
+    const lost = reports.find(({ host, isSkipped }) => !isSkipped && unreached.includes(host));
+    if (lost !== undefined && flags.json !== true)
       note(
-        `To take a host out of the cluster, run: ampmesh cluster down ${unreached[0]}${flags.name === 'default' ? '' : ` --name ${flags.name}`}`,
+        `To take a host out of the cluster, run: ampmesh cluster down ${lost.host}${flags.name === 'default' ? '' : ` --name ${flags.name}`}`,
       );
     return report(deploy === undefined ? reports : await deploy(reports), flags);
   }
@@ -169,7 +172,7 @@ async function startHosts(
     const answers = await askHosts({ ...plan, hosts }, 'up', orderOf);
     const reports = healthOf(answers).map(checkApplied);
     // The next batch must not begin unless this one is back in the mesh.
-    const checked = hosts.length < plan.hosts.length ? await checkConnected(reports) : reports;
+    const checked = await awaitConnected(reports);
     return answers.map((answer, at) => ({ ...answer, health: checked[at]! }));
   }
 
@@ -278,6 +281,15 @@ async function checkConnected(reports: readonly HostHealth[]) {
       isConnected || health.faults.length > 0 ? health.faults : ['Its node does not answer in the mesh.'];
     return { ...health, isConnected, faults };
   });
+}
+
+/** A node that has just joined may be too busy to answer, and no event says when it can. */
+async function awaitConnected(reports: readonly HostHealth[]): Promise<readonly HostHealth[]> {
+  for (const untilMs = performance.now() + connectMs; ; await sleep(1_000)) {
+    const checked = await checkConnected(reports);
+    const isSettled = checked.every(({ isConnected }, at) => isConnected || reports[at]!.faults.length > 0);
+    if (isSettled || performance.now() > untilMs) return checked;
+  }
 }
 
 async function report(reports: readonly HostHealth[], flags: ClusterFlags): Promise<void> {

@@ -99,10 +99,12 @@ async function measure(folder: string, hosts: readonly string[], run: RunOnHead,
   await ampmesh('up', '--detach', '--set', 'embedder=builtin');
   // The hosts share this machine's cores, so only a few start at a time.
   const flags = ['--install', '--profile', 'linux-server', '--ssh', `ssh ${sshOptions}`, '--batch', '5'];
-  // On a busy machine, the last hosts may be too slow for the check. The counts show whether all have started.
-  await time('rollout', () => ampmesh('cluster', 'up', ...hosts, ...flags)).catch((error: unknown) =>
-    progress?.(`The rollout has reported a fault, and is not timed. ${error}`),
-  );
+  const reportFault = (error: unknown) => progress?.(`The rollout has a fault, and is not timed. ${error}`);
+  // On a busy machine, a slow batch stops the rollout. The counts show whether all hosts have started.
+  await time('rollout', () => ampmesh('cluster', 'up', ...hosts, ...flags)).catch((error: unknown) => {
+    reportFault(error);
+    return ampmesh('cluster', 'up', '--batch', String(hosts.length)).catch(reportFault);
+  });
   await sleep(settleMs);
 
   const load = loadavg()[0]!;
