@@ -6,7 +6,7 @@ import type { LocalNode } from '../protocol/local-node.ts';
 import { chooseLinkAddresses, type JoinFacts, readJoinLink } from '../server/join-link.ts';
 import { findNodes } from './find-nodes.ts';
 import { callAsOperator, type OperatorFlags } from './operator-calls.ts';
-import { file, print } from './screen.ts';
+import { file, note, print } from './screen.ts';
 
 export function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string } {
   const { httpUrl } = findNodes(flags, 'operator')[0]!;
@@ -37,6 +37,8 @@ export async function findJoinFacts(flags: OperatorFlags): Promise<JoinFacts> {
 
 /** If the output goes to a file, only this user can read it. */
 export function printSecret(link: string): void {
-  if (process.platform !== 'win32' && fstatSync(1).isFile()) fchmodSync(1, 0o600);
+  const output = process.platform === 'win32' ? undefined : fstatSync(1);
+  if (output?.isFile() && [0, output.uid].includes(process.geteuid!())) fchmodSync(1, 0o600);
+  else if (output?.isFile()) note('The output file belongs to another account. Make sure that nobody else can read it.');
   print(file(link, 'json'));
 }

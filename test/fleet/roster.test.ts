@@ -185,3 +185,12 @@ test('hosts that share only logs place nothing in the DHT while gossip serves', 
     expect(peer.capabilities.dhtSizes().announcedCount).toBeGreaterThan(0);
     expect(world.places[0]!.peer!.capabilities.dhtSizes().announcedCount).toBe(0);
   }));
+
+test('a question names the machines even if all of them are missing', () =>
+  runFleet({ hostCount: 3 }, async (fleet) => {
+    for (const host of [0, 1, 2]) fleet.crash(host);
+    await pass(20_000);
+    await expect(fleet.ask('What happened to ord-771204?')).rejects.toThrow(
+      /web\[000-002\].*0 of 3 machines/,
+    );
+  }));
