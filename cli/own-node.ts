@@ -39,6 +39,7 @@ export async function findJoinFacts(flags: OperatorFlags): Promise<JoinFacts> {
 export function printSecret(link: string): void {
   const output = process.platform === 'win32' ? undefined : fstatSync(1);
   if (output?.isFile() && [0, output.uid].includes(process.geteuid!())) fchmodSync(1, 0o600);
-  else if (output?.isFile()) note('The output file belongs to another account. Make sure that nobody else can read it.');
+  else if (output?.isFile())
+    note('The output file belongs to another account. Make sure that nobody else can read it.');
   print(file(link, 'json'));
 }

@@ -65,3 +65,13 @@ test('a private source does not show in the count of open ones', () => {
   );
   expect(records.map(({ spread }) => spread)).toEqual(['all 19 machines that answered', undefined]);
 });
+
+test('a machine that has run both releases counts for both', () => {
+  const { records } = fold((host) =>
+    [4417, ...(host < 6 ? [4418] : [])].map((release) => ({ text: `started rel-${release}`, isLog: true })),
+  );
+  expect(records.map(({ spread }) => spread)).toEqual([
+    'all 20 machines that answered',
+    '6 of 20 machines: n[0-5]',
+  ]);
+});

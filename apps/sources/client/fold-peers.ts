@@ -97,14 +97,22 @@ const withoutHost = ({ text }: SourceRecord, answer: SourceAnswer) =>
 
 /** An identifier that only one machine has is probably a request's, and makes no variant. */
 function splitVariants(finding: Finding): Finding[] {
-  const identifiers = [...finding].map(([answer, records]) => [
-    ...new Set(findIdentifiers(withoutHost(records.at(-1)!, answer))),
-  ]);
-  const uses = Map.groupBy(identifiers.flat(), (identifier) => identifier);
-  const variants = Map.groupBy(finding, (_, position) =>
-    identifiers[position]!.filter((one) => uses.get(one)!.length > 1).join(),
+  const all = [...finding].flatMap(([answer, records]) =>
+    records.map((record) => ({ answer, record, identifiers: findIdentifiers(withoutHost(record, answer)) })),
   );
-  return variants.size <= variantsMax ? [...variants.values()].map((own) => new Map(own)) : [finding];
+  const users = new Map<string, Set<SourceAnswer>>();
+  for (const { answer, identifiers } of all)
+    for (const identifier of identifiers)
+      users.set(identifier, (users.get(identifier) ?? new Set()).add(answer));
+
+  const variants = Map.groupBy(all, ({ identifiers }) =>
+    identifiers.filter((one) => users.get(one)!.size > 1).join(),
+  );
+  if (variants.size > variantsMax) return [finding];
+  return [...variants.values()].map((lines) => {
+    const byAnswer = [...Map.groupBy(lines, ({ answer }) => answer)];
+    return new Map(byAnswer.map(([answer, own]) => [answer, own.map(({ record }) => record)]));
+  });
 }
 
 /** By the best score on any machine, then the odd values, and then what many machines have. */
