@@ -61,7 +61,7 @@ async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Pro
     shownCount < total ? `The newest ${shownCount} of ${all}; see --limit.` : `${all}.`,
   );
   if (total > 0) return;
-  note(otherSources);
+  note(`Searched for ${JSON.stringify(filter.text ?? filter.pattern ?? '')}.`, otherSources);
   process.exitCode = exitCodes.failure;
 }
 

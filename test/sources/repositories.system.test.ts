@@ -180,3 +180,15 @@ test('read_document gives the exact, numbered and masked lines of code', async (
   expect(await read({})).toEqual(expected);
   expect(await read({ line: 70, lastLine: 70 })).toContain(expected[69]);
 });
+
+test('a lookup of a tag gives its commit, also if the tag was added after the last commit was read', async () => {
+  const { folder, git, commit } = openRepository();
+  const hashes = ['one', 'two'].map((text) => commit('Change', { 'a.py': text }));
+  const share = openLocalShare(folder, ['history']);
+  const find = async (tag: string) => (await share.lookUp(tag)).map(({ place }) => place!.split(' ')[1]);
+  expect(await find('v2.14.0')).toEqual([]);
+
+  git('tag', 'v2.13.4', hashes[0]!);
+  git('tag', '-a', '-m', 'Release', 'v2.14.0');
+  expect([...(await find('v2.13.4')), ...(await find('v2.14.0'))]).toEqual(hashes);
+});

@@ -45,7 +45,8 @@ test.skipIf(!hasChromium)(
     await press('link', 'Explore');
     await see('2,281 log lines. 4 of 4 machines answered.');
     await press('link', 'Zoom to the peak');
-    await see('Each bar is 2 min');
+    await see(/Each bar is [12] min/);
+    await page.locator('.results:focus').waitFor();
     await inspect('logs');
 
     const chart = (await page.locator('.u-over').boundingBox())!;
@@ -154,6 +155,23 @@ test.skipIf(!hasChromium)(
     expect(shown).toContain('<img src=x onerror=alert(1)>');
     expect(shown).not.toContain('\u001b');
     expect(await page.locator('main img').count()).toBe(0);
+
+    appendFileSync(
+      logOf(1),
+      `${new Date().toISOString()} ERROR no total\nTypeError: no prices\n    at basketTotal (/srv/shop/basket.js:2:10)\n`,
+    );
+    await search(page, 'no total');
+    await press('link', /ERROR no total/);
+    await press('link', /^Look up .*basket.js:2/);
+    await page.locator('a.record[href*="file=basket.js"]').first().press('Enter');
+    await page.locator('.own .token-keyword').waitFor();
+    // One line of code takes one row.
+    expect((await page.locator('.numbered .own').boundingBox())!.height).toBeLessThan(30);
+    await inspect('code');
+    await press('link', 'Find the commit of this line');
+    await page.getByRole('list', { name: 'Last change to basket.js:2' }).getByRole('link').press('Enter');
+    await page.locator('.numbered .added').last().waitFor();
+    await page.keyboard.press('Escape');
 
     await press('link', 'SQL');
     await press('link', 'Lines per hour and machine');

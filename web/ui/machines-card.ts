@@ -9,6 +9,9 @@ import { icon } from './parts/icons.ts';
 import { badge, card, div, failure, li, para, small, strong, ul } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
 
+const isSilent = ({ sources }: ShownMachine) => sources.every(({ absence }) => absence);
+const listSources = ({ sources }: ShownMachine) => sources.map(({ name }) => name).sort();
+
 /** A team that shares only documents sees only its folders. */
 export function MachinesCard() {
   const { value: machines = [], error } = useSources('machines', {});
@@ -22,10 +25,10 @@ export function MachinesCard() {
   );
   if (!hasRecords) return failure(error);
 
-  function drawState({ name, sources }: ShownMachine) {
-    if (sources.every(({ absence }) => absence)) return badge('fault', 'No answer');
+  function drawState(machine: ShownMachine) {
+    if (isSilent(machine)) return badge('fault', 'No answer');
     if (coverage === undefined) return catalogue.error === undefined && badge('busy', 'Asking');
-    return gaps.has(name) ? badge('warning', 'Partly read') : badge('good', 'Answered');
+    return gaps.has(machine.name) ? badge('warning', 'Partly read') : badge('good', 'Answered');
   }
 
   const drawMachine = (machine: ShownMachine) =>
@@ -37,9 +40,11 @@ export function MachinesCard() {
         div('grow', strong(machine.name), ' ', small(machine.labels.join(' · '))),
         drawState(machine),
       ),
-      machine.sources.map(({ name }) =>
-        h(SourceRow, { machine: machine.name, source: name, catalogue: catalogue.value }),
-      ),
+      isSilent(machine)
+        ? div('files quiet', `Not searched: ${listSources(machine).join(', ')}`)
+        : listSources(machine).map((source) =>
+            h(SourceRow, { machine: machine.name, source, catalogue: catalogue.value }),
+          ),
     );
   return card(
     'Machines',

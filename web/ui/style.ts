@@ -144,7 +144,7 @@ td small { display: block }
 .code-block .bar { padding: .1rem .3rem 0 .9rem }
 .build .code-block pre { white-space: pre-wrap; overflow-wrap: anywhere }
 .code-block pre { margin: 0; padding: 0 .9rem .8rem; white-space: pre; overflow-x: auto; outline-offset: -2px }
-.code-block .keyword { color: light-dark(#a3238e, #f0a3e2) } .code-block .string { color: var(--good) } .code-block .comment { color: var(--quiet) } .code-block :is(.class, .entity) { color: var(--brand) }
+.token-keyword { color: light-dark(#a3238e, #f0a3e2) } .token-string { color: var(--good) } .token-comment { color: var(--quiet) } .token-class, .token-entity { color: var(--brand) }
 mark.unsupported { color: inherit; background: color-mix(in srgb, var(--warn) 13%, transparent); text-decoration: underline wavy var(--warn) 1px; text-underline-offset: .25em }
 .prose blockquote { margin: .4rem 0 0 .2rem; padding-left: .8rem; border-left: 2px solid var(--line) }
 .shared { width: 100%; max-width: 52rem; margin: 0 auto }

@@ -44,6 +44,12 @@ export function ExplorePage({
   useEffect(() => void (address.file ?? field.current?.focus()), []);
   useLayoutEffect(() => void (field.current && Object.assign(field.current, { value: q ?? '' })), [q, tab]);
 
+  // A link among the results is replaced with them, which would leave the keyboard nowhere.
+  const results = useRef<HTMLElement>(null);
+  useEffect(() => {
+    if (document.activeElement === document.body) results.current?.focus({ preventScroll: true });
+  }, [key]);
+
   /** Any control also sends what has been typed. An unchanged view is read again. */
   function run(change: View = {}): void {
     const next = { ...view, q: field.current?.value.trim() ?? q, ...change };
@@ -98,7 +104,10 @@ export function ExplorePage({
     failure(error),
     hasRecords === undefined && loading(machines.error),
     scope && tab === 'sql' && h(SqlPane, { view, scope, runKey: key, onRun: run }),
-    scope && tab !== 'sql' && hasRecords && h(choosePane(view), { key, view, scope }),
+    scope &&
+      tab !== 'sql' &&
+      hasRecords &&
+      div({ ref: results, class: 'stack results', tabIndex: -1 }, h(choosePane(view), { key, view, scope })),
     hasRecords === false &&
       !q &&
       para('quiet', 'No logs are shared with you, so this page searches documents.'),

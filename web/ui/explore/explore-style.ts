@@ -3,6 +3,7 @@ import chartStyle from 'uplot/dist/uPlot.min.css';
 
 export const exploreStyle = `${chartStyle}
 .explore { gap: .75rem; padding-bottom: 1.5rem }
+.explore .results { gap: inherit; outline: none }
 .explore h1 { margin: 0 .8rem 0 0 }
 .tabs { display: flex; gap: .15rem }
 .tabs a { padding: .35rem .7rem; border-radius: .55rem; color: var(--quiet); white-space: nowrap }

@@ -52,8 +52,26 @@ function drawFound(view: View, { value, error }: Polled<FoundRecords>, explanati
       drawCoverage(`${counted(value.records.length, 'record')}.`, value.coverage),
       para('quiet', explanation),
     ),
+    value.records.map(
+      (record) => record.place === undefined && !record.isLog && h(LastCommit, { view, record }),
+    ),
     groupTitles.map((title) => groups.has(title) && h(Group, { view, title, records: groups.get(title)! })),
   ];
+}
+
+/** The commit that a line of code names. Only that line's source is asked, because the hash may be private. */
+function LastCommit({ view, record }: { readonly view: View; readonly record: FoundRecord }) {
+  const hash = /\nlast changed in commit (\w+)/.exec(record.text)?.[1];
+  const { value, error } = useSources(
+    'lookup',
+    hash === undefined ? undefined : { on: record.machine, owner: record.source, identifiers: [hash] },
+  );
+  if (hash === undefined) return undefined;
+  if (value === undefined) return div('card', loading(error));
+
+  const records = value.records.filter(({ place }) => place?.startsWith(`commit ${hash}`));
+  if (records.length === 0) return div('card', drawCoverage(`Commit ${hash} was not read.`, value.coverage));
+  return h(Group, { view, title: `Last change to ${record.file}:${record.line}`, records });
 }
 
 function titleOf({ place, isLog }: FoundRecord): (typeof groupTitles)[number] {

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { foldNames } from '../../../protocol/machines/index.ts';
-import type { FileScope, QueryResult } from '../../../protocol/sources/index.ts';
+import type { FileScope, FoundRecord, QueryResult } from '../../../protocol/sources/index.ts';
 import { counted, durationText } from '../parts/format.ts';
 import { button, div, li, loading, para, small, span, tag, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
@@ -75,7 +75,7 @@ export function LogsPane({ view, scope }: PaneProps) {
       rows &&
         (isFolded
           ? drawFolded({ ...view, label: joinLabel(view, lines.value!.coverage) }, rows)
-          : drawRecords(view, rows.map(readLine))),
+          : drawRecords(view, keepEntriesUpright(rows.map(readLine)))),
       rows?.length === limit &&
         para(
           'quiet',
@@ -86,6 +86,16 @@ export function LogsPane({ view, scope }: PaneProps) {
         ),
     ),
   ];
+}
+
+/** The lines of a stack trace share one time. They read downwards, also in a list that starts with the newest. */
+function keepEntriesUpright(records: readonly FoundRecord[]): FoundRecord[] {
+  const entries = Map.groupBy(records, ({ machine, source, file, at }) =>
+    JSON.stringify([machine, source, file, at]),
+  );
+  return [...entries.values()].flatMap((lines) =>
+    lines.some(({ text }) => /^\s/.test(text)) ? lines.toSorted((a, b) => a.line! - b.line!) : lines,
+  );
 }
 
 function suggestWidening(view: View) {
@@ -136,10 +146,12 @@ function Histogram({
     return { times: all.map((step) => step * stepMs), series: [read('Lines', 1), read('Errors', 2)] };
   }, [result]);
 
+  // The window does not grow into the future, unless a machine's clock has put lines there.
+  const latestMs = Math.max(Date.now(), times.at(-1)! + stepMs);
   const zoomed = (sinceMs: number, untilMs: number): View => ({
     ...view,
     since: toIso(Math.floor(sinceMs / stepMs) * stepMs),
-    until: toIso(Math.ceil(untilMs / stepMs) * stepMs),
+    until: toIso(Math.ceil(Math.min(untilMs, latestMs) / stepMs) * stepMs),
   });
   const { values } = series.findLast((one) => one.values.some(Boolean)) ?? series[0]!;
   const peakMs = times[values.indexOf(Math.max(...values))]!;

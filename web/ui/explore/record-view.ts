@@ -46,6 +46,7 @@ export function RecordView({ view }: { readonly view: View }) {
       span('', code?.[position] ?? (one.text || ' ')),
     );
   const text = own.map((one) => one.text).join('\n');
+  const trace = code ? [] : takeStackTrace(records.slice(records.indexOf(own.at(-1)!) + 1));
   return div(
     'record-view',
     drawFacts(labelled, record),
@@ -79,9 +80,16 @@ export function RecordView({ view }: { readonly view: View }) {
     ),
     ul(
       { class: 'values', 'aria-label': 'Fields' },
-      listFields(text).map((field) => drawField(labelled, field, text)),
+      listFields([text, ...trace].join('\n')).map((field) => drawField(labelled, field, text)),
     ),
   );
+}
+
+/** The indented lines that continue a log line. A heading without a time may precede them. */
+function takeStackTrace(following: readonly FoundRecord[]): string[] {
+  const lines = following.map(({ text }) => text);
+  const end = lines.findIndex((line, at) => /^\S/.test(line) && (at > 0 || /\d:\d\d/.test(line)));
+  return lines.slice(0, end < 0 ? undefined : end).filter((line) => /^\s/.test(line));
 }
 
 const withFilter = (view: View, change: View): View => ({

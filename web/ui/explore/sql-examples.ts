@@ -74,7 +74,11 @@ function listOwnExamples({ name, columns, timeColumn }: ShownTable): Example[] {
 
   const sql = `SELECT date_trunc('day', TRY_CAST(${quoteName(timeColumn)} AS TIMESTAMP)) AS day, count(*) AS n\nFROM ${quoteName(name)} GROUP BY 1`;
   return [
-    { title: `${name} per day`, sql, merge: 'SELECT day, sum(n) AS n FROM parts GROUP BY 1 ORDER BY 1' },
+    {
+      title: `Rows of ${name} per day`,
+      sql,
+      merge: 'SELECT day, sum(n) AS n FROM parts GROUP BY 1 ORDER BY 1',
+    },
   ];
 }
 

@@ -60,7 +60,9 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
         ),
       card(
         'Tables',
-        catalogue.value === undefined ? loading(catalogue.error) : drawCoverage('', catalogue.value.coverage),
+        catalogue.value === undefined
+          ? loading(catalogue.error)
+          : !sql && drawCoverage('', catalogue.value.coverage),
         shownTables.map(({ name, columns, sources }) =>
           folded(
             name,

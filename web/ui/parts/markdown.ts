@@ -85,7 +85,9 @@ export function colourLines(text: string, name: string) {
   const language = text.length > colouredCharsMax ? undefined : languages.find(({ id }) => id === lang(name));
   return (
     language &&
-    parse(text, language.config).lines.map(({ tokens }) => tokens.map(({ type, value }) => span(type, value)))
+    parse(text, language.config).lines.map(({ tokens }) =>
+      tokens.map(({ type, value }) => span(`token-${type}`, value)),
+    )
   );
 }
 

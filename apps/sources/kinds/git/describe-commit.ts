@@ -6,7 +6,7 @@ export const hashCharsMin = 7;
 export const withLinesMax = 100;
 
 export function describeCommit(
-  { hash, message, changes }: Commit,
+  { hash, message, changes, tags }: Commit,
   prefix: string,
   shortHash = hash.slice(0, hashCharsMin),
   diffs?: ReadonlyMap<string, string>,
@@ -15,5 +15,5 @@ export function describeCommit(
     const rename = status === 'R' ? ` renamed${oldFile ? ` from ${prefix}${oldFile}` : ''}` : '';
     return `${prefix}${file}:${rename}${diffs?.get(file) ?? ''}`;
   });
-  return [`commit ${shortHash}: ${message}`, ...files].join('\n');
+  return [`commit ${shortHash}: ${message}`, ...(tags ? [`Tags: ${tags}`] : []), ...files].join('\n');
 }

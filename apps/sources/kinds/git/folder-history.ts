@@ -138,7 +138,12 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     const candidates = await index.find(turn, inDiffs.length === 0 ? [] : shared.commits, inDiffs);
     // Any commit may have written the line of a stack frame.
     const hasFrame = identifiers.some((one) => /:\d+$/.test(one));
-    const commits = narrowCommits(input, identifiers, (one) => hasFrame || candidates.byHash.has(one.hash));
+    const tagged = addTags(input.commits, await readTags(repository), identifiers);
+    const commits = narrowCommits(
+      { prefix, commits: tagged },
+      identifiers,
+      (one) => hasFrame || candidates.byHash.has(one.hash),
+    );
     return {
       ...input,
       commits,
@@ -155,6 +160,20 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
         init.onProblem(`cannot read its ${empty.file}: ${error.cause || error.message}`);
       return { ...empty, gaps: [], problem: 'git cannot read it' };
     });
+}
+
+/** A log names a release by its tag, which is in no message or diff. */
+function addTags(
+  commits: readonly Commit[],
+  tags: Readonly<Record<string, string>>,
+  identifiers: readonly string[],
+): readonly Commit[] {
+  const wanted = new Set(identifiers);
+  const named = new Map(
+    Object.entries(tags).filter(([, names]) => names.split(' ').some((name) => wanted.has(name))),
+  );
+  if (named.size === 0) return commits;
+  return commits.map((one) => (named.has(one.hash) ? { ...one, tags: named.get(one.hash)! } : one));
 }
 
 function listGaps(commits: readonly Commit[]): Gap[] {

@@ -25,6 +25,8 @@ export interface Commit {
   readonly changes: readonly Change[];
   /** A shallow clone lacks its parents, so it only seems to add every file. */
   readonly isBoundary: boolean;
+  /** Set only if a lookup names one of them. */
+  readonly tags?: string;
 }
 
 export interface Head {
