@@ -1,7 +1,9 @@
 /** An incident in real Chromium, from a spike to its commit. */
 import { appendFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
 import { tier } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
@@ -102,14 +104,15 @@ test.skipIf(!hasChromium)(
     await other.getByText('2,281 log lines').waitFor();
     expect(await other.content()).not.toContain('zq-marker');
 
-    // She may read this one, but the other machines may not get its values.
+    // She may read this one, but its rule does not admit the team's servers to its values.
     await share(1, 'pay', { 'pay.log': '2026-03-09T08:00:00Z paid acct-771204\n' }, { with: ['dana'] });
+    writeAudienceFile(join(mesh.folder, 'pay-home'), { audience: ['dana'] }, { audience: ['dana'] });
     const arrivals = vi.spyOn(mesh.nodes[2]!.peer.calls, 'fromNode');
     await other.goto(`${laptop.httpUrl}/#/search?tab=changes&machine=web1&source=pay&file=pay.log&line=1`);
     await other.getByRole('link', { name: 'Look up acct-771204 everywhere' }).click();
     await other.getByText('1 record.').waitFor();
     await other.getByText(/^Searched/).waitFor();
-    expect(arrivals.mock.calls.filter(([, bytes]) => Buffer.from(bytes).includes('acct-771204'))).toEqual([]);
+    expect(arrivals.mock.calls.map(([, bytes]) => Buffer.from(bytes)).join()).not.toContain('acct-771204');
     await other.close();
 
     await page.keyboard.press('Escape');
