@@ -4,10 +4,11 @@ import { type Label, mergeOwners, type PrivateOwner } from '../../../protocol/pr
 import { readLabel, selectAdmitted } from '../../documents/client/index.ts';
 import type { Source } from '../client/index.ts';
 
-interface Fact {
+/** An alias, because the declarations of other files cannot name an interface that is not exported. */
+type Fact = {
   readonly owner?: string | undefined;
   readonly text?: string;
-}
+};
 
 const listAgeMsMax = 500;
 
