@@ -1,7 +1,7 @@
 /** Which sources and machines have answered a job, and what they did not read. Equal sources share their lines. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
-import { foldSources } from '../../../protocol/machines/index.ts';
+import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
 import { lacksData } from '../../../protocol/sources/index.ts';
 import { describeListGap, describeUnanswered } from '../../documents/client/index.ts';
 import type { SourceAnswer, Unanswered } from '../client/index.ts';
@@ -64,13 +64,20 @@ export class JobCoverage {
       answered: limitLines(nameAll(answered).sort()),
       unanswered: limitLines([
         ...(this.#listGap === undefined ? [] : [describeListGap(this.#listGap)]),
-        ...describeUnanswered(unanswered.map((one) => ({ ...one, peer: one.placement?.peer }))),
+        ...describeUnanswered(unanswered.map((one) => ({ ...one, peer: locate(one) }))),
       ]),
       notices: limitLines([...toLines(reported), ...omissions]),
       gaps: limitLines([...toLines(reported.filter(({ isGap }) => isGap)), ...omissions]),
       ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total } }),
     };
   }
+}
+
+/** A source of a fleet is named after its cluster, so even the only one of its name needs its machine. */
+function locate({ placement }: Origin): NamedSource['peer'] {
+  if (placement === undefined) return undefined;
+  const { peer, source, machine } = placement;
+  return peer ?? (machine.labels.length > 0 ? { source, machine: machine.name } : undefined);
 }
 
 /** The first lines, and one that counts the rest. */
