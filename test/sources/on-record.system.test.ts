@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
+import { isAlive } from '../../node/local/local-nodes.ts';
 import { installWheel } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
@@ -68,7 +69,10 @@ test('of 10,000 records, neither language misses one through a rotation and kill
   appendUpTo(3_000);
   for (const agent of first) await expect.poll(() => agent.output, patience).toContain('order');
   await Promise.all(first.map((agent) => agent.kill()));
+  const pids = await web.listPids();
   await web.killAll();
+  // A killed node counts as running until the system has reaped it.
+  await expect.poll(() => pids.filter(isAlive)).toEqual([]);
 
   appendUpTo(6_000);
   renameSync(log, `${log}.1`);
