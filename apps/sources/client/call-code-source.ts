@@ -41,7 +41,9 @@ export async function callCodeSource(
   if (replicas.length === 0) return faults[0];
 
   try {
-    const asked = isSourceRequest(request) ? request : { kind: 'operation', operation: request };
+    const asked = isSourceRequest(request)
+      ? withoutHints(request)
+      : { kind: 'operation', operation: request };
     const value = privateOwner && delegation ? { ...asked, delegation } : asked;
     const awayMsMax = source.placement.machine.isUnwatched ? unwatchedAwayMs : undefined;
     const output = await agent.calls.call(
@@ -54,6 +56,11 @@ export async function callCodeSource(
     signal?.throwIfAborted();
     return error instanceof AmpError ? error.what : reasonOf(error);
   }
+}
+
+/** The hints are for folders. A skill refuses a field that its release does not know. */
+function withoutHints({ skipsRecords, skipsDiffsFor, ...request }: SourceRequest): SourceRequest {
+  return request;
 }
 
 /** Returns the replica that stands for a private source in labels, a reason, or `undefined` for an outsider. */
