@@ -173,7 +173,7 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     const members = staff.filter(() => below(3) > 0);
     groups[group] = members;
     await world.setGroup(group, members);
-    for (const { plant, topic, runner, agent } of folders.filter((folder) => folder.group === group)) {
+    for (const { plant, topic, runner } of folders.filter((folder) => folder.group === group)) {
       const readers = Object.entries(llms)
         .filter(
           ([, llm]) => [runner, ...members].includes(llm.runner) && !(llm.hosted && topic === 'contracts'),
@@ -182,7 +182,8 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       const places = [
         ...readers,
         ...members.map((name) => `agent ${name}`),
-        `agent ${agent.name}`,
+        // A request is seen by the receiver's host, so it may go to every folder of the same owner.
+        ...folders.filter((folder) => folder.runner === runner).map(({ agent }) => `agent ${agent.name}`),
         'node 0',
         'node 1',
       ];
