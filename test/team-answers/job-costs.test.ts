@@ -1,6 +1,7 @@
 /** What a lookup, a vote and a labelled item cost. Each limit holds a gain, so raise one only for a reason. */
 import { expect, test } from 'vitest';
 import { connectAgent, createAgentKey, serveDocuments } from '../../client/index.ts';
+import { rosterFeature } from '../../protocol/machines/index.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
@@ -9,7 +10,7 @@ import { pass } from '../workflows/flow-world.ts';
 import { type Costs, createCostMeter } from './job-costs.ts';
 import { copiesOf, directFeatures, inTeamWorld, type TeamWorld, type TeamWorldInit } from './team-world.ts';
 
-const features = [...directFeatures, privacyFeature, learningFeature];
+const features = [...directFeatures, privacyFeature, learningFeature, rosterFeature];
 const fact = 'The code of locker L7 is 4711.';
 
 async function measure(
