@@ -94,8 +94,8 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     some.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
   const plain = hirePlain(agent.did, weigh(bids.filter((bid) => bid.isPlain === true)), call.budget);
   const weighed = weigh(bids.filter((bid) => bid.isPlain !== true));
-  const able = init.isSpread === true ? spreadItems(weighed, skills) : weighed;
-  const candidates = plain === undefined ? able : [...able, plain.candidate];
+  const able = plain === undefined ? weighed : [...weighed, plain.candidate];
+  const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
   const running = runCoalition(agent, { ...call, hired: plain?.hired }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };
