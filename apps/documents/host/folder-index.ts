@@ -92,6 +92,7 @@ export class FolderIndex {
   #wakeEmbedder = Promise.withResolvers<void>();
   #embedder: PassageEmbedder | undefined;
   #hasRead = false;
+  #hasDocuments = false;
   #isReading = true;
   /** False while the index may hold text that must not be served any more. */
   #isChecked = false;
@@ -205,6 +206,8 @@ export class FolderIndex {
       this.#report(
         `leaves out recycle bins, conflict copies and libraries: ${listing.excluded.slice(0, 5).join(', ')}${listing.excluded.length > 5 ? ' and more' : ''}. --exclude '!NAME' shares one.`,
       );
+    this.#hasDocuments = files.length > 0;
+    if (this.#embedder === undefined) this.#wakeEmbedder.resolve();
     if (!this.#isChecked) await this.#checkStored(files);
     if (this.#stopped.signal.aborted) return false;
     const { converters, extract = extractDocument } = this.#init;
@@ -349,7 +352,7 @@ export class FolderIndex {
       this.#wakeEmbedder = Promise.withResolvers();
       try {
         // A folder of logs has no passages, and needs no model.
-        if (this.#embedder === undefined && index.size > 0) {
+        if (this.#embedder === undefined && (this.#hasDocuments || index.size > 0)) {
           const opened = await openEmbedder(signal);
           index.vectors.setSpace(opened.space);
           index.vectors.load(opened.dimensions);
