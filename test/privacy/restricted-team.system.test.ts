@@ -446,7 +446,8 @@ describe('rules', () => {
       await until(async () => (await call('GET /approvals')).startsWith('['));
       return call;
     }
-    const [inside, outside] = [await approver('dana'), await approver('bob')];
+    const inside = await approver('dana');
+    const outside = await approver('bob');
 
     const called = http(dana)('POST /skills/reboot', {});
     await until(async () => (await inside('GET /approvals')).includes('rack-4471'));

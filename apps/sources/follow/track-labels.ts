@@ -59,7 +59,7 @@ export function trackLabels(agent: Agent, sources: readonly Source[]) {
       if (label.length > 0)
         inherited.set(`${fact.owner ?? ''} ${fact.text}`, mergeOwners([...labelOf(fact), ...label]));
     },
-    /** The first epoch counts, so that a change during the job outdates it. */
+    /** Keeps the first epoch that was seen, so that a source's later change makes the job outdated. */
     notePrivate({ agent: did, epoch }: PrivateOwner): void {
       if (owners.has(did)) return;
       owners.set(did, { agent: did, epoch });

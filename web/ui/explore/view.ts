@@ -31,7 +31,7 @@ export type View = { readonly [Field in (typeof textFields)[number]]?: string | 
 };
 
 export const noRecord: View = Object.fromEntries(recordFields.map((field) => [field, undefined]));
-/** A cited line is shown among those of this time before and after it. */
+/** The view of a cited line extends this far before and after that line. */
 const aroundMs = 15 * 60_000;
 
 export function readView(query: URLSearchParams): View {

@@ -164,7 +164,7 @@ async function admitBidders(
   function findRemedy(): string | undefined {
     for (const [at, reader] of readers.entries()) {
       const server = used.find((model) => toReaderKey(model) === toReaderKey(reader));
-      // The name goes into a command, and its machine has chosen it.
+      // Another machine chose this name, so only a plain one may appear in the suggested command.
       const machine = server
         ? /^\w[\w.-]*$/.test(server.machine)
           ? server.machine
