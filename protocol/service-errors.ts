@@ -107,7 +107,7 @@ export const serviceErrors = {
     name: 'file-out-of-reach',
     todo: 'Ask the user before you send this file in any form. `ampmesh mcp --files FOLDER` sets the folder that may be read.',
   },
-  'AMP-2205': { name: 'member-not-usable', todo: 'See docs/members.md.' },
+  'AMP-2205': { name: 'member-not-usable', todo: 'See docs/agents.md.' },
   'AMP-2301': {
     name: 'newer-format',
     todo: 'Run the newer release, or restore a backup from before the upgrade.',

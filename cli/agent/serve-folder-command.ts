@@ -15,7 +15,7 @@ export function addServeFolderCommand(agent: Command): void {
     .summary('start and stop agents on demand (autoscaling), using the agent files in a folder')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh agent serve ./agents      on each machine; see docs/autoscaling.md\n',
+      'Examples:\n  ampmesh agent serve ./agents      on each machine; see docs/deploy.md\n',
     )
     .option('--node <name|url>', 'name or URL of the node that runs on this machine (env: AMPMESH_NODE)')
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')

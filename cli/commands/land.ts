@@ -28,7 +28,7 @@ interface LandFlags extends PersonFlags, SandboxFlags {
 export function addLandCommand(program: Command): void {
   addSandboxFlags(addPersonCommand(program, 'land', "run the merge queue of this repository's task board"))
     .description(
-      'Rebases each handed-in task in a temporary copy, tests every commit, and advances the integration branch. It uses no LLM and never changes your working tree. More: docs/task-board.md',
+      'Rebases each handed-in task in a temporary copy, tests every commit, and advances the integration branch. It uses no LLM and never changes your working tree. More: docs/build.md',
     )
     .requiredOption('--test <command>', 'shell command that must succeed before a commit is merged')
     .option('--setup <command>', 'shell command that runs before each test, such as "npm ci"')

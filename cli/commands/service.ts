@@ -27,7 +27,7 @@ export function addServiceCommands(program: Command): void {
     `  ampmesh up                      on the first machine: create a closed mesh
   ampmesh up "ampmesh:join#…"     on every other machine, with a link from "ampmesh invite"
   ampmesh up - < lab.link         read the link from stdin, or name its file
-  ampmesh up --set host=10.0.0.5  change a setting of the node; see docs/set-up-a-team.md`,
+  ampmesh up --set host=10.0.0.5  change a setting of the node; see docs/operating.md`,
   )
     .option('--name <name>', 'name of this machine in the mesh (default: its host name)')
     .option('--mesh <name>', 'name of a new mesh (default: team)')

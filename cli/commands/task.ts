@@ -67,7 +67,7 @@ export function addTaskCommand(program: Command): void {
   ampmesh queue serve board --acp "qwen --acp"  let a headless coding agent work
   ampmesh land --test "npm test"                test and land what is handed in
 
-More: docs/task-board.md
+More: docs/build.md
 `,
     );
   const add = (usage: string, summary: string, action: Action, isHolder = false) =>

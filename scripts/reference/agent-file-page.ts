@@ -125,7 +125,7 @@ const descriptions: Descriptions = {
   'budget.steps': 'Maximum number of LLM calls in one tool loop. The default is 25.',
   priority:
     'When several agents wait for the same LLM server, agents with a higher priority go first, unless the node has another `modelOrder`. The priorities are `urgent` (highest), `normal` and `idle` (lowest).',
-  serve: 'Settings for [autoscaling](../autoscaling.md).',
+  serve: 'Settings for [autoscaling](deployments.md#the-autoscaler).',
   needs:
     'The resources that the agent requires. The agent connects only to a node that lists these resources in its setting `has`.',
   'needs.gpuMemory': 'GPU memory, such as `16GB`.',

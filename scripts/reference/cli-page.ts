@@ -4,15 +4,30 @@ import { createProgram } from '../../cli/main.ts';
 import { describeDefault, settingNames, settings, toFlag, toVariable } from '../../server/settings.ts';
 import { code, renderPage, renderTable } from './markdown.ts';
 
+type Row = readonly [name: string, description: string];
+/** The key is the joined row. Commands list the flag under its `label`. */
+type CommonFlags = ReadonlyMap<string, { readonly label: string; readonly row: Row }>;
+
+/** A flag that this many commands share is described once. */
+const commonUsesMin = 10;
+
 export async function renderCliPage(): Promise<string> {
   const program = await createProgram(undefined);
   const groups = Map.groupBy(listChildren(program), (command) => command.helpGroup().replace(':', ''));
+  const common = findCommonFlags(program);
+
   return renderPage('Command-line reference', [
     'Data goes to stdout and messages go to stderr. `ampmesh COMMAND --help` also shows examples. ' +
       'For shell completion, add `source <(ampmesh completion bash)` to `~/.bashrc`; `zsh` works the same way.',
+    '## Common flags',
+    'Each command lists the common flags that it takes. A number marks another meaning of the same flag.',
+    renderTable(
+      ['Listed as', 'Flag', 'Description'],
+      [...common.values()].map(({ label, row }) => [label, ...row]),
+    ),
     ...[...groups].flatMap(([title, commands]) => [
       `## ${title}`,
-      ...commands.flatMap((command) => renderCommand(command, 'ampmesh')),
+      ...commands.flatMap((command) => renderCommand(command, 'ampmesh', common)),
     ]),
   ]);
 }
@@ -24,26 +39,53 @@ function listChildren(command: Command): Command[] {
     .filter((child) => child.name() !== 'help');
 }
 
-function renderCommand(command: Command, parent: string): string[] {
+function listFlags(command: Command): Row[] {
+  const help = command.createHelp();
+  const settingFlags = takesSettings(command) ? settingNames.map((name) => `--${toFlag(name)}`) : [];
+  return help
+    .visibleOptions(command)
+    .filter(({ long = '' }) => long !== '--help' && !settingFlags.includes(long))
+    .map((option) => [code(option.flags), help.optionDescription(option)]);
+}
+
+const takesSettings = (command: Command) => command.name() === 'node' && command.parent?.parent === null;
+
+function listAllFlags(command: Command): Row[] {
+  return listChildren(command).flatMap((child) => [...listFlags(child), ...listAllFlags(child)]);
+}
+
+function findCommonFlags(program: Command): CommonFlags {
+  const frequent = [...Map.groupBy(listAllFlags(program), (row) => row.join()).values()]
+    .filter((uses) => uses.length >= commonUsesMin)
+    .map((uses) => uses[0]!);
+  const byName = Map.groupBy(frequent, ([flag]) => flag.replace(/ <.*>/, ''));
+
+  const labelled = [...byName].flatMap(([name, meanings]) =>
+    meanings.map((row, index) => ({ label: index === 0 ? name : `${name} (${index + 1})`, row })),
+  );
+  return new Map(labelled.map((flag) => [flag.row.join(), flag]));
+}
+
+function renderCommand(command: Command, parent: string, common: CommonFlags): string[] {
   const path = `${parent} ${command.name()}`;
   const help = command.createHelp();
-  const settingFlags = path === 'ampmesh node' ? settingNames.map((name) => `--${toFlag(name)}`) : [];
+  const flags = listFlags(command);
+  const labels = flags.flatMap((row) => common.get(row.join())?.label ?? []);
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
       .map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
-    ...help
-      .visibleOptions(command)
-      .filter(({ long = '' }) => long !== '--help' && !settingFlags.includes(long))
-      .map((option) => [code(option.flags), help.optionDescription(option)]),
+    ...flags.filter((row) => !common.has(row.join())),
   ];
   const summary = help.subcommandDescription(command);
+
   return [
     `### ${path}`,
     `${code(`${path} ${command.usage()}`)}: ${summary}.`,
-    ...(settingFlags.length > 0 ? ['Every [setting](settings.md) is also a flag of this command.'] : []),
+    ...(takesSettings(command) ? ['Every [setting](settings.md) is also a flag of this command.'] : []),
     ...(rows.length > 0 ? [renderTable(['Argument or flag', 'Description'], rows)] : []),
-    ...listChildren(command).flatMap((child) => renderCommand(child, path)),
+    ...(labels.length > 0 ? [`[Common flags](#common-flags): ${labels.join(', ')}`] : []),
+    ...listChildren(command).flatMap((child) => renderCommand(child, path, common)),
   ];
 }
 

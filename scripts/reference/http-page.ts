@@ -6,7 +6,7 @@ import { code, renderPage, renderTable } from './markdown.ts';
 type ApiRoute = Exclude<Route, `${string} /page/${string}`>;
 
 const descriptions: Readonly<Record<ApiRoute, string>> = {
-  'GET /': 'The [web UI](../web-ui.md).',
+  'GET /': 'The [web UI](web-ui.md).',
   'GET /livez': 'Liveness probe.',
   'GET /readyz':
     'Readiness probe, which returns 200 if the node is ready and 503 otherwise. Add `?verbose` to see the result of each check.',
@@ -47,7 +47,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':
-    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh, online agents that have a capability, and shared models appear as models.',
+    'List the models of the [OpenAI-compatible API](../sharing.md#call-a-model). The mesh, online agents that have a capability, and shared models appear as models.',
   'GET /v1/models/*name': 'Describe one of the models that `GET /v1/models` lists.',
   'POST /v1/chat/completions':
     "Send a question to the mesh, to one agent or to a shared model. The request has the format of OpenAI's Chat Completions API.",
@@ -56,13 +56,13 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /a2a/*path': 'A2A over REST.',
   'DELETE /a2a/*path': 'A2A over REST.',
   'POST /sources/:operation': 'Runs a [query or another operation](query.md#operations) on all sources.',
-  'GET /skills': 'Describe the [skills](../http-skills.md) in OpenAPI.',
+  'GET /skills': 'Describe the [skills](../write-agents.md#call-a-skill-over-http) in OpenAPI.',
   'GET /skills/:name': 'Describe one skill in OpenAPI.',
   'POST /skills/:name': 'Call a skill.',
   'GET /skills/:name/calls/:id': 'Follow a call with a key to its end.',
   'DELETE /skills/:name/calls/:id': 'Cancel a call with a key.',
   'POST /heartbeats/:id':
-    'Keep the [calls with a key](../state.md#handlers-that-block) of a worker on another host.',
+    'Keep the [calls with a key](durable.md#handlers-that-block) of a worker on another host.',
   'GET /approvals': "List the requests for a person's approval.",
   'POST /approvals/:id': 'Approve or deny a request.',
   'GET /decisions': 'List the votes that this node took part in.',
@@ -105,7 +105,7 @@ export function renderHttpPage(): string {
     return [code(route), right === 'everybody' ? 'none' : code(right), text];
   });
   return renderPage('HTTP API reference', [
-    'A node uses one port for both HTTP and the WebSocket connections of agents. The default port is 7700. Send your access token in the header `Authorization: Bearer TOKEN`. To create a token, see [tokens and permissions](../trust.md#tokens-and-permissions). The table omits the routes under `/page/`, which serve the web UI.',
+    'A node uses one port for both HTTP and the WebSocket connections of agents. The default port is 7700. Send your access token in the header `Authorization: Bearer TOKEN`. To create a token, see [tokens and permissions](../access.md#tokens-and-permissions). The table omits the routes under `/page/`, which serve the web UI.',
     renderTable(['Route', 'Permission', 'Description'], rows),
   ]);
 }

@@ -1,9 +1,10 @@
-/** Runs the commands of docs/task-board.md. Fakes stand in for the assistants; `real-agents.long.test.ts` has the real ones. */
+/** Runs the task board's commands in docs/build.md. Fakes stand in for the assistants; `real-agents.long.test.ts` has the real ones. */
 import { execFile, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
+import { readGuide } from '../cli/guides.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
@@ -11,7 +12,7 @@ import { startMcpClient } from './mcp-client.ts';
 import { createRepository, runGit } from './repositories.ts';
 
 const { mesh, envFor, atEnd } = useIntegrationMesh();
-const guide = readFileSync(fromRoot('docs/task-board.md'), 'utf8');
+const guide = readGuide('build#the-task-board');
 const listBlocks = (language: string) =>
   [...guide.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm'))].map(
     (match) => match[1]!,

@@ -1,17 +1,17 @@
 /** Runs the commands of docs/build.md, with a scripted LLM. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { runGit } from '../board/repositories.ts';
+import { readGuide } from '../cli/guides.ts';
 import { bin } from '../harness/command.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { startPlayedModel } from './played-model.ts';
 import { hasSandbox } from './sandbox-probe.ts';
 
-const page = readFileSync(fromRoot('docs/build.md'), 'utf8');
+const page = readGuide('build');
 const blocksOf = (language: string) =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm'))].map(
     ([, block]) => block!,

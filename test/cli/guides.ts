@@ -53,16 +53,16 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 export const testedElsewhere: Readonly<Record<string, string>> = {
   memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
-  'task-board': 'test/board/guide.system.test.ts',
+  'build#the-task-board': 'test/board/guide.system.test.ts',
   build: 'test/build/guide.system.test.ts',
   'write-agents': 'test/agents/dev.system.test.ts',
   concepts: 'extras/test/cli/readme.test.ts',
   cluster: 'test/cluster/launch.system.test.ts',
   deploy: 'test/deploy/deploy.system.test.ts',
-  replicas: 'test/launch/replicas.long.test.ts',
+  'deploy#replicas': 'test/launch/replicas.long.test.ts',
   access: 'test/access/team.system.test.ts',
   durable: 'test/state/data.system.test.ts',
-  'private-sources': 'test/privacy/restricted-team.system.test.ts',
+  'private-folders': 'test/privacy/restricted-team.system.test.ts',
   query: 'test/sources/query-guide.system.test.ts',
   sources: 'test/sources/commands.system.test.ts',
 };
@@ -81,7 +81,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     waits: { 'ampmesh ask': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
     shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code=', 'payroll'],
   },
-  'set-up-a-team#the-background-service': {
+  'operating#the-background-service': {
     files: {
       'Documents/leave.md': leave,
       ...pay,
@@ -98,7 +98,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     skipped: /^ampmesh uninstall/,
     shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],
   },
-  'openai-api': {
+  'sharing#let-the-mesh-choose-the-model': {
     typed: {
       ...oneModel,
       '~/.ampmesh': '$AMPMESH_HOME',
@@ -139,7 +139,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     ],
     shows: ['Sources: .*acme.md', 'Corrected', 'Which colour', 'Published', 'It is 30 days'],
   },
-  'private-folders': {
+  'private-folders#people-without-a-machine': {
     files: {
       ...pay,
       'handbook/parts.md': 'Order parts through the purchasing office.',
@@ -204,6 +204,16 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
   },
+  incidents: {
+    before: [
+      'mkdir logs && date -d -3hour "+%FT%T%:z INFO shop serves a basket" > logs/shop.log',
+      'date -d -9min "+%FT%T%:z ERROR shop returns errors%n%FT%T%:z INFO machine web7 became ready" >> logs/shop.log',
+      'ampmesh up && ampmesh add logs',
+    ],
+    typed: { '08:02 --until 08:05': '15m --until 5m' },
+    waits: { 'ampmesh ask "Why': 'ampmesh search --grep web7' },
+    shows: ['ERROR shop returns errors', 'web7 became ready'],
+  },
   assistants: {
     typed: { 'mcp install': 'mcp install claude --yes' },
     shows: ['It may be woken by all', 'as assistant-notes'],
@@ -224,7 +234,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: { 'llm=llama3.2': 'llm=qwen3' },
     shows: ['support', 'http://127.0.0.1', 'tokens', 'report.html', 'degree'],
   },
-  operating: {
+  'operating#three-machines-by-hand': {
     skipped: /^useradd|^cp |^su |^systemctl|stunPort/,
     typed: {
       '198.51.100.10': '127.0.0.1 --port $PORT',
@@ -235,7 +245,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['No fault; connected to 1 other node', 'Restored "alpha"'],
   },
-  'trust#nodes-of-a-mesh': {
+  'access#nodes-of-a-mesh': {
     before: twoNodes('laptop'),
     typed: { '4fTq9xWz': secondDid('laptop') },
     shows: ['laptop.*member', 'laptop.*removed', 'laptop.*member.*UTC'],
@@ -268,7 +278,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['NATS'],
   },
-  calls: {
+  'write-agents#call-a-skill-from-a-skill': {
     before: ['ampmesh agent dev shop.ts'],
     typed: { "5}'": "5}' || true", 'valve"}\'': 'valve"}\' || true' },
     shows: ['Ordered 2 of 3', 'only 3 left', 'The input of order is invalid'],
@@ -320,18 +330,18 @@ export const guides: Readonly<Record<string, Guide>> = {
       '2 of 2 items are labelled',
     ],
   },
-  'answer-cache': {
+  'asking#the-answer-cache': { before: [dataAgents], shows: ['Complete', 'Remembered from', 'Complete'] },
+  'memory#claims': {
     files: {
       ...Object.fromEntries(['auditor', 'bookkeeper'].map((name) => [`${name}.yaml`, llmAgent('Helps')])),
     },
-    before: [dataAgents],
     typed: {
       'ampmesh graph settle ID': 'ID=$(ampmesh graph claim "Prices include VAT") && ampmesh graph settle $ID',
       'ampmesh graph news': 'ampmesh graph news && ampmesh agent run auditor.yaml bookkeeper.yaml',
     },
-    shows: ['Complete', 'Remembered from', 'Complete', 'includes VAT', 'probability'],
+    shows: ['includes VAT', 'probability'],
   },
-  autoscaling: {
+  'deploy#autoscaling': {
     files: { 'agents/counter.yaml': llmAgent('Counts words', 'serve: { min: 1 }') },
     shows: ['started counter'],
   },
@@ -357,25 +367,25 @@ export const guides: Readonly<Record<string, Guide>> = {
       'douro.pdf',
     ],
   },
-  eval: {
+  'learning#evaluate-a-team': {
     files: writer,
     typed: { '--strategy': '--limit 2 --strategy', '--rounds 2': '--rounds 1' },
     shows: ['team:4', 'vote:5', '12 for the test', 'No reliable gain'],
   },
   'asking#detached-jobs': { before: [dataAgents], shows: ['what stands out', 'beyond 1.5 IQR'] },
-  members: {
+  'agents#run-an-existing-program': {
     skipped: /--acp|--a2a|git apply|esbuild|--origins|Draw a sign/,
     shows: ['joined', '^6$'],
   },
   'operating#monitoring': { typed: { 'http://127.0.0.1:4318': ollama }, shows: ['"ready"'] },
-  'trust#tokens-and-permissions': { shows: ['ask, ?watch', 'revoked'] },
+  'access#tokens-and-permissions': { shows: ['ask, ?watch', 'revoked'] },
   queues: {
     before: ['ampmesh queue add thumbnails a.png'],
     // A queue that is empty and has no settings disappears by itself.
     typed: { 'ampmesh queue delete': 'ampmesh queue add thumbnails b.png && ampmesh queue delete' },
     shows: ['HELLO', 'WORLD', 'Deleted thumbnails'],
   },
-  'web-ui': { typed: { 'ampmesh chat': 'echo /help | ampmesh chat' }, shows: ['#code=', '/build'] },
+  'asking#chat': { typed: { 'ampmesh chat': 'echo /help | ampmesh chat' }, shows: ['#code=', '/build'] },
   'workflows#generate-a-workflow': {
     skipped: /flow plan/,
     typed: { '> route.yaml': '> route.yaml && cat route.yaml' },
@@ -398,7 +408,7 @@ export function readGuide(name: string): string {
   let current = page!;
   for (const line of readFileSync(fromRoot(`docs/${page}.md`), 'utf8').split('\n')) {
     const entry = `${page}#${/^##+ (.+)/.exec(line)?.[1]?.toLowerCase().replaceAll(' ', '-')}`;
-    if (entry in guides) current = entry;
+    if (entry in guides || entry in testedElsewhere) current = entry;
     parts.set(current, `${parts.get(current) ?? ''}${line}\n`);
   }
   return parts.get(name) ?? '';

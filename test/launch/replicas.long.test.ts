@@ -1,4 +1,4 @@
-/** docs/replicas.md with a real service: three replicas of a TypeScript, a Python, an LLM and a command agent. The tests are one story. */
+/** docs/deploy.md with a real service: three replicas of a TypeScript, a Python, an LLM and a command agent. The tests are one story. */
 
 import {
   globSync,

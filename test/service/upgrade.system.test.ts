@@ -1,4 +1,4 @@
-/** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/set-up-a-team.md describes. */
+/** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/reference/nodes.md describes. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';

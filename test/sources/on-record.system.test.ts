@@ -1,4 +1,4 @@
-/** The two agents of docs/watch-logs.md in real processes, and the Python specialist of examples/on-call. */
+/** The two agents of docs/incidents.md in real processes, and the Python specialist of examples/on-call. */
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -59,8 +59,8 @@ test('of 10,000 records, neither language misses one through a rotation and kill
 
   await web.run('add', 'app');
   const files = [
-    web.write('watch.ts', readBlock('docs/watch-logs.md', 'ts')),
-    web.write('watch.py', readBlock('docs/watch-logs.md', 'python')),
+    web.write('watch.ts', readBlock('docs/incidents.md', 'ts')),
+    web.write('watch.py', readBlock('docs/incidents.md', 'python')),
   ];
   const first = files.map(runAgents);
   for (const agent of first)

@@ -1,6 +1,6 @@
 /**
  * The task board for coding agents: one queue per git repository. A task is claimed in the stage `work`, handed in as a git
- * bundle, and closed only by the merge queue in the stage `land`. See docs/task-board.md.
+ * bundle, and closed only by the merge queue in the stage `land`. See docs/build.md.
  */
 export {
   Board,

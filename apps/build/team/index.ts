@@ -1,6 +1,6 @@
 /**
  * Builds: an LLM lead turns one sentence into the tasks of a board, and LLM workers do them in a sandbox. Start reading at
- * `serve-build.ts`. See docs/task-board.md.
+ * `serve-build.ts`. See docs/build.md.
  */
 export { Build, type BuildTerms, checkMayBuild, listBuilds, startBuild } from './build.ts';
 export { type Builder, createBuilder, type WorkspaceSettings } from './builder.ts';

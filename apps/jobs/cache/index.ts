@@ -1,6 +1,6 @@
 /**
  * Learning from past jobs: the answer cache, job records in the knowledge graph, ratings that influence later teams,
- * and rounds on a disputed claim. See docs/answer-cache.md.
+ * and rounds on a disputed claim. See docs/asking.md.
  *
  *     const result = await askOrRecall(agent, { query, answers: createMemoryStore() });
  */

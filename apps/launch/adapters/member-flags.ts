@@ -65,7 +65,7 @@ export const memberWay: AgentWay = {
       .addHelpText(
         'after',
         `
-Existing programs as agents (docs/members.md):
+Existing programs as agents (docs/agents.md):
   ampmesh agent run --can "Counts the words of a text" -- ./count.sh     task on stdin as JSON, result on stdout
   ampmesh agent run --acp "my-coding-agent --acp" --can "Changes code in this repository"
   ampmesh agent run --a2a http://127.0.0.1:9000`,
