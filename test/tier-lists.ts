@@ -5,6 +5,7 @@
  * search and the demo agents.
  */
 export const longFiles = [
+  'extras/sim/studies/discussion.system.test.ts',
   'extras/sim/studies/societies.system.test.ts',
   'extras/sim/studies/swarms.system.test.ts',
   'extras/test/agents/big-csv.system.test.ts',
@@ -24,6 +25,7 @@ export const longFiles = [
   'extras/test/teams/latency.system.test.ts',
   'extras/test/teams/learning.test.ts',
   'sim/gossip/published-histogram.test.ts',
+  'test/board/guide.system.test.ts',
   'test/build/guide.system.test.ts',
   'test/team-answers/erring-voters.system.test.ts',
 ];

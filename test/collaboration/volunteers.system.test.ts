@@ -1,8 +1,10 @@
 /** Without a dispatcher, each unassigned gap or concern is taken promptly by exactly one agent. Time is virtual. */
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { sha256 } from '../../client/connection/index.ts';
 import { type Expert, runExpert } from '../../client/index.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
+import { isLong } from '../tiers.ts';
 import { createFakeSpace, type FakeSpace } from './fake-space.ts';
 
 /** An expert without skills that volunteers for any unassigned work, with the given fitness. */
@@ -202,14 +204,17 @@ async function runUnderLoad(changeCount: number, isRedundancyChecked: boolean) {
   };
 }
 
-test('1,000 changes before ten agents: no storm, at most 5 % duplicates; without the check most are', async () => {
-  const checked = await runUnderLoad(1_000, true);
-  const unchecked = await runUnderLoad(100, false);
-  process.stdout.write(
-    `under load, with the check ${JSON.stringify(checked)}, without ${JSON.stringify(unchecked)}\n`,
-  );
-  expect(checked.duplicateShare).toBeLessThanOrEqual(0.05);
-  expect(unchecked.duplicateShare).toBeGreaterThan(0.5);
-  // Including announcements, the agents send fewer messages than the changes that they monitor.
-  expect(checked.byAgents).toBeLessThan(1_000);
-});
+test.runIf(isLong)(
+  '1,000 changes before ten agents: no storm, at most 5 % duplicates; without the check most are',
+  async () => {
+    const checked = await runUnderLoad(1_000, true);
+    const unchecked = await runUnderLoad(100, false);
+    process.stdout.write(
+      `under load, with the check ${JSON.stringify(checked)}, without ${JSON.stringify(unchecked)}\n`,
+    );
+    expect(checked.duplicateShare).toBeLessThanOrEqual(0.05);
+    expect(unchecked.duplicateShare).toBeGreaterThan(0.5);
+    // Including announcements, the agents send fewer messages than the changes that they monitor.
+    expect(checked.byAgents).toBeLessThan(1_000);
+  },
+);

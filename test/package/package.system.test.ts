@@ -169,13 +169,17 @@ async function expectJob(where: string): Promise<void> {
   expect(await run(process.execPath, [command, 'sim', 'list'])).toContain('agreement-byzantine');
 }
 
-test('the installed command starts nodes and agents, and they do a job', () => expectJob(home), 120_000);
+test.runIf(isLong)(
+  'the installed command starts nodes and agents, and they do a job',
+  () => expectJob(home),
+  120_000,
+);
 
 const runInstalled = (...args: string[]) =>
   run(process.execPath, [join(modules, 'ampmesh/cli/ampmesh.js'), ...args]);
 
 test('the installed command loads its benchmarks, simulation models and replications', async () => {
-  for (const name of ['ws', 'ask'])
+  for (const name of isLong ? ['ws', 'ask'] : ['ask'])
     expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
   expect(JSON.parse(await runInstalled('bench', 'citations', '--json')).figures.answers).toBe(100);
   expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');

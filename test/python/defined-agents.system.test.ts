@@ -16,14 +16,14 @@ import { writeGuideFiles } from '../agents/guide.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { isLong } from '../tiers.ts';
-import { installWheel } from './venv.ts';
+import { copySource, openSharedVenv } from './venv.ts';
 
 const { mesh, launch, atEnd } = useIntegrationMesh();
 let python: string;
 
 beforeAll(async () => {
-  const [venv] = await Promise.all([installWheel(mesh.folder), mesh.start()]);
-  await venv.install('pytest', 'pydantic', 'cryptography');
+  const [venv] = await Promise.all([openSharedVenv(), mesh.start()]);
+  copySource(mesh.folder);
   python = venv.python;
 }, 300_000);
 

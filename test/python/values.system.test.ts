@@ -12,7 +12,7 @@ import {
 } from '../../client/index.ts';
 import { fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { readFirstSeed } from '../tiers.ts';
-import { installWheel } from './venv.ts';
+import { openSharedVenv } from './venv.ts';
 
 const { mesh, launch, atEnd } = useIntegrationMesh();
 const box = z.object({ value: z.unknown() });
@@ -23,11 +23,7 @@ let self: RunningAgent;
 let receivedCount = 0;
 
 beforeAll(async () => {
-  const [venv, { agentUrl: url, agentToken: token }] = await Promise.all([
-    installWheel(mesh.folder),
-    mesh.start(),
-  ]);
-  await venv.install('pydantic');
+  const [venv, { agentUrl: url, agentToken: token }] = await Promise.all([openSharedVenv(), mesh.start()]);
   const echo = skillOf('echo_typescript').handle((given) => {
     receivedCount++;
     return given;

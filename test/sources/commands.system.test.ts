@@ -1,9 +1,9 @@
 /** Sources as a user adds them: with `ampmesh add`, on a running service. All data is invented. */
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { installWheel } from '../python/venv.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sources-'));
@@ -17,9 +17,8 @@ function writeGuideFile(name: string): string {
 }
 
 beforeAll(async () => {
-  const venv = await installWheel(folder);
-  await venv.install('pydantic');
-  symlinkSync(dirname(dirname(venv.python)), join(office.home, '.venv'));
+  const venv = await openSharedVenv();
+  symlinkSync(venv.folder, join(office.home, '.venv'));
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
 }, 300_000);
 

@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
 import { isAlive } from '../../node/local/local-nodes.ts';
-import { installWheel } from '../python/venv.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -37,9 +37,8 @@ function runAgents(file: string) {
 }
 
 beforeAll(async () => {
-  const venv = await installWheel(folder);
-  await venv.install('pydantic', 'cryptography');
-  symlinkSync(dirname(dirname(venv.python)), join(web.home, '.venv'));
+  const venv = await openSharedVenv();
+  symlinkSync(venv.folder, join(web.home, '.venv'));
   await web.run('up', '--name', 'web1', '--set', 'labels=role=web', ...(await ownPortFlags()));
 });
 

@@ -9,14 +9,14 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
-import { installWheel } from '../python/venv.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-query-'));
@@ -120,9 +120,8 @@ test('each command of the guide works, and --tail continues through a restart an
 });
 
 test('Python joins the tables of the guide’s two sources in code', async () => {
-  const venv = await installWheel(folder);
-  await venv.install('pydantic');
-  symlinkSync(dirname(dirname(venv.python)), join(office.home, '.venv'));
+  const venv = await openSharedVenv();
+  symlinkSync(venv.folder, join(office.home, '.venv'));
   await office.run('add', office.write('billing.ts', blocks.at(-2)![2]!));
   await office.run('add', office.write('racks.py', blocks.at(-1)![2]!));
   await office.untilOutput(/costs\(.*racks\(/s, 'query');

@@ -1,4 +1,5 @@
 /** One team from agent files on three real nodes, used through the command line, the web UI, MCP and A2A. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
@@ -9,6 +10,7 @@ import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';
 import type { ToolPrompt } from '../models/plausible-model.ts';
 import { asOperator, openWorkshop, type Workshop } from '../models/workshop.ts';
+import { isLong } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { linkOf } from '../web-ui/scene.ts';
 import { office, replyAsOffice } from './office.ts';
@@ -221,14 +223,14 @@ test('eval compares strategies, and replays them without the model', async () =>
   expect(shop.server.calls).toHaveLength(length);
 });
 
-test('the company demo starts beside a running node when no local LLM is found', async () => {
+test.runIf(isLong)('the company demo starts beside a running node when no local LLM is found', async () => {
   const beside = { node: 0, env: { AMPMESH_MODEL_URLS: '' } };
   const { stdout, stderr, exitCode } = await shop.ampmesh(['demo', 'company', '--once'], beside).ended;
   expect(exitCode, stderr).toBe(0);
   expect(stdout).toMatch(/No LLM was found.*reports to Garrick Hulme/s);
 });
 
-test('the demo votes with a local model, and cites passages without one', async () => {
+test.runIf(isLong)('the demo votes with a local model, and cites passages without one', async () => {
   const demo = (urls: string) =>
     shop.ampmesh(['demo', 'team', '--once', '--nodes', '1'], { env: { AMPMESH_MODEL_URLS: urls } }).ended;
   const { stdout, stderr } = await demo(shop.server.url);
