@@ -375,11 +375,24 @@ function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
 
 const isRemembered = (result: AskOutcome['result']): boolean => 'remembered' in result;
 
+/** The first line below an answer. It says "Complete" only if every source has answered. */
+function describeVerdict({ result, answer, lost }: Pick<AskOutcome, 'result' | 'answer' | 'lost'>): string {
+  const end = endOf({ result, lost });
+  const lacksSources = (result.view.team?.checked?.unanswered.length ?? 0) > 0;
+  const words = end === 'complete' && lacksSources ? 'Answered without some sources' : verdicts[end].words;
+  const opening = `${words} after ${(result.durationMs / 1_000).toFixed(1)} s`;
+  if (answer.parts.length === 0) return `${opening}; nobody contributed.`;
+
+  // The requester itself quotes the passages that no agent has used.
+  const others = answer.parts.filter(({ contribution }) => contribution.author !== result.view.asker);
+  const authors = [...new Set(others.map(({ by }) => by))];
+  return authors.length === 0 ? `${opening}.` : `${opening}; from ${authors.join(', ')}.`;
+}
+
 const filesShown = 6;
 
 /** Describes how the job ended, what is missing, and where its files are. */
 export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome): readonly string[] {
-  const authors = [...new Set(answer.parts.map((part) => part.by))];
   const rest = files.length - filesShown;
   const used = new Set(answer.parts.flatMap((part) => (part.isInAnswer ? part.contribution.references : [])));
   const aside = answer.parts.filter(
@@ -392,7 +405,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     answered: 'Partly answered.',
   }[answer.outcome];
   return [
-    `${verdicts[endOf({ result, lost })].words} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    describeVerdict({ result, answer, lost }),
     ...(isPassagesOnly(answer) && answer.open.length === 0
       ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
       : []),

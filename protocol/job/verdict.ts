@@ -8,11 +8,14 @@ export interface JobGaps {
   readonly troubles?: readonly unknown[] | undefined;
   /** Files of the answer that did not reach the requester. */
   readonly lost?: readonly unknown[] | undefined;
+  /** Sources that the requester selected by their machine, and that did not answer. */
+  readonly unanswered?: readonly unknown[] | undefined;
 }
 
 /** A job with any of these gaps is not complete. */
-export function judgeEnd(end: JobEnd, { unread = [], troubles = [], lost = [] }: JobGaps): JobEnd {
-  return end === 'complete' && unread.length + troubles.length + lost.length > 0 ? 'incomplete' : end;
+export function judgeEnd(end: JobEnd, { unread, troubles, lost, unanswered }: JobGaps): JobEnd {
+  const hasGap = [unread, troubles, lost, unanswered].some((gaps = []) => gaps.length > 0);
+  return end === 'complete' && hasGap ? 'incomplete' : end;
 }
 
 const failure = { exit: 'failure', a2aState: 'FAILED', finishReason: 'length' } as const;

@@ -13,7 +13,7 @@ export function withoutMachine(source: string, machine: string): string {
   return folder !== undefined && [machine, machine.split(/[./]/, 1)[0]].includes(owner) ? folder : source;
 }
 
-/** For example `ops/df and ops/log on web[01-06]`, and `ops/shop`. */
+/** For example `ops/shop`, `ops/log on db01` and `web[01-06] (ops/df, ops/log)`. */
 export function foldSources(sources: readonly NamedSource[]): string[] {
   const singles = sources.flatMap(({ name, peer }) => (peer === undefined ? name : []));
   const bySource = Map.groupBy(
@@ -25,6 +25,8 @@ export function foldSources(sources: readonly NamedSource[]): string[] {
   );
   return [
     ...new Set(singles),
-    ...[...byMachines].map(([machines, own]) => `${own.join(' and ')} on ${machines}`),
+    ...[...byMachines].map(([machines, own]) =>
+      own.length === 1 ? `${own[0]} on ${machines}` : `${machines} (${own.join(', ')})`,
+    ),
   ];
 }
