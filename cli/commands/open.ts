@@ -32,7 +32,7 @@ export function addOpenCommand(program: Command): void {
         !process.env.AMPMESH_TOKEN &&
         !process.env.AMPMESH_TOKEN_FILE
           ? [
-              'The link signs you in as the operator, who sees every job on this node. For a colleague, use --token (see ampmesh token create).',
+              'The link signs you in as the operator, who sees every job on this node. For a colleague, pass --token with the token that "ampmesh people add NAME" prints.',
             ]
           : []),
       );

@@ -231,3 +231,19 @@ async def test_a_draining_agent_finishes_its_open_calls_and_takes_no_new_ones(me
     release.set()
     await draining
     assert (await running, started) == ("open", ["open"])
+
+
+@pytest.mark.mesh(nodes=2)
+async def test_a_source_is_asked_on_each_machine_only_with_per_machine(mesh: Mesh) -> None:
+    def make() -> Agent:
+        agent = Agent("inventory")
+        agent.source("packages", lookup=lambda name, window: [f"{name} is installed"], per_machine=True)
+        agent.source("registry", lookup=lambda name, window: [f"{name} is published"])
+        return agent
+
+    async def is_answered_by_three() -> bool:
+        found = await mesh.user.sources.lookup("pkg-1234")
+        return sorted(record["source"] for record in found["records"]) == ["packages", "packages", "registry"]
+
+    await mesh.deploy(make)
+    assert await mesh.until(is_answered_by_three)

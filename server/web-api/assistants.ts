@@ -1,9 +1,9 @@
 /** Open assistants and the team's lessons for the web UI, read through the viewer's own agent. */
 import { listEditsByAgent } from '../../apps/build/board/file-traces.ts';
 import { describeLimits, listDocuments } from '../../apps/documents/client/index.ts';
+import { listOpenAssistants } from '../../apps/sources/client/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { isDid } from '../../protocol/did.ts';
-import { assistantTag } from '../../protocol/own-marks.ts';
 import { digestOf, withoutDigests } from '../assistants/notes/lesson.ts';
 import { findClaim, isDisputed, listPublished } from '../assistants/notes/lesson-claims.ts';
 import { isLessonFile } from '../assistants/notes/note-folders.ts';
@@ -18,23 +18,16 @@ const lessonsShownMax = 50;
 
 export async function listAssistants({ person }: PageViewer) {
   const agent = await person!.agent();
-  const found = await agent.discover(['assistant'], {
-    limit: listedMax,
-    similarityMin: 0,
-    needs: { tags: [assistantTag] },
-  });
-  const dids = found.flatMap(({ hits }) => hits.map((hit) => hit.agent));
-  if (dids.length === 0) return [];
+  const assistants = await listOpenAssistants(agent);
+  if (assistants.length === 0) return [];
 
   const edits = await listEditsByAgent(agent);
-  return (await agent.listAgents(dids))
-    .filter(({ isOnline }) => isOnline)
-    .map(({ did, name, capabilities }) => ({
-      did,
-      name,
-      announced: capabilities,
-      files: edits.get(did) ?? [],
-    }));
+  return assistants.map(({ did, name, capabilities }) => ({
+    did,
+    name,
+    announced: capabilities,
+    files: edits.get(did) ?? [],
+  }));
 }
 
 /** The newest lessons that the viewer may read. */

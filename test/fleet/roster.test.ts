@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { readDirectory } from '../../apps/documents/client/index.ts';
-import { defineAgent, defineSource, startAgents } from '../../client/index.ts';
+import { listOpenAssistants } from '../../apps/sources/client/index.ts';
+import { describeEnd, exitCodeOfJob } from '../../cli/commands/ask.ts';
+import { ask, composeAnswer, defineAgent, defineSource, startAgents } from '../../client/index.ts';
 import { findToolServers } from '../../client/tools/find-tools.ts';
 import { describeToolServer } from '../../client/tools/tool-protocol.ts';
 import { sealRecord } from '../../discovery/signed-record.ts';
@@ -8,7 +10,7 @@ import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import { listOffers } from '../../node/runtime/roster/index.ts';
 import { entryForm } from '../../node/runtime/roster/roster-entry.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
-import { modelsTag } from '../../protocol/own-marks.ts';
+import { assistantTag, modelsTag } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { quietLog } from './host-logs.ts';
 import { checkManyEqualOne } from './many-equal-one.ts';
@@ -162,20 +164,27 @@ test('machines that are not selected do no work', async () => {
   });
 });
 
-test('without the gossip index, every shared model and tool server is listed while it runs', () =>
+test('without the gossip index, every shared model, tool server and assistant is listed while it runs', () =>
   runFleet({ hostCount: 4, index: 'dht' }, async (fleet) => {
     const agents = await Promise.all([0, 1, 2, 3].map((host) => fleet.share(host, 'server', quietLog)));
     for (const [host, agent] of agents.entries()) {
       agent.announce({ capability: 'models', text: 'Models', tags: [modelsTag] });
+      agent.announce({ capability: 'work', text: `Fixes bug-100${host}`, tags: [assistantTag] });
       agent.announce({ capability: 'tools', ...describeToolServer(`tools${host}`, true) });
     }
     await pass(5_000);
     expect(await findToolServers(fleet.asker)).toHaveLength(4);
     expect(listOffers(fleet.peer, modelsTag)).toHaveLength(4);
+    expect(await listOpenAssistants(fleet.asker)).toHaveLength(4);
+
+    agents[1]!.announce({ capability: 'work', text: 'Fixes bug-20931', tags: [assistantTag] });
+    await pass(5_000);
+    expect(await fleet.ask('Who fixes bug-20931?')).toContain('Fixes bug-20931');
 
     await agents[0]!.close();
     await pass(65_000);
     expect(listOffers(fleet.peer, modelsTag)).toHaveLength(3);
+    expect(await listOpenAssistants(fleet.asker)).toHaveLength(3);
   }));
 
 test('hosts that share only logs place nothing in the DHT while gossip serves', () =>
@@ -193,4 +202,22 @@ test('a question names the machines even if all of them are missing', () =>
     await expect(fleet.ask('What happened to ord-771204?')).rejects.toThrow(
       /web\[000-002\].*0 of 3 machines/,
     );
+  }));
+
+test('an answer that lacks a machine is not called complete, and fails if that machine was selected', () =>
+  runFleet({ hostCount: 3, sourcesEach: 2 }, async (fleet) => {
+    async function judge(on?: string) {
+      const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', on });
+      const outcome = { result, answer: composeAnswer(result), files: [], lost: [] };
+      return [describeEnd(outcome)[0]!.split(' after ')[0], exitCodeOfJob(outcome)];
+    }
+
+    fleet.crash(2);
+    await pass(20_000);
+    for (const hasLlm of [false, true]) {
+      if (hasLlm) await fleet.startLlm();
+      expect(await judge()).toEqual(['Answered without some sources', 0]);
+      expect(await judge('web*')).toEqual(['Incomplete', 1]);
+      expect(await judge('web*,!web002')).toEqual(['Complete', 0]);
+    }
   }));

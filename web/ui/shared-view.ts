@@ -53,7 +53,7 @@ export function SharedView({ now }: { readonly now: ShownNow }) {
     ),
     h(MachinesCard, {}),
     card(
-      'Folders',
+      'Folders and other sources',
       folders === undefined && loading(error),
       folders?.length === 0 && para('quiet', 'Nobody shares a folder with you yet.'),
       ul(

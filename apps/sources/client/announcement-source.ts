@@ -1,17 +1,15 @@
 /** What open assistants have announced, as a source. The requester's node has it, so no assistant spends tokens on a clue. */
-import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+
+import type { Agent } from '../../../client/connection/index.ts';
 import { hasWhole, type SourceRequest } from '../../../protocol/sources/index.ts';
 import type { SourceAnswer } from './ask-source.ts';
+import { listOpenAssistants } from './list-assistants.ts';
 
 const place = 'announcement';
 
 export function openAnnouncementSource(agent: Agent) {
   async function read() {
-    // The list of sources has just read this.
-    const { items } = await agent.directory.read('agents', (query) => query('agents'));
-    const assistants = (items as readonly AttachedAgent[]).filter(
-      ({ did, isAssistant, isOnline }) => isAssistant && isOnline && did !== agent.did,
-    );
+    const assistants = (await listOpenAssistants(agent)).filter(({ did }) => did !== agent.did);
     return assistants.flatMap(({ name, capabilities }) =>
       capabilities.map((text) => ({ by: name, place, text })),
     );

@@ -14,6 +14,7 @@ export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 export { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
 export { fanOut } from './fan-out.ts';
 export { foldPeers } from './fold-peers.ts';
+export { listOpenAssistants } from './list-assistants.ts';
 export {
   idOf,
   listSources,

@@ -132,7 +132,11 @@ function pageMachines(parts: MessagingComponents, { did, name, link }: LocalAgen
   const guestLimits = link?.access?.limits;
   if (typeof filter?.offers === 'string') {
     const offers = listOffers(parts, filter.offers).filter(({ agent }) => maySeeAgent(guestLimits, agent));
-    return { items: offers.filter((record) => parts.capabilities.names.admitsRecord(record)) };
+    return {
+      items: offers.filter((record) => parts.capabilities.names.admitsRecord(record)),
+      // No event reports a change of the roster, so clients must not cache this for long.
+      explain: { via: parts.capabilities.isDhtNeeded ? 'roster' : 'gossip' },
+    };
   }
   return listMachines(
     parts,

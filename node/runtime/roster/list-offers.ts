@@ -1,4 +1,4 @@
-/** The shared models and tool servers of other machines. They are listed in full, which the DHT cannot do. */
+/** The shared models, tool servers and assistants of other machines. They are listed in full, which the DHT cannot do. */
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { openEntries } from '../../../discovery/index-messages.ts';
 import type { RosterComponents } from './roster-components.ts';

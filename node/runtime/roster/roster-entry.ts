@@ -4,7 +4,7 @@ import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import type { RecordForm } from '../../../discovery/signed-record.ts';
 import { labelPattern, labelsMax } from '../../../protocol/machines/index.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { documentsCapability, modelsTag, toolsTag } from '../../../protocol/own-marks.ts';
+import { assistantTag, documentsCapability, modelsTag, toolsTag } from '../../../protocol/own-marks.ts';
 import { attachmentSchema } from '../../../protocol/records.ts';
 import { sourceSkill } from '../../../protocol/sources/index.ts';
 
@@ -59,4 +59,5 @@ export const isSourceRecord = (record: CapabilityRecord) =>
 /** Every agent with skills is a tool server too. Those may be thousands, and are found by a search. */
 export const isOfferRecord = ({ capability, tags = [] }: CapabilityRecord) =>
   tags.includes(modelsTag) ||
+  tags.includes(assistantTag) ||
   (tags.includes(toolsTag) && tags.includes('server') && capability !== 'amp:tools');
