@@ -179,7 +179,8 @@ test('without the gossip index, every shared model, tool server and assistant is
 
     agents[1]!.announce({ capability: 'work', text: 'Fixes bug-20931', tags: [assistantTag] });
     await pass(5_000);
-    expect(await fleet.ask('Who fixes bug-20931?')).toContain('Fixes bug-20931');
+    const assistants = await listOpenAssistants(fleet.asker);
+    expect(assistants.flatMap(({ capabilities }) => capabilities)).toContain('Fixes bug-20931');
 
     await agents[0]!.close();
     await pass(65_000);

@@ -220,12 +220,9 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     .filter(({ kind }) => sources.hasRecords || kind === 'identifier')
     .map(({ text }) => text);
   const answers = await Promise.all([lookUp(codes), sources.ask({ kind: 'match', text: question })]);
-  const found = toCandidates(answers.flat());
-  // A claim that is merely near the question is tentative, and must not displace its copy that a lookup found.
-  const claims = first.claims.filter(({ text }) => found.every(({ record }) => record!.text !== text));
   const candidates: Candidate[] = [
-    ...found,
-    ...[...first.passages, ...first.nearest, ...claims].map((passage) => ({
+    ...toCandidates(answers.flat()),
+    ...[...first.passages, ...first.nearest, ...first.claims].map((passage) => ({
       text: passage.text,
       owner: passage.owner,
       passage,
