@@ -208,7 +208,7 @@ test('a question names the machines even if all of them are missing', () =>
 test('an answer that lacks a machine is not called complete, and fails if that machine was selected', () =>
   runFleet({ hostCount: 3, sourcesEach: 2 }, async (fleet) => {
     async function judge(on?: string) {
-      const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', on });
+      const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', ...(on && { on }) });
       const outcome = { result, answer: composeAnswer(result), files: [], lost: [] };
       return [describeEnd(outcome)[0]!.split(' after ')[0], exitCodeOfJob(outcome)];
     }

@@ -1,6 +1,6 @@
 /** Lists the open assistants of all machines, in every index mode. */
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import type { Did } from '../../../protocol/did.ts';
+import type { Did } from '../../../protocol/brand.ts';
 import { rosterFeature } from '../../../protocol/machines/index.ts';
 import { assistantTag } from '../../../protocol/own-marks.ts';
 
