@@ -1,8 +1,9 @@
 /** One team's week on the installed package. After each day, the answers, the status and the markers are checked. */
+
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
   createAgentKey,
   defineAgent,
@@ -10,6 +11,7 @@ import {
   type RunningAgent,
   startAgents,
 } from '../../client/index.ts';
+import { startShop } from '../../examples/on-call/practice/shop.ts';
 import { readDisk } from '../access/read-disk.ts';
 import { type MockWindow, openMockWindow, untilText } from '../assistants/mock-window.ts';
 import { pitfall, projectOf } from '../assistants/two-machines.ts';
@@ -17,8 +19,8 @@ import { type Person, startTeam, type Team, teamFacts } from '../harness/team.ts
 import type { ServiceMachine } from '../service/service-machine.ts';
 
 const { handbook, payroll } = teamFacts;
-/** In the private folder, in a credential of a log and of a lesson, and in Olga's state. None may reach Dana. */
-const markers = /91000 euros|zqlog7x|zqlesson7x|zqstate/;
+/** In the private sources, in a credential of a log and of a lesson, and in Olga's state. None may reach Dana. */
+const markers = /91000 euros|zqlog7x|zqlesson7x|zqstate|zqbank/;
 
 const state = { name: 'cases', initial: { notes: [] as string[] } };
 const file = defineSkill({ name: 'file', description: 'Files a note', state, audience: ['olga'] });
@@ -112,6 +114,50 @@ export function testWeek(command: string): void {
     expect(JSON.stringify(llm.calls.at(-1))).toMatch(/^(?=.*It began with)(?=.*read the clock)(?=.*Lisbon)/);
     await endDay();
   });
+
+  test('Wednesday afternoon: a query and a chain include a restricted log only for its audience', async () => {
+    const { office, gpu, owner, colleague } = team;
+    office.write('handbook/refunds.md', 'Refunds are late since batch ref-77310.\n');
+    gpu.write('bank/bank.log', log('INFO ready') + log('ERROR ref-77310 refused for account acct-zqbank41'));
+    office.write('accounts/closed.md', 'The account acct-zqbank41 was closed by the auditor.\n');
+    await gpu.run('add', 'bank', '--with', 'olga');
+    await office.run('add', 'accounts', '--with', 'olga');
+
+    const question = 'Why are refunds late?';
+    await owner.untilOutput(/closed by the auditor/, 'ask', question, '--fresh');
+    expect(await ask(colleague, question)).toMatch(/^(?=.*ref-77310)(?!.*auditor)/s);
+
+    const sql = "SELECT count(*) AS n FROM lines WHERE text LIKE '%ERROR%'";
+    const countErrors = async (person: Person) =>
+      JSON.parse(await person.run('query', sql, '--merge', 'SELECT sum(n) FROM parts', '--json')).rows;
+    expect([await countErrors(owner), await countErrors(colleague)]).toEqual([[[2]], [[1]]]);
+    await endDay();
+  });
+
+  test('Wednesday night: agents roll back a bad release once, after an approval', async () => {
+    const { office, gpu } = team;
+    const shop = await startShop(join(gpu.home, 'web'));
+    onTestFinished(shop.stop);
+    await gpu.run('add', 'web');
+
+    cpSync(join(command, '../../examples/on-call'), join(office.home, 'on-call'), { recursive: true });
+    const runbook = readFileSync(join(office.home, 'on-call/runbook.ts'), 'utf8');
+    office.write('on-call/runbook.ts', runbook.replace('role=web', 'gpu'));
+    office.env.OPS_URL = shop.url;
+    await office.run('deploy', 'on-call/agents.ts', '--env', 'OPS_URL', '--trial', '1s');
+
+    shop.deployBadRelease();
+    const [{ id }] = JSON.parse(await office.untilOutput(/roll-back/, 'approvals', '--json'));
+    expect(await shop.visit()).toBe(500);
+    await office.run('approvals', 'approve', id);
+    await office.untilOutput(/repaired/, 'logs', 'on-call');
+    expect(await shop.visit()).toBe(200);
+    expect(shop.listActions().filter((action) => action !== 'page')).toEqual(['roll-back']);
+
+    await office.run('deploy', 'remove', 'on-call');
+    await gpu.run('remove', 'web');
+    await endDay();
+  }, 600_000);
 
   test('Thursday: the upgraded agent keeps its state', async () => {
     team.office.write('desk/agents.ts', writeDesk(2));
