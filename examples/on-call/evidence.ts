@@ -2,6 +2,8 @@
 import { AmpError, type GraphClaim, type Self } from 'ampmesh/client';
 import { type Evidence, Hypothesis, type Runbook } from './contracts.ts';
 
+/** A query waits for a host that has just died. By default, it would wait longer than a vote lasts. */
+const timeoutMs = 10_000;
 const failedShareMax = 0.05;
 const healthSql = `SELECT count(*) AS total, count(*) FILTER (status >= 500) AS failed,
   mode(status || ' ' || left(pattern(path), 60)) FILTER (status >= 500) AS symptom FROM requests`;
@@ -9,7 +11,7 @@ const healthSql = `SELECT count(*) AS total, count(*) FILTER (status >= 500) AS 
 /** Whether a query returns a row. It is `undefined` if a missing source might have one. */
 export async function hasRows(self: Self, { sql, since, on }: Evidence): Promise<boolean | undefined> {
   try {
-    const { rows, coverage } = await self.sources.query({ sql, since, on });
+    const { rows, coverage } = await self.sources.query({ sql, since, on, timeoutMs });
     if (rows.length > 0) return true;
     return coverage.isComplete ? false : undefined;
   } catch (error) {
@@ -37,7 +39,7 @@ export const remedyOf = (claim: GraphClaim) => Hypothesis.safeParse(claim.value)
 /** The machines that have served requests since a time. One that is silent is in neither list. */
 export async function readHealth(self: Self, { on }: Runbook, sinceMs: number) {
   const since = new Date(sinceMs).toISOString();
-  const { rows } = await self.sources.query({ sql: healthSql, on, since });
+  const { rows } = await self.sources.query({ sql: healthSql, on, since, timeoutMs });
   const logs = (rows as [string, string, number, number, string][])
     .map(([machine, , total, failed, symptom]) => ({ machine, total, failed, symptom }))
     .filter(({ total }) => total > 0)

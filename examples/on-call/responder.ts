@@ -92,7 +92,7 @@ async function page(incident: OpenIncident): Promise<void> {
   const { self, runbook, id, symptom, failing, tried } = incident;
   const claims = await self.graph.query({ subject: id });
   const text = [
-    `${runbook.service} fails with "${symptom}" on ${failing.join(', ')}. Ruled out: ${tried.join(', ') || 'nothing'}.`,
+    `${runbook.service} fails with "${symptom}" on ${failing.join(', ')}. Proposed so far: ${tried.join(', ') || 'nothing'}.`,
     ...claims.map(
       (one) => `${one.support} for, ${one.dispute} against: ${JSON.stringify([one.text, one.value])}`,
     ),

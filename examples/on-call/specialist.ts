@@ -6,23 +6,23 @@ import { hasRows, remedyOf, verify } from './evidence.ts';
 
 export function defineSpecialist(name: string, runbook: Runbook) {
   const { symptoms, checks } = runbook.specialists[name]!;
+  /** By incident. A specialist that wins several seats investigates once. */
+  const running = new Map<string, Promise<{ claims: string[] }>>();
 
   return defineAgent({
     name,
     onBid({ goal }, self) {
-      const confidence = symptoms.test(goal) ? 0.8 : 0.4;
+      // Bids are weighted by reputation. The wide gap lets a new expert outbid a well-known agent.
+      const confidence = symptoms.test(goal) ? 0.8 : 0.2;
       self.log(`bids ${confidence}`);
       return confidence;
     },
 
     skills: [
-      investigate.handle(async (incident, self) => {
-        const findings: Finding[] = [];
-        for (const check of checks) if (await hasRows(self, check)) findings.push(check);
-        if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
-        if (findings.length === 0) self.log('finds nothing');
-
-        return { claims: await Promise.all(findings.map((one) => postFinding(self, incident, one))) };
+      investigate.handle((incident, self) => {
+        const work = running.get(incident.id) ?? findCauses(self, runbook, checks, incident);
+        running.set(incident.id, work);
+        return work.finally(() => running.delete(incident.id));
       }),
     ],
 
@@ -38,6 +38,15 @@ export function defineSpecialist(name: string, runbook: Runbook) {
 
     onBallot: (ballot, self) => chooseRemedy(self, runbook, ballot),
   });
+}
+
+async function findCauses(self: Self, runbook: Runbook, checks: readonly Finding[], incident: Incident) {
+  const findings: Finding[] = [];
+  for (const check of checks) if (await hasRows(self, check)) findings.push(check);
+  if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
+  if (findings.length === 0) self.log('finds nothing');
+
+  return { claims: await Promise.all(findings.map((one) => postFinding(self, incident, one))) };
 }
 
 export function postFinding(self: Self, { id }: Incident, { cause, ...value }: Finding): Promise<string> {

@@ -28,7 +28,7 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
     const goal = `Explain ${symptom}`;
     const team = await self.formCoalition({ goal, parts: Object.fromEntries(seats), timeoutMs }).catch(skip);
 
-    members = Object.values(team?.workers ?? {});
+    members = [...new Set(Object.values(team?.workers ?? {}))];
     if (team) await report(incident, `has the findings of the winning bidders: ${members.join(', ')}`);
     yield awaitReviews(
       incident,

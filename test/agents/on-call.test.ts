@@ -8,6 +8,7 @@ import { runbook as usual } from '../../examples/on-call/runbook.ts';
 import { defineSpecialist } from '../../examples/on-call/specialist.ts';
 import { defineWatcher } from '../../examples/on-call/watcher.ts';
 import { type TestMesh, type TestMeshInit, testMesh } from '../../testing/index.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 
 const hosts = Array.from({ length: 50 }, (_, at) => `web${at}`);
 const coverage = { isComplete: true, gaps: [] };
@@ -77,7 +78,7 @@ test('a fault on fifty hosts is repaired once despite a liar and a crash, and is
     await sleep(15_000);
     expect(listEnds()).toEqual(['repaired']);
     expect([...service.actions.values()]).toEqual(['roll-back']);
-    expect(logs).toEqual(expect.arrayContaining(['releases: bids 0.8', 'network: bids 0.4']));
+    expect(logs).toEqual(expect.arrayContaining(['releases: bids 0.8', 'network: bids 0.2']));
 
     const before = logs.length;
     service.cure = 'roll-back';
@@ -85,6 +86,30 @@ test('a fault on fifty hosts is repaired once despite a liar and a crash, and is
     expect(await end(1)).toBe('repaired');
     expect(logs.slice(before).join()).not.toContain('bids');
   }));
+
+const seeds = Array.from({ length: isLong ? 30 : 1 }, (_, at) => readFirstSeed(1) + at);
+
+test.each(seeds)('replicas repair a fault once while a host dies at a random moment (seed %i)', (seed) => {
+  const service = new Service();
+  const runbook = { ...service.runbook, llmQueries: 0, settleMs: 1_000 };
+  const specialists = runbook.voters.map((name) => defineSpecialist(name, runbook));
+  service.onAction = () => new Promise((resolve) => setTimeout(resolve, 1_000));
+  vi.spyOn(console, 'warn').mockReturnValue();
+
+  return testMesh({ nodes: 4, seed, sources: service.sources }, async (mesh) => {
+    const agents = [...specialists, defineWatcher('watcher', runbook), defineResponder(runbook)];
+    await Promise.all(agents.map((agent) => mesh.deploy(agent, { replicas: [1, 2, 3] })));
+    await mesh.sleep(10_000);
+
+    service.cure = 'roll-back';
+    const killed = mesh.sleep(Math.random() * 5_000).then(() => mesh.kill(1 + (seed % 3)));
+    await mesh.until(() => mesh.logs.join().includes('waits for a person'), 120_000);
+    await Promise.all([mesh.answer('approve'), killed]);
+
+    expect(await mesh.until(() => mesh.logs.find((line) => line.includes('closes')))).toMatch(/repaired$/);
+    expect([[...service.actions.values()], service.pages]).toEqual([['roll-back'], []]);
+  });
+});
 
 test.each([false, true])('a remedy that is not seen to help is undone (silent hosts: %s)', (isSilent) =>
   play(async (service, { answer, end }) => {

@@ -6,7 +6,8 @@ export const statusByCure = { 'roll-back': 500, 'end-blockers': 503, 'free-disk'
 export type Cure = keyof typeof statusByCure;
 
 const requestsPerSecond = 5;
-const timeoutMs = 2_000;
+/** How long a real query of the example, or `onRecord`, waits for a silent host. */
+const timeoutMs = 15_000;
 
 export const fleet = {
   hosts: [] as Agent['did'][],
@@ -43,14 +44,17 @@ export function answerQuery(name: string, { sql, since = '' }: { sql: string; si
 /** Each request goes to every host over the simulated network, so it costs messages and meets the faults. */
 export function scriptSources(host: Agent) {
   async function query({ sql, since }: SourceQuery) {
+    // A real query also skips the hosts that its node knows to be offline.
+    const online = (await host.listAgents(fleet.hosts)).filter(({ isOnline }) => isOnline);
     const request = { skill: 'query', value: { sql, since }, timeoutMs };
     const replies = await Promise.allSettled(
-      fleet.hosts.map((did) => host.calls.call(request, { replicas: () => [{ did }] })),
+      online.map(({ did }) => host.calls.call(request, { replicas: () => [{ did }] })),
     );
-    const rows = replies.flatMap((one) => (one.status === 'fulfilled' ? (one.value as number[][]) : []));
+
+    const answered = replies.filter((one) => one.status === 'fulfilled');
     return {
-      rows,
-      coverage: { isComplete: replies.every(({ status }) => status === 'fulfilled'), gaps: [] },
+      rows: answered.flatMap(({ value }) => value as number[][]),
+      coverage: { isComplete: answered.length === fleet.hosts.length, gaps: [] },
     };
   }
 

@@ -24,7 +24,7 @@ export const settings = { design: 'mesh', liars: 0 };
 type Context = ProgramContext<typeof settings>;
 
 const cures = Object.keys(statusByCure) as Cure[];
-const limitMs = 150_000;
+const limitMs = 120_000;
 /** As `ampmesh deploy` does, another host starts the agent of a crashed one after this time. */
 const replaceMs = 16_000;
 
@@ -48,8 +48,9 @@ export default async function main(context: Context) {
 
 async function runExperiment(context: Context) {
   const { design, liars } = context.settings;
-  const firstFault = sleep(30_000 + Math.random() * 1_000);
-  await sleep(15_000);
+  const firstFault = sleep(15_000 + Math.random() * 1_000);
+  // The keepers form their group on first use, so the agents start well before the fault.
+  await sleep(5_000);
 
   // All lots are drawn before the designs differ, so a seed gives each of them the same case.
   const [cure, wrongRemedy] = shuffle(cures) as [Cure, Cure];
@@ -70,7 +71,7 @@ async function runExperiment(context: Context) {
   context.measure('repairSeconds', await injectFault());
   context.measure('repaired', Number(!isBroken()));
   if (!isBroken()) {
-    await sleep(25_000);
+    await sleep(15_000);
     context.measure('repeatSeconds', await injectFault());
     await sleep(3_000);
   }

@@ -11,16 +11,16 @@ network: { latency: { kind: uniform, minMs: 2, maxMs: 20 } }
 connections: { hiddenShare: 0 }
 program: ./healing.ts
 settings: { design: $design, liars: $liars }
-# The first fault begins 30 s after the start. By default, the run ends before the partition.
+# The first fault begins 15 s after the start. By default, the run ends before the partition.
 faults: [{ kind: islands, count: 2, fromMs: $splitAtMs, untilMs: $healAtMs }]
 churn:
   share: $crashShare
-  session: { kind: lognormal, medianMs: 30000, sigma: 0.05 }
+  session: { kind: lognormal, medianMs: 15500, sigma: 0.1 }
   absence: { kind: constant, ms: 600000 }
 phases: { bootMs: 1000, runMs: 400000, settleMs: 0 }
 until: { metric: done, atLeast: 1 }
 metrics:
-  repairSeconds: time to repair, s (150 if it was not repaired)
+  repairSeconds: time to repair, s (120 if it was not repaired)
   repeatSeconds: the same when the fault returns
   repaired: share of the first faults that were repaired
   wrongRemedies: remedies that were wrong or repeated
