@@ -40,7 +40,8 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
   const others = found.filter(({ name, skill }) => skill === investigate.name && !members.includes(name));
   await report(incident, `asks the other specialists: ${others.map(({ name }) => name).join(', ')}`);
   const results = await Promise.all(
-    others.map((to) => self.call(investigate, input, { to, timeoutMs }).catch(skip)),
+    // Any replica may answer, because the one that was found may have just died.
+    others.map(({ did, instanceOf: to = did }) => self.call(investigate, input, { to, timeoutMs }).catch(skip)),
   );
   yield awaitReviews(
     incident,
