@@ -90,7 +90,7 @@ export function block(text: string, margin?: string): Shown {
 }
 
 export function table(head: readonly string[], rows: Cells): Shown {
-  return new Shown(renderTable(head, rows, process.stdout.isTTY ? process.stdout.columns : undefined));
+  return new Shown(renderTable(head, rows, (process.stdout.isTTY && process.stdout.columns) || undefined));
 }
 
 /** Formats JSON with control characters escaped, so that it is safe on a terminal and parses to the same value. */

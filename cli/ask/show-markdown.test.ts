@@ -26,3 +26,7 @@ test('a table fits the screen, and nothing in it is cut off', () => {
   expect(columns.map((row) => row[1] ?? '').join('')).toBe(`file${long}`);
   expect(columns.map((row) => row[2] ?? '').join('')).toBe('名前東京都千代田区東京都千代田区');
 });
+
+test('a terminal without a size gets the default width', () => {
+  expect(onScreen('Two words', 0)).toBe('Two words');
+});

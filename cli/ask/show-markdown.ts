@@ -18,7 +18,8 @@ const columnsMax = 110;
 
 export function showMarkdown(text: string, screen: Screen): string {
   const safe = printable(text);
-  return screen.isTTY === true ? renderMarkdown(safe, screen.columns) : safe;
+  // A terminal whose size was never set has 0 columns.
+  return screen.isTTY === true ? renderMarkdown(safe, screen.columns || columnsDefault) : safe;
 }
 
 export function renderMarkdown(text: string, columns = columnsDefault): string {

@@ -1,7 +1,9 @@
 /** Declares how a call with a key records each member of `self`. A member without an entry does not compile. */
+import { countOf } from '../../protocol/count-of.ts';
+import type { QueryResult } from '../../protocol/sources/index.ts';
 import { type CallContext, readContext, runInContext } from './call-context.ts';
 import { hideCertificate } from './hold-vote.ts';
-import type { AgentRef, Self } from './types.ts';
+import type { AgentRef, GraphClaim, Self } from './types.ts';
 
 /** Records a method as one step. `{}` suits a method whose arguments and result are data. */
 export interface Recording<Given extends unknown[], Result> {
@@ -66,12 +68,23 @@ export const recordedMethods: Declarations<Self> = {
     },
     restore: hideCertificate,
   },
-  graph: { members: { claim: {}, attest: {}, retract: {}, erase: {}, query: {} } },
+  graph: { members: { claim: {}, attest: {}, retract: {}, erase: {}, query: { summarize: summarizeClaims } } },
   sources: {
-    members: { catalogue: {}, query: {}, grep: {}, follow: {}, open: {}, lookup: {}, match: {}, changes: {} },
+    members: { catalogue: {}, query: { summarize: summarizeRows }, grep: {}, follow: {}, open: {}, lookup: {}, match: {}, changes: {} },
   },
   traces: { members: { deposit: {}, sense: {} } },
 };
+
+function summarizeClaims(claims: readonly GraphClaim[]): string {
+  const lines = claims.map(({ text, support, dispute }) => `${text} (${support} for, ${dispute} against)`);
+  return lines.join('; ') || 'no claims';
+}
+
+/** A scripted result may lack fields. */
+function summarizeRows({ rows = [], coverage }: Partial<QueryResult>): string {
+  const count = `${countOf(rows.length, 'row')}${coverage?.isComplete === false ? ' (incomplete)' : ''}`;
+  return rows.length === 0 ? count : `${count}, starting with ${JSON.stringify(rows[0])}`;
+}
 
 /** Returns `methods` with those wrapped that have a `Recording`. */
 export function recordMethods<Owner extends object>(

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -13,6 +13,7 @@ import type { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
 import { block, json, print } from '../../cli/screen.ts';
 import { commandFile } from '../../node/local/own-command.ts';
+import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { DemoInit } from './demo-team.ts';
 import { startLog, writeInventory, writeNotes, writeRepository } from './incident-files.ts';
@@ -127,19 +128,33 @@ async function startMesh({ type, run, homeOf }: Machines, shares: Shares): Promi
   }
 }
 
+/** The demo starts dozens of processes. In a clone, one build costs less than loading the source in each. */
+async function prepareCommand(folder: string): Promise<string> {
+  if (!import.meta.url.endsWith('.ts')) return commandFile;
+
+  const { buildCommand } = await import('../../scripts/build-command.ts');
+  const command = await buildCommand(folder);
+  symlinkSync(join(readPackageInfo().root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  return command;
+}
+
 /** Each machine is a folder with its own `AMPMESH_HOME`. */
 function openMachines(root: string, show: (text: string) => void, signal: AbortSignal) {
   const homeOf = (machine: string) => join(root, machine, '.ampmesh');
   const used = new Set<string>();
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('AMPMESH_'));
+  let command: Promise<string> | undefined;
 
   async function run(machine: string, words: readonly string[]): Promise<string> {
+    command ??= prepareCommand(join(root, 'package'));
+    const file = await command;
+
     used.add(machine);
     const cwd = join(root, machine);
     mkdirSync(cwd, { recursive: true });
     const env = { ...Object.fromEntries(inherited), AMPMESH_HOME: homeOf(machine) };
     const options = { cwd, env, ...(words[0] === 'ask' && { signal }) };
-    const { stdout } = await promisify(execFile)(process.execPath, [commandFile, ...words], options).catch(
+    const { stdout } = await promisify(execFile)(process.execPath, [file, ...words], options).catch(
       (error: { stdout: string; stderr: string }) => {
         // A partial answer is shown with what it lacks.
         if (words[0] === 'ask' && error.stdout.includes('"answer"')) return error;

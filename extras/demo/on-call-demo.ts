@@ -56,7 +56,7 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     show(await machines.type('office', ['query', sql]));
     agents = await startTeam(machines, onEvent);
     show(
-      'Six agents watch the service on web. One of them, network, lies. None is told what happens next.\n',
+      'A watcher, a responder and four specialists look after the HTTP service on web.\nThe specialist "network" lies. No agent is told what happens next.\n',
     );
     shop.deployBadRelease();
     onEvent('demo', `deploys a bad release: GET ${shop.url}/basket answers ${await shop.visit()}`);

@@ -6,8 +6,6 @@ export const statusByCure = { 'roll-back': 500, 'end-blockers': 503, 'free-disk'
 export type Cure = keyof typeof statusByCure;
 
 const requestsPerSecond = 5;
-/** How long a real query of the example, or `onRecord`, waits for a silent host. */
-const timeoutMs = 15_000;
 
 export const fleet = {
   hosts: [] as Agent['did'][],
@@ -15,6 +13,8 @@ export const fleet = {
   status: 500,
   /** A release that has nothing to do with the fault. */
   hasDecoy: false,
+  /** How long a query waits for a silent host. The example's real queries wait this long. */
+  queryMs: 15_000,
   outages: [] as { from: number; until: number }[],
 };
 
@@ -46,7 +46,7 @@ export function scriptSources(host: Agent) {
   async function query({ sql, since }: SourceQuery) {
     // A real query also skips the hosts that its node knows to be offline.
     const online = (await host.listAgents(fleet.hosts)).filter(({ isOnline }) => isOnline);
-    const request = { skill: 'query', value: { sql, since }, timeoutMs };
+    const request = { skill: 'query', value: { sql, since }, timeoutMs: fleet.queryMs };
     const replies = await Promise.allSettled(
       online.map(({ did }) => host.calls.call(request, { replicas: () => [{ did }] })),
     );

@@ -1,16 +1,19 @@
 /** The baseline: one program with the same runbook, which runs all queries itself. A standby takes over when it is silent. */
-import { defineAgent, defineTopic, type Self } from 'ampmesh/client';
+import { defineAgent, defineSkill, type Self } from 'ampmesh/client';
 import type { Runbook } from '../../../examples/on-call/contracts.ts';
 import { hasRows, readHealth } from '../../../examples/on-call/evidence.ts';
 
-const heartbeat = defineTopic('supervisor/alive');
+const ping = defineSkill({ name: 'ping', description: 'Shows that the supervisor is alive' });
 const takeoverMs = 5_000;
 
 export function defineSupervisor(name: 'supervisor' | 'standby', runbook: Runbook) {
   let heardAt = Date.now();
 
-  async function sendHeartbeats(self: Self) {
-    for (; ; await self.sleep(1_000)) await self.publish(heartbeat, 'alive');
+  async function probeSupervisor(self: Self) {
+    for (; ; await self.sleep(1_000)) {
+      const [reply] = await Promise.allSettled([self.call(ping, '', { timeoutMs: 1_000 })]);
+      if (reply.status === 'fulfilled') heardAt = Date.now();
+    }
   }
 
   async function watch(self: Self) {
@@ -23,12 +26,8 @@ export function defineSupervisor(name: 'supervisor' | 'standby', runbook: Runboo
 
   return defineAgent({
     name,
-    topics: [
-      heartbeat.handle(() => {
-        heardAt = Date.now();
-      }),
-    ],
-    onStart: (self) => Promise.all([watch(self), name === 'supervisor' && sendHeartbeats(self)]),
+    skills: name === 'supervisor' ? [ping.handle(() => 'alive')] : [],
+    onStart: (self) => Promise.all([watch(self), name === 'standby' && probeSupervisor(self)]),
   });
 }
 

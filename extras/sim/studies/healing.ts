@@ -20,7 +20,7 @@ import {
   statusByCure,
 } from './healing-fleet.ts';
 
-export const settings = { design: 'mesh', liars: 0 };
+export const settings = { design: 'mesh', liars: 0, queryMs: fleet.queryMs };
 type Context = ProgramContext<typeof settings>;
 
 const cures = Object.keys(statusByCure) as Cure[];
@@ -47,7 +47,8 @@ export default async function main(context: Context) {
 }
 
 async function runExperiment(context: Context) {
-  const { design, liars } = context.settings;
+  const { design, liars, queryMs } = context.settings;
+  fleet.queryMs = queryMs;
   const firstFault = sleep(15_000 + Math.random() * 1_000);
   // The keepers form their group on first use, so the agents start well before the fault.
   await sleep(5_000);
@@ -89,6 +90,7 @@ function openRunbook({ count }: Context): Runbook {
   const keys = new Set<string>();
   const isNew = (key: string) => !keys.has(key) && keys.add(key);
   count('wrongRemedies', 0);
+  count('repeatedRemedies', 0);
   count('pages', 0);
 
   return {
@@ -98,7 +100,7 @@ function openRunbook({ count }: Context): Runbook {
     async act(action, key) {
       if (!isNew(key) || !(action in statusByCure)) return;
       if (action === fleet.cure && isBroken()) fleet.outages.at(-1)!.until = Date.now();
-      else count('wrongRemedies');
+      else count(action === fleet.cure ? 'repeatedRemedies' : 'wrongRemedies');
     },
   };
 }
