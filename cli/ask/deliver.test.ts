@@ -17,8 +17,8 @@ import type { JobResult } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
-import { exitCodeOfJob } from '../commands/ask.ts';
 import { deliver } from './deliver.ts';
+import { exitCodeOfJob } from './print-outcome.ts';
 
 let folder: string;
 let out: string;

@@ -5,23 +5,19 @@ import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { type Command, Option } from 'commander';
 import { findBaseCommit } from '../../apps/build/git/index.ts';
-import { passagesPart } from '../../apps/documents/client/index.ts';
 import { checkTeamOptions } from '../../apps/jobs/job/index.ts';
-import { describeMissing } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
-import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { readWindow } from '../../protocol/sources/index.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';
 import { adviseProvider } from '../ask/advise-provider.ts';
-import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts';
+import { listBudgetGaps, parseBudget } from '../ask/budget.ts';
 import { continueFrom } from '../ask/earlier-job.ts';
-import { summariseJob } from '../ask/job-summary.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
-import { showMarkdown } from '../ask/show-markdown.ts';
+import { exitCodeOfJob, isPassagesOnly, isRemembered, printOutcome } from '../ask/print-outcome.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { groupFlags } from '../group-flags.ts';
@@ -29,8 +25,8 @@ import { readSpanMs } from '../jobs/as-person.ts';
 import { splitLabels } from '../labels/split-labels.ts';
 import { onFlag } from '../on-flag.ts';
 import { openPersonKey } from '../person-key.ts';
-import { type AskOutcome, runAsk } from '../run-ask.ts';
-import { block, json, note, print } from '../screen.ts';
+import { runAsk } from '../run-ask.ts';
+import { note } from '../screen.ts';
 
 interface AskFlags {
   readonly attach?: readonly string[];
@@ -320,16 +316,6 @@ function readMaxAge(text: string | undefined): number | undefined {
   return ms;
 }
 
-export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {
-  const { result, answer, files } = outcome;
-  if (isJson) print(json({ ...summariseJob(result, intent, answer), end: endOf(outcome), files }));
-  else {
-    note('');
-    print(block(showMarkdown(answer.text, process.stdout)));
-    note('', ...describeEnd(outcome));
-  }
-}
-
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
@@ -356,72 +342,4 @@ async function readIntent(
       'Give a request: ampmesh ask "what stands out in this data?" --attach FILE',
     );
   return { intent, attach: taken === undefined ? attach : attach.toSpliced(attach.lastIndexOf(taken), 1) };
-}
-
-/** A stored result of an earlier release may be `complete` despite an unread file. */
-const endOf = ({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>) =>
-  judgeEnd(result.end, { unread: result.unread, lost });
-
-/** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
-export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): number {
-  return exitCodes[verdicts[endOf(outcome)].exit];
-}
-
-function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
-  return (
-    parts.length > 0 && parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart))
-  );
-}
-
-const isRemembered = (result: AskOutcome['result']): boolean => 'remembered' in result;
-
-/** The first line below an answer. It says "Complete" only if every source has answered. */
-function describeVerdict({ result, answer, lost }: Pick<AskOutcome, 'result' | 'answer' | 'lost'>): string {
-  const end = endOf({ result, lost });
-  const lacksSources = (result.view.team?.checked?.unanswered.length ?? 0) > 0;
-  const words = end === 'complete' && lacksSources ? 'Answered without some sources' : verdicts[end].words;
-  const opening = `${words} after ${(result.durationMs / 1_000).toFixed(1)} s`;
-  if (answer.parts.length === 0) return `${opening}; nobody contributed.`;
-
-  // The requester itself quotes the passages that no agent has used.
-  const others = answer.parts.filter(({ contribution }) => contribution.author !== result.view.asker);
-  const authors = [...new Set(others.map(({ by }) => by))];
-  return authors.length === 0 ? `${opening}.` : `${opening}; from ${authors.join(', ')}.`;
-}
-
-const filesShown = 6;
-
-/** Describes how the job ended, what is missing, and where its files are. */
-export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome): readonly string[] {
-  const rest = files.length - filesShown;
-  const used = new Set(answer.parts.flatMap((part) => (part.isInAnswer ? part.contribution.references : [])));
-  const aside = answer.parts.filter(
-    (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
-  );
-  const verdict = {
-    failed: 'Not answered, because an agent or its LLM failed:',
-    'not-found': 'Not found.',
-    partial: 'Partly answered.',
-    answered: 'Partly answered.',
-  }[answer.outcome];
-  return [
-    describeVerdict({ result, answer, lost }),
-    ...(isPassagesOnly(answer) && answer.open.length === 0
-      ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
-      : []),
-    ...(aside.length === 0
-      ? []
-      : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),
-    ...(result.end === 'needs-input' ? ['Reply with: ampmesh ask --continue "…"'] : []),
-    // `ampmesh why` explains why an answer was not cached.
-    ...(isRemembered(result) ? describeRemembered(result) : []),
-    ...(result.end === 'incomplete' ? [verdict] : []),
-    ...answer.open,
-    ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),
-    ...lost,
-    ...describeSpending(result),
-    ...files.slice(0, filesShown).map((file) => `  ${file}`),
-    ...(rest > 0 ? [`  and ${rest} more`] : []),
-    ...(earlier === undefined ? [] : [`The previous result was moved to ${earlier}.`]),
-  ];
 }

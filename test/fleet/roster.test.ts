@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { readDirectory } from '../../apps/documents/client/index.ts';
 import { listOpenAssistants } from '../../apps/sources/client/index.ts';
-import { describeEnd, exitCodeOfJob } from '../../cli/commands/ask.ts';
+import { describeEnd, exitCodeOfJob } from '../../cli/ask/print-outcome.ts';
 import { ask, composeAnswer, defineAgent, defineSource, startAgents } from '../../client/index.ts';
 import { findToolServers } from '../../client/tools/find-tools.ts';
 import { describeToolServer } from '../../client/tools/tool-protocol.ts';

@@ -1,6 +1,6 @@
 /** Results of `ask_each` that do not fit into the lead's context window. */
 import { expect, test } from 'vitest';
-import { exitCodeOfJob } from '../../cli/commands/ask.ts';
+import { exitCodeOfJob } from '../../cli/ask/print-outcome.ts';
 import { research, share } from './research-world.ts';
 import { quoted } from './team-world.ts';
 

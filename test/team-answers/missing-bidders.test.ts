@@ -1,7 +1,7 @@
 /** A job's result names the LLM agents that were left out because they did not reply. */
 import { expect, test } from 'vitest';
 import { summariseJob } from '../../cli/ask/job-summary.ts';
-import { describeEnd } from '../../cli/commands/ask.ts';
+import { describeEnd } from '../../cli/ask/print-outcome.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { inTeamWorld, type TeamWorld } from './team-world.ts';
 
