@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { readDirectory } from '../../apps/documents/client/index.ts';
 import { listOpenAssistants } from '../../apps/sources/client/index.ts';
-import { describeEnd, exitCodeOfJob } from '../../cli/commands/ask.ts';
+import { describeEnd, exitCodeOfJob } from '../../cli/ask/print-outcome.ts';
 import { ask, composeAnswer, defineAgent, defineSource, startAgents } from '../../client/index.ts';
 import { findToolServers } from '../../client/tools/find-tools.ts';
 import { describeToolServer } from '../../client/tools/tool-protocol.ts';
@@ -179,7 +179,8 @@ test('without the gossip index, every shared model, tool server and assistant is
 
     agents[1]!.announce({ capability: 'work', text: 'Fixes bug-20931', tags: [assistantTag] });
     await pass(5_000);
-    expect(await fleet.ask('Who fixes bug-20931?')).toContain('Fixes bug-20931');
+    const assistants = await listOpenAssistants(fleet.asker);
+    expect(assistants.flatMap(({ capabilities }) => capabilities)).toContain('Fixes bug-20931');
 
     await agents[0]!.close();
     await pass(65_000);
@@ -207,7 +208,7 @@ test('a question names the machines even if all of them are missing', () =>
 test('an answer that lacks a machine is not called complete, and fails if that machine was selected', () =>
   runFleet({ hostCount: 3, sourcesEach: 2 }, async (fleet) => {
     async function judge(on?: string) {
-      const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', on });
+      const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', ...(on && { on }) });
       const outcome = { result, answer: composeAnswer(result), files: [], lost: [] };
       return [describeEnd(outcome)[0]!.split(' after ')[0], exitCodeOfJob(outcome)];
     }
