@@ -68,9 +68,20 @@ export const recordedMethods: Declarations<Self> = {
     },
     restore: hideCertificate,
   },
-  graph: { members: { claim: {}, attest: {}, retract: {}, erase: {}, query: { summarize: summarizeClaims } } },
+  graph: {
+    members: { claim: {}, attest: {}, retract: {}, erase: {}, query: { summarize: summarizeClaims } },
+  },
   sources: {
-    members: { catalogue: {}, query: { summarize: summarizeRows }, grep: {}, follow: {}, open: {}, lookup: {}, match: {}, changes: {} },
+    members: {
+      catalogue: {},
+      query: { summarize: summarizeRows },
+      grep: {},
+      follow: {},
+      open: {},
+      lookup: {},
+      match: {},
+      changes: {},
+    },
   },
   traces: { members: { deposit: {}, sense: {} } },
 };

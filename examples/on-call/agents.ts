@@ -1,4 +1,4 @@
-/** The agents to run. Given a folder, `ampmesh agent dev` and `deploy` load only files with the word `defineAgent`, so keep it here. */
+/** The agents that `ampmesh agent dev` and `ampmesh deploy` run. */
 import { defineResponder } from './responder.ts';
 import { runbook } from './runbook.ts';
 import { defineSpecialist } from './specialist.ts';

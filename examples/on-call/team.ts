@@ -41,7 +41,9 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
   await report(incident, `asks the other specialists: ${others.map(({ name }) => name).join(', ')}`);
   const results = await Promise.all(
     // Any replica may answer, because the one that was found may have just died.
-    others.map(({ did, instanceOf: to = did }) => self.call(investigate, input, { to, timeoutMs }).catch(skip)),
+    others.map(({ did, instanceOf: to = did }) =>
+      self.call(investigate, input, { to, timeoutMs }).catch(skip),
+    ),
   );
   yield awaitReviews(
     incident,

@@ -1,5 +1,7 @@
 /** The agents of examples/on-call in virtual time, with scripted sources for fifty hosts. */
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { listAgentFiles } from '../../cli/agent/dev/source-files.ts';
 import type { SourceQuery } from '../../client/index.ts';
 import type { Runbook } from '../../examples/on-call/contracts.ts';
 import { defineLiar } from '../../examples/on-call/liar.ts';
@@ -64,6 +66,14 @@ function play(scene: Scene, llm?: TestMeshInit['llm']) {
     scene(service, await startTeam(mesh, { ...service.runbook, llmQueries: llm ? 3 : 0 })),
   );
 }
+
+test('the folder runs with its agents.ts, which only calls factories', () => {
+  const folder = join(import.meta.dirname, '../../examples/on-call');
+  const files = listAgentFiles([folder]);
+
+  expect(files).toContain(join(folder, 'agents.ts'));
+  expect(files).not.toContain(join(folder, 'team.ts'));
+});
 
 test('a fault on fifty hosts is repaired once despite a liar and a crash, and is recalled the next time', () =>
   play(async (service, { answer, end, sleep, until, listEnds, logs, responder }) => {

@@ -10,8 +10,23 @@ export { languageOf };
 
 /** Whether a file's text creates agents. Other files of a folder are not run, because they may be scripts. */
 export function definesAgents(file: string): boolean {
+  return createsAgents(file) || assemblesAgents(file);
+}
+
+/** Whether it is an `agents.ts` or `agent.ts` that has exports, and imports a file that creates agents. */
+function assemblesAgents(file: string): boolean {
+  if (!/^agents?\.m?[jt]s$/.test(basename(file)) || !isFile(file)) return false;
+
+  const text = readFileSync(file, 'utf8');
+  const imports = [...text.matchAll(/\bfrom\s+['"](\.[^'"\n]+)/g)];
+  return /^export\b/m.test(text) && imports.some(([, path]) => createsAgents(join(dirname(file), path!)));
+}
+
+const isFile = (path: string) => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+
+function createsAgents(file: string): boolean {
   const language = languageOf(file);
-  if (language === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return false;
+  if (language === undefined || !isFile(file)) return false;
   return (language === 'python' ? /\bAgent\(/ : /\bdefineAgent\b/).test(readFileSync(file, 'latin1'));
 }
 
