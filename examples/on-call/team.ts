@@ -28,7 +28,7 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
     const goal = `Explain ${symptom}`;
     const team = await self.formCoalition({ goal, parts: Object.fromEntries(seats), timeoutMs }).catch(skip);
 
-    members = Object.values(team?.workers ?? {});
+    members = [...new Set(Object.values(team?.workers ?? {}))];
     if (team) await report(incident, `has the findings of the winning bidders: ${members.join(', ')}`);
     yield awaitReviews(
       incident,
@@ -40,7 +40,10 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
   const others = found.filter(({ name, skill }) => skill === investigate.name && !members.includes(name));
   await report(incident, `asks the other specialists: ${others.map(({ name }) => name).join(', ')}`);
   const results = await Promise.all(
-    others.map((to) => self.call(investigate, input, { to, timeoutMs }).catch(skip)),
+    // Any replica may answer, because the one that was found may have just died.
+    others.map(({ did, instanceOf: to = did }) =>
+      self.call(investigate, input, { to, timeoutMs }).catch(skip),
+    ),
   );
   yield awaitReviews(
     incident,

@@ -6,7 +6,6 @@ export const statusByCure = { 'roll-back': 500, 'end-blockers': 503, 'free-disk'
 export type Cure = keyof typeof statusByCure;
 
 const requestsPerSecond = 5;
-const timeoutMs = 2_000;
 
 export const fleet = {
   hosts: [] as Agent['did'][],
@@ -14,6 +13,8 @@ export const fleet = {
   status: 500,
   /** A release that has nothing to do with the fault. */
   hasDecoy: false,
+  /** How long a query waits for a silent host. The example's real queries wait this long. */
+  queryMs: 15_000,
   outages: [] as { from: number; until: number }[],
 };
 
@@ -43,14 +44,17 @@ export function answerQuery(name: string, { sql, since = '' }: { sql: string; si
 /** Each request goes to every host over the simulated network, so it costs messages and meets the faults. */
 export function scriptSources(host: Agent) {
   async function query({ sql, since }: SourceQuery) {
-    const request = { skill: 'query', value: { sql, since }, timeoutMs };
+    // A real query also skips the hosts that its node knows to be offline.
+    const online = (await host.listAgents(fleet.hosts)).filter(({ isOnline }) => isOnline);
+    const request = { skill: 'query', value: { sql, since }, timeoutMs: fleet.queryMs };
     const replies = await Promise.allSettled(
-      fleet.hosts.map((did) => host.calls.call(request, { replicas: () => [{ did }] })),
+      online.map(({ did }) => host.calls.call(request, { replicas: () => [{ did }] })),
     );
-    const rows = replies.flatMap((one) => (one.status === 'fulfilled' ? (one.value as number[][]) : []));
+
+    const answered = replies.filter((one) => one.status === 'fulfilled');
     return {
-      rows,
-      coverage: { isComplete: replies.every(({ status }) => status === 'fulfilled'), gaps: [] },
+      rows: answered.flatMap(({ value }) => value as number[][]),
+      coverage: { isComplete: answered.length === fleet.hosts.length, gaps: [] },
     };
   }
 
