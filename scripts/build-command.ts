@@ -16,13 +16,15 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
-import { loadShippedLexicon } from '../discovery/embed/shipped-lexicon.ts';
+import { embedConcepts } from '../discovery/dht/concept-codebook.ts';
+import { openShippedLexicon } from '../discovery/embed/builtin.ts';
+import { openWordVectors } from '../node/adapters/embedders/open-words.ts';
 import { extraModules } from '../node/load-extra.ts';
 import { readPackageInfo } from '../node/package-info.ts';
 import { bundlePage } from '../server/web-api/bundle-page.ts';
 import { describeBundle } from './describe-bundle.ts';
 import { dropUnusedChunks } from './drop-unused-chunks.ts';
-import { writeCompiledLexicon } from './precompile-lexicon.ts';
+import { writeCompiledLexicon, writeDirections } from './precompile-lexicon.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -214,7 +216,7 @@ export async function buildCommand(folder: string, isPublished = false): Promise
   dropUnusedChunks(root, metafile);
   // Node.js looks up the nearest manifest for each import, which is slow if that has `exports`.
   writeFileSync(join(folder, 'dist/chunks/package.json'), '{ "type": "module" }\n');
-  writeCompiledLexicon(join(folder, 'dist', lexiconFolder), loadShippedLexicon());
+  precompileLexicon(join(folder, 'dist', lexiconFolder));
 
   const inputs = Object.keys(metafile.inputs).map((path) => join(root, path));
   for (const page of globSync('web/**/*.page.ts', { cwd: root })) {
@@ -248,6 +250,13 @@ export async function buildCommand(folder: string, isPublished = false): Promise
   }
   for (const name of ['sodium-native', 'yjs']) linkPackage(folder, name);
   return command;
+}
+
+function precompileLexicon(folder: string): void {
+  writeCompiledLexicon(folder, openShippedLexicon());
+  const words = openWordVectors();
+  for (const vectors of [words, words.common!])
+    writeDirections(folder, vectors.space, embedConcepts(vectors));
 }
 
 /** Links an unbundled package into a build outside the clone, which cannot find the clone's `node_modules`. */

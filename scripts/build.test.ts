@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import { afterAll, expect, test } from 'vitest';
 import { loadShippedLexicon } from '../discovery/embed/shipped-lexicon.ts';
 import { dropUnusedChunks } from './drop-unused-chunks.ts';
-import { readCompiledLexicon, writeCompiledLexicon } from './precompile-lexicon.ts';
+import { readCompiledLexicon, writeCompiledLexicon, writeDirections } from './precompile-lexicon.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-build-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -16,7 +16,25 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test('the precompiled lexicon equals the one that a clone computes', () => {
   const lexicon = loadShippedLexicon();
   writeCompiledLexicon(folder, lexicon);
-  expect(isDeepStrictEqual(readCompiledLexicon(pathToFileURL(`${folder}/`)), lexicon)).toBe(true);
+  const read = readCompiledLexicon(pathToFileURL(`${folder}/`));
+  const listEntries = ({ tables }: typeof lexicon) =>
+    Object.entries(tables).map(([name, table]) => [
+      name,
+      [...table.keys()].map((key) => [
+        key,
+        table.get(key),
+        table.has(key.slice(0, -1)),
+        table.get(`${key}s`),
+      ]),
+    ]);
+
+  expect(isDeepStrictEqual([read.concepts, read.codes], [lexicon.concepts, lexicon.codes])).toBe(true);
+  expect(isDeepStrictEqual(listEntries(read), listEntries(lexicon))).toBe(true);
+
+  const directions = lexicon.concepts.map((_, at) => Float32Array.of(at / 7, -0, 1));
+  writeDirections(folder, 'words-2', directions);
+  expect(read.readDirections!('words-2')).toEqual(directions);
+  expect(read.readDirections!('words-3')).toBeUndefined();
 });
 
 test("a program loads no module that it does not use, but keeps a library's side effects", async () => {

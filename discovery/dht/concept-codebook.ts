@@ -2,12 +2,9 @@
  * A codebook that every node can build independently, with one direction per concept of the bundled lexicon. It needs
  * no training data, so no data can skew it, and it works with any synchronous embedder.
  */
-import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/index.ts';
+import { openShippedLexicon } from '../embed/builtin.ts';
 import type { VectorSource } from '../vector-source.ts';
-import { type BucketKeys, createCodebookKeys, domainMark, dot, toUnit } from './bucket-keys.ts';
-
-/** Number of a concept's leading terms, which are its most representative, that determine its direction. */
-const termsPerConcept = 4;
+import { type BucketKeys, createCodebookKeys, domainMark, toUnit } from './bucket-keys.ts';
 
 /** Cache by vector source. A codebook is deterministic, so peers in one process share it. */
 const made = new WeakMap<VectorSource, readonly Float32Array[]>();
@@ -15,9 +12,7 @@ const domainsMade = new WeakMap<VectorSource, readonly Float32Array[]>();
 
 /** One unit vector per concept, in the lexicon's order; concepts without a vector are left out. */
 export function createConceptCodebook(vectors: VectorSource): readonly Float32Array[] {
-  const codebook = made.get(vectors) ?? embedConcepts(vectors);
-  made.set(vectors, codebook);
-  return codebook;
+  return embedConcepts(vectors).filter((vector) => vector.some((value) => value !== 0));
 }
 
 /**
@@ -61,27 +56,22 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
 /** The mean direction of each domain's concepts, in the lexicon's order. */
 function embedDomains(vectors: VectorSource): readonly Float32Array[] {
   const sums = new Map<string, Float32Array>();
-  for (const concept of readLexicon(lexiconSources)) {
-    const sum = sums.get(concept.domain);
-    sums.set(
-      concept.domain,
-      embedConcept(vectors, concept).map((value, at) => value + (sum?.[at] ?? 0)),
-    );
+  const directions = embedConcepts(vectors);
+  for (const [index, { domain }] of openShippedLexicon().concepts.entries()) {
+    const sum = sums.get(domain) ?? new Float32Array(vectors.dimensions);
+    for (let at = 0; at < sum.length; at++) sum[at]! += directions[index]![at]!;
+    sums.set(domain, sum);
   }
   return [...sums.values()].map(toUnit);
 }
 
-function embedConcept(vectors: VectorSource, { terms }: LexiconConcept): Float32Array {
-  return vectors.embed(
-    terms
-      .slice(0, termsPerConcept)
-      .map((term) => term.text)
-      .join(', '),
-  );
-}
-
-function embedConcepts(vectors: VectorSource): readonly Float32Array[] {
-  return readLexicon(lexiconSources)
-    .map((concept) => embedConcept(vectors, concept))
-    .filter((vector) => dot(vector, vector) > 0);
+/** The direction of every concept, in the lexicon's order. */
+export function embedConcepts(vectors: VectorSource): readonly Float32Array[] {
+  const lexicon = openShippedLexicon();
+  const directions =
+    made.get(vectors) ??
+    lexicon.readDirections?.(vectors.space) ??
+    lexicon.concepts.map(({ leadingTerms }) => vectors.embed(leadingTerms));
+  made.set(vectors, directions);
+  return directions;
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lexiconSources, readLexicon } from '../lexicon/index.ts';
+import { lexiconSources, lexiconSources, readLexicon, readLexicon } from '../lexicon/index.ts';
 import { hashText, mix } from './hash.ts';
 import { builtinDimensions, compareQuantized, createBuiltinEmbedder, quantize } from './index.ts';
 
@@ -40,7 +40,7 @@ test('a vector does not depend on what was embedded before, nor on the instance'
   );
 });
 
-const createdOnce = createBuiltinEmbedder({});
+const createdOnce = createBuiltinEmbedder({ concepts: readLexicon(lexiconSources) });
 
 /** A change of any bit of any vector must show here, and then `builtinSpace` must get a new name. */
 test('the embeddings match the published bits', () => {
@@ -82,7 +82,7 @@ test('no function whose last bit may differ between machines is called', () => {
         throw new Error(`Math.${name} was called`);
       };
     }
-    const fresh = createBuiltinEmbedder({});
+    const fresh = createBuiltinEmbedder({ concepts: readLexicon(lexiconSources) });
     expect(quantize(fresh.embed('book a flight, not a segfualt'))).toHaveLength(builtinDimensions);
   } finally {
     for (const [name, original] of kept) math[name] = original;

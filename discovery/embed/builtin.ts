@@ -8,7 +8,7 @@
  * It uses only + − × ÷ and √, which IEEE 754 defines exactly, so every machine and browser computes the same vector and
  * vectors need not be sent.
  */
-import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/index.ts';
+import type { LexiconConcept } from '../lexicon/index.ts';
 import { type CompiledLexicon, compileLexicon, shippedCodeSettings } from './compile-lexicon.ts';
 import { hashText } from './hash.ts';
 import { phraseScopes } from './negation.ts';
@@ -34,7 +34,7 @@ export interface BuiltinEmbedder {
 
 export interface BuiltinInit {
   /** Concepts to use in place of the shipped lexicon. Such vectors belong to a space of their own. */
-  readonly concepts?: readonly LexiconConcept[];
+  readonly concepts: readonly LexiconConcept[];
   readonly settings?: Partial<BuiltinSettings>;
 }
 
@@ -78,20 +78,26 @@ export const builtinSettings: BuiltinSettings = {
 };
 
 let shared: BuiltinEmbedder | undefined;
+let shippedLexicon: CompiledLexicon | undefined;
+
+/** The bundled lexicon, which is loaded once for each process. */
+export function openShippedLexicon(): CompiledLexicon {
+  shippedLexicon ??= loadShippedLexicon();
+  return shippedLexicon;
+}
 
 /**
- * Creates the embedder. Calls without `init` share the tables, which take about 10 MB. The word
+ * Creates the embedder. Calls without `init` share the tables. The word
  * cache affects only speed, never the vectors.
  */
 export function createBuiltinEmbedder(init?: BuiltinInit): BuiltinEmbedder {
   if (init === undefined) {
-    shared ??= createEmbedder(loadShippedLexicon(), builtinSettings);
+    shared ??= createEmbedder(openShippedLexicon(), builtinSettings);
     return { ...shared };
   }
   const settings = { ...builtinSettings, ...init.settings };
-  const concepts = init.concepts ?? readLexicon(lexiconSources);
   const { conceptDimensions: dimensions, inheritedShare } = settings;
-  return createEmbedder(compileLexicon(concepts, { dimensions, inheritedShare }), settings);
+  return createEmbedder(compileLexicon(init.concepts, { dimensions, inheritedShare }), settings);
 }
 
 function createEmbedder(

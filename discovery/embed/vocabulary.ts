@@ -59,26 +59,36 @@ export function createVocabulary(tables: Tables): Vocabulary {
   };
 }
 
+/** A `Map`, or its packed form in a build. */
+export interface Table<Value> {
+  get(key: string): Value | undefined;
+  has(key: string): boolean;
+  keys(): Iterable<string>;
+}
+
 export interface Tables {
-  readonly bySurface: Map<string, number[]>;
-  readonly byStem: Map<string, number[]>;
-  readonly phrases: Map<string, number[]>;
-  readonly phraseStarts: Map<string, number>;
-  readonly pairIds: Map<string, number>;
-  readonly pairs: Map<number, number[]>;
+  readonly bySurface: Table<Postings>;
+  readonly byStem: Table<Postings>;
+  readonly phrases: Table<Postings>;
+  readonly phraseStarts: Table<number>;
+  readonly pairIds: Table<number>;
+  readonly pairs: Table<Postings>;
   /** Made at the first unknown word. */
   deletions?: Deletions;
 }
 
+const createMaps = () => ({
+  bySurface: new Map<string, number[]>(),
+  byStem: new Map<string, number[]>(),
+  phrases: new Map<string, number[]>(),
+  phraseStarts: new Map<string, number>(),
+  pairIds: new Map<string, number>(),
+  pairs: new Map<string, number[]>(),
+});
+type Maps = ReturnType<typeof createMaps>;
+
 export function buildTables(concepts: readonly LexiconConcept[]): Tables {
-  const tables: Tables = {
-    bySurface: new Map(),
-    byStem: new Map(),
-    phrases: new Map(),
-    phraseStarts: new Map(),
-    pairIds: new Map(),
-    pairs: new Map(),
-  };
+  const tables = createMaps();
   for (const [index, concept] of concepts.entries()) {
     const own = { text: concept.name.replaceAll('-', ' '), weight: 1 };
     for (const term of [own, ...concept.terms]) addTerm(tables, term.text, index, term.weight);
@@ -89,7 +99,7 @@ export function buildTables(concepts: readonly LexiconConcept[]): Tables {
   return tables;
 }
 
-function addTerm(tables: Tables, text: string, concept: number, weight: number): void {
+function addTerm(tables: Maps, text: string, concept: number, weight: number): void {
   const words = tokenize(text).filter((word) => word !== clauseMark);
   const kept = words.filter((word) => !phraseFillers.has(word));
   const spoken = kept.length > 0 ? kept : words;
@@ -108,7 +118,7 @@ function addTerm(tables: Tables, text: string, concept: number, weight: number):
 }
 
 /** Registers a two-word term for loose matching, so that "password … reset" matches "reset password". */
-function addPair(tables: Tables, spoken: readonly string[], concept: number, weight: number): void {
+function addPair(tables: Maps, spoken: readonly string[], concept: number, weight: number): void {
   const telling = spoken.filter((word) => weightOf(word) > 0);
   if (telling.length !== 2 || telling[0] === telling[1]) return;
   const [one, other] = telling.map((word) => {
@@ -121,11 +131,11 @@ function addPair(tables: Tables, spoken: readonly string[], concept: number, wei
   point(tables.pairs, pairKey(one!, other!), concept, weight * rarity);
 }
 
-function pairKey(one: number, other: number): number {
-  return one < other ? one * 65_536 + other : other * 65_536 + one;
+function pairKey(one: number, other: number): string {
+  return String(one < other ? one * 65_536 + other : other * 65_536 + one);
 }
 
-function point<Key>(table: Map<Key, number[]>, key: Key, concept: number, weight: number): void {
+function point(table: Map<string, number[]>, key: string, concept: number, weight: number): void {
   const postings = table.get(key);
   if (postings === undefined) {
     table.set(key, [concept, weight]);

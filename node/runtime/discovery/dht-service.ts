@@ -75,7 +75,7 @@ export class DhtService implements TimerOwner {
         hash: this.#core.keys.hash,
         vectors,
         travelMs: (node) => parts.core.travelMs(node),
-        // Building the codebook is slow, and a small mesh never needs it.
+        // The codebook takes 2 MB, and a small mesh never needs it.
         get buckets() {
           buckets ??= createConceptKeys(vectors, dhtDefaults.copyCount);
           return buckets;
@@ -229,7 +229,7 @@ export class DhtService implements TimerOwner {
   }
 
   announce(entry: OpenedEntry): void {
-    // The first record costs seconds of CPU time, for the codebook. The roster already lists a host's logs.
+    // The first record loads the codebook. The roster already lists a host's logs.
     if (this.index.isReserve && entry.capability.body.tags?.includes(noDocumentsTag)) return;
     this.#step({ type: 'announce', entry, atMs: this.#core.clock.nowMs() });
   }
