@@ -1,15 +1,18 @@
 /** One host's side of `ampmesh cluster`: joins the mesh, adds the parts, and reports its health. */
+
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { readPassLink } from '../../apps/deploy/plan/pass.ts';
 import { describeFailure } from '../../apps/host/backoff.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
+import { ownProgram } from '../../node/local/own-command.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { ownsSharedFolder } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -46,8 +49,7 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
         'This is the machine that manages the cluster. Use "ampmesh add" on it.',
       );
     const flags = { ...applyOrder(order, true), perHost: !ownsSharedFolder() };
-    const applied = await up(order.link, flags, order.cluster);
-    if (order.release !== undefined) selectRelease(order.release);
+    const applied = await up(order.link, flags, order.cluster).finally(() => recordRelease(order));
     report({
       ...addWarning(await readHealth(await addParts(order)), applied?.skipped),
       changes: applied?.changes,
@@ -56,6 +58,12 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
   } catch (error) {
     report(describeLostHost(machineName(), describeFailure(error)));
   }
+}
+
+/** A release counts once the service runs it, even if its node fails. The next rollout then checks this host first. */
+async function recordRelease({ release }: HostOrder): Promise<void> {
+  if (release !== undefined && isDeepStrictEqual((await askService())?.program, ownProgram()))
+    selectRelease(release);
 }
 
 /** Tells the mesh not to miss this machine. Returns a warning if that fails. */

@@ -26,14 +26,21 @@ export function installOnHosts(
   const { id } = release;
   const ownPlatform = `${type()} ${machine()}`;
   const reportPresent = `[ -d ${releasesWord}/${id} ] && echo ampmesh-present yes`;
-  const probe = `echo ampmesh-platform $(uname -sm); echo ampmesh-current $(readlink ${currentWord}); ${reportPresent}`;
-  // A release gets its name only once it is whole and runs. The move fails if a host with the same home was faster.
-  const unpack = [
-    `mkdir -p ${releasesWord} && partial=$(mktemp -d ${releasesWord}/partial.XXXXXX) || exit`,
-    `trap 'rm -rf "$partial"' EXIT; trap exit HUP PIPE TERM`,
-    `tar -xzof - -C "$partial" && ${toCommand(`"$partial"/${id}`)} --version && mv "$partial"/${id} ${releasesWord}/`,
+  const probe = [
+    'echo ampmesh-platform $(uname -sm)',
+    `echo ampmesh-current $(readlink ${currentWord})`,
+    // Not every tar can run another program.
+    `tar --version 2>&1 | grep -q GNU && echo ampmesh-zstd $(command -v zstd)`,
     reportPresent,
   ].join('; ');
+  // A release gets its name only once it is whole and runs. The move fails if a host with the same home was faster.
+  const unpack = (option: string) =>
+    [
+      `mkdir -p ${releasesWord} && partial=$(mktemp -d ${releasesWord}/partial.XXXXXX) || exit`,
+      `trap 'rm -rf "$partial"' EXIT; trap exit HUP PIPE TERM`,
+      `tar ${option} -xof - -C "$partial" && ${toCommand(`"$partial"/${id}`)} --version && mv "$partial"/${id} ${releasesWord}/`,
+      reportPresent,
+    ].join('; ');
 
   return mapHosts(hosts, async (host) => {
     const probed = await runOverSsh({ ssh, host, script: probe, limitMs: limitMs.probe });
@@ -51,12 +58,13 @@ export function installOnHosts(
       );
     if (readFact(probed.output, 'present')) return { host, before };
 
-    const archive = await release.pack();
+    const usesZstd = release.hasZstd && readFact(probed.output, 'zstd') !== undefined;
+    const archive = await release.pack(usesZstd ? 'zstd' : 'gzip');
     const openInput = () => createReadStream(archive);
     const { output, problem } = await runOverSsh({
       ssh,
       host,
-      script: unpack,
+      script: unpack(usesZstd ? '--use-compress-program=zstd' : '-z'),
       openInput,
       limitMs: limitMs.copy,
     });

@@ -1,5 +1,5 @@
 /** The host's side runs in a local shell, with a tiny release. `ampmesh bench fleet` installs the real one through sshd. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
@@ -39,7 +39,7 @@ describe.skipIf(process.platform === 'win32')('an installation', () => {
   function createRelease(id: string, program = `echo ${id}`) {
     write(`${id}/node`, `#!/bin/sh\n${program}\n`);
     execFileSync('tar', ['-czf', `${id}.tgz`, id], { cwd: folder });
-    return { id, pack: vi.fn(async () => join(folder, `${id}.tgz`)) };
+    return { id, hasZstd: false, pack: vi.fn(async () => join(folder, `${id}.tgz`)) };
   }
 
   const install = (release: Release, hosts = ['web']) =>
@@ -54,6 +54,20 @@ describe.skipIf(process.platform === 'win32')('an installation', () => {
     release.pack.mockClear();
     expect(await install(release)).toEqual([{ host: 'web', before: '1' }]);
     expect([release.pack.mock.calls, listReleases()]).toEqual([[], ['1']]);
+  });
+
+  const canUseZstd = process.platform === 'linux' && spawnSync('zstd', ['--version']).status === 0;
+  test.runIf(canUseZstd)('uses zstd if the host can unpack it, and otherwise gzip', async () => {
+    const fast = { ...createRelease('1'), hasZstd: true };
+    execFileSync('tar', ['--zstd', '-cf', await fast.pack(), '1'], { cwd: folder });
+    await install(fast);
+    expect(fast.pack).toHaveBeenLastCalledWith('zstd');
+
+    write('my home/.profile', 'tar() { [ "$1" != --version ] && command tar "$@"; }');
+    const plain = { ...createRelease('2'), hasZstd: true };
+    await install(plain);
+    expect(plain.pack).toHaveBeenLastCalledWith('gzip');
+    expect(listReleases()).toEqual(['1', '2']);
   });
 
   test('keeps the last two releases, and the command runs the current one', async () => {

@@ -1,5 +1,5 @@
 /** Packs this installation with its libraries and its Node.js, for hosts that have neither. */
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,11 +9,15 @@ import { promisify } from 'node:util';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 
+type Compressor = 'gzip' | 'zstd';
+
 export interface Release {
   /** The version, and a digest of the program. */
   readonly id: string;
-  /** Resolves with the path of a tar.gz file, which has `ID/node` and `ID/ampmesh/`. It is made at the first call. */
-  pack(): Promise<string>;
+  /** Whether this machine has zstd, which takes a fraction of gzip's time. */
+  readonly hasZstd: boolean;
+  /** Resolves with the path of a compressed tar file, which has `ID/node` and `ID/ampmesh/`. It is made at the first call. */
+  pack(compressor: Compressor): Promise<string>;
 }
 
 const ownEntries = [
@@ -28,6 +32,7 @@ const ownEntries = [
 ];
 /** ONNX Runtime and libsodium have binaries for all of these. */
 const platforms = ['android', 'darwin', 'ios', 'linux', 'win32'];
+const processors = ['arm64', 'x64'];
 
 const readManifest = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 
@@ -45,25 +50,47 @@ export async function prepareRelease(scratch: string): Promise<Release> {
     if (existsSync(target)) symlinkSync(target, path);
   }
 
-  async function pack(): Promise<string> {
+  function linkAll(): void {
     link(process.execPath, 'node');
     for (const entry of ownEntries) link(join(entry === 'dist' ? built : root, entry), 'ampmesh', entry);
     for (const [place, folder] of libraries)
       for (const entry of readdirSync(folder))
         if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);
+  }
 
-    const foreign = platforms
-      .filter((one) => one !== process.platform)
-      .flatMap((one) => [`prebuilds/${one}-*`, `napi-v3/${one}`]);
-    const unused = ['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules', ...foreign];
-    const archive = join(scratch, 'release.tar.gz');
-    const options = ['--use-compress-program=gzip -1', ...unused.map((one) => `--exclude=${one}`)];
+  async function writeArchive(compressor: Compressor): Promise<string> {
+    const archive = join(scratch, `release.tar.${compressor}`);
+    const options = [
+      `--use-compress-program=${compressor} -1`,
+      ...listUnused().map((one) => `--exclude=${one}`),
+    ];
     await promisify(execFile)('tar', ['-chf', archive, ...options, '-C', scratch, id]);
     return archive;
   }
 
-  let packed: Promise<string> | undefined;
-  return { id, pack: () => (packed ??= pack()) };
+  const archives = new Map<Compressor, Promise<string>>();
+  return {
+    id,
+    hasZstd: spawnSync('zstd', ['--version']).status === 0,
+    pack(compressor) {
+      if (archives.size === 0) linkAll();
+      if (!archives.has(compressor)) archives.set(compressor, writeArchive(compressor));
+      return archives.get(compressor)!;
+    },
+  };
+}
+
+/** Patterns of tar for the files that no host loads. */
+function listUnused(): string[] {
+  const otherPlatforms = platforms.filter((one) => one !== process.platform);
+  const otherProcessors = processors.filter((one) => one !== process.arch);
+  return [
+    ...['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules'],
+    // Node.js runs no TypeScript inside `node_modules`.
+    ...['node_modules/*.ts', '*.d.[cm]ts', 'node_modules/*/CHANGELOG.md'],
+    ...otherPlatforms.flatMap((one) => [`prebuilds/${one}-*`, `napi-v3/${one}`]),
+    ...otherProcessors.flatMap((one) => [`prebuilds/*-${one}`, `napi-v3/*/${one}`]),
+  ];
 }
 
 /** Returns the folder that has `dist`: `root` itself for an installed package, and `folder` for a clone. */
