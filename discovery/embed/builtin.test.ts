@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lexiconSources, lexiconSources, readLexicon, readLexicon } from '../lexicon/index.ts';
+import { lexiconSources, readLexicon } from '../lexicon/index.ts';
 import { hashText, mix } from './hash.ts';
 import { builtinDimensions, compareQuantized, createBuiltinEmbedder, quantize } from './index.ts';
 

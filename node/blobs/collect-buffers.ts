@@ -47,6 +47,10 @@ export function releaseFreePages(): void {
 
 /** V8 exposes `gc` only to contexts created after the flag is set. */
 function findCollector(): Collect {
+  if (globalThis.gc !== undefined) return globalThis.gc as Collect;
   setFlagsFromString('--expose-gc');
-  return runInNewContext('gc') as Collect;
+  const collector = runInNewContext('gc') as Collect;
+  // While the flag is set, V8 rejects cached code, so every later thread and import would start slowly.
+  setFlagsFromString('--no-expose-gc');
+  return collector;
 }

@@ -5,8 +5,8 @@ import { releaseFreePages } from '../blobs/collect-buffers.ts';
 
 /** How the service starts its node and its parts, if the state file has `lowMemory`. */
 export const lowMemoryLaunch = {
-  /** A small young generation, and no machine code for functions that seldom run. */
-  flags: ['--max-semi-space-size=1', '--no-sparkplug'],
+  /** A small young generation. Most other flags would make V8 reject all cached code, also that of Node.js itself. */
+  flags: ['--max-semi-space-size=1'],
   /** Otherwise glibc keeps the freed buffers of a scan or a transfer. */
   env: { MALLOC_MMAP_THRESHOLD_: '32768' },
 } as const;

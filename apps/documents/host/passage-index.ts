@@ -95,6 +95,8 @@ export class PassageIndex {
       if (isErasing(this.db)) this.db.exec('PRAGMA secure_delete = ON');
       this.vectors = new PassageVectors(this.db);
       this.names = new NameIndex(this.db);
+      // A folder of logs never reads the pages of its new tables again.
+      this.db.exec('PRAGMA shrink_memory');
     } catch (error) {
       this.db.close();
       throw error;

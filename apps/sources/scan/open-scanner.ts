@@ -1,5 +1,6 @@
 /** A source's access to the scanner thread, which all sources of this process share. */
-import { extname } from 'node:path';
+import { tmpdir } from 'node:os';
+import { extname, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { indexing } from '../../../node/internal.ts';
 import type { OperationReply, OperationRequest } from '../../../protocol/sources/index.ts';
@@ -39,9 +40,9 @@ export function openScanner() {
 
 export function startScanWorker(): Worker {
   // It gets none of the service's secrets. Readers find programs such as git.
-  const { PATH = '', HOME = '' } = process.env;
+  const { NODE_COMPILE_CACHE = join(tmpdir(), 'node-compile-cache'), PATH = '', HOME = '' } = process.env;
   return new Worker(new URL(`./scan-worker${extname(import.meta.url)}`, import.meta.url), {
-    env: { PATH, HOME },
+    env: { NODE_COMPILE_CACHE, PATH, HOME },
     execArgv: [],
     resourceLimits,
     workerData: { isLowPriority: indexing.isLowPriority },
