@@ -23,10 +23,11 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
   const hosts = new Map<string, Namespace>();
   const booted = new Map<string, ChildProcess>();
   const addresses = { head: '10.9.0.1', node1: '10.9.0.2', node2: '10.9.0.3' };
-  const { space } = sentenceModels.auto;
-  const healthy = new RegExp(
-    `node1\\W+connected\\W+1 running\\W+${space}[\\s\\S]*node2\\W+connected\\W+1 running\\W+${space}`,
-  );
+  const healthyWith = (space: string) =>
+    new RegExp(
+      `node1\\W+connected\\W+1 running\\W+${space}[\\s\\S]*node2\\W+connected\\W+1 running\\W+${space}`,
+    );
+  const healthy = healthyWith(sentenceModels.auto.space);
 
   async function shell(script: string): Promise<string> {
     const child = head.spawnProgram(['sh', '-c', `${script} 2>&1`]);
@@ -133,15 +134,18 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
 
   test('a Slurm job survives a requeue and the loss of a machine, and its nodes leave with it', async () => {
     const name = ['--name', 'batch'];
+    // Otherwise four more nodes fetch and load the embedding model, as the SSH hosts have.
+    const embedder = isLong ? [] : ['--set', 'embedder=builtin'];
+    const running = isLong ? healthy : healthyWith('builtin');
     const { job } = JSON.parse(
-      await head.run('cluster', 'up', ...name, '--slurm', '2', '--agents', 'agents', '--json'),
+      await head.run('cluster', 'up', ...name, ...embedder, '--slurm', '2', '--agents', 'agents', '--json'),
     );
-    await head.untilOutput(healthy, 'cluster', 'status', ...name);
+    await head.untilOutput(running, 'cluster', 'status', ...name);
     const first = await listDids(...name);
     expect(await shell(`scontrol requeue ${job}`)).toBe('');
     await head.untilOutput(/PENDING/, 'cluster', 'status', ...name);
     await shell(`scontrol update job ${job} StartTime=now`);
-    await head.untilOutput(healthy, 'cluster', 'status', ...name);
+    await head.untilOutput(running, 'cluster', 'status', ...name);
     const second = await listDids(...name);
     expect(new Set([...first, ...second]).size).toBe(4);
     await cutPower('node2');

@@ -30,7 +30,11 @@ export async function configureServices(
       .join('')}`,
   );
   write('known-hosts', `* ${readFileSync(at('host-key.pub'))}`);
-  write('ssh.conf', `IdentityFile ${at('user-key')}\nUserKnownHostsFile ${at('known-hosts')}\n`);
+  // The default key exchange costs most of a login's CPU time.
+  write(
+    'ssh.conf',
+    `KexAlgorithms curve25519-sha256\nIdentityFile ${at('user-key')}\nUserKnownHostsFile ${at('known-hosts')}\n`,
+  );
   write(
     'sshd.conf',
     `HostKey ${at('host-key')}\nAuthorizedKeysFile ${at('user-key.pub')}\nStrictModes no\nPasswordAuthentication no\nPidFile none\nSetEnv HOME=${home} NODE_COMPILE_CACHE=${process.env.NODE_COMPILE_CACHE}\n`,
