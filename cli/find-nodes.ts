@@ -6,7 +6,6 @@ import { homeFolder } from '../node/local/home-folder.ts';
 import {
   accessOf,
   type CommandSpeaker,
-  isAlive,
   listLocalNodes,
   type NodeAccess,
   readTokenFile,
@@ -14,6 +13,7 @@ import {
 import { removalMarkOf, removalNotice } from '../node/local/removal-mark.ts';
 import { listStarting } from '../node/local/starting-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { isAlive } from '../protocol/is-alive.ts';
 import { describeNode, type LocalNode, nodesOfProject, originOf } from '../protocol/local-node.ts';
 import { hasService, type ServiceStatus } from '../server/service/service-client.ts';
 import { note, noteOnce } from './screen.ts';

@@ -61,9 +61,7 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
   if (usual.origins.data === 'default' && !hasOwnNode) node.data = homeFolder('node');
   const { values, origins } = await settle();
   if (origins.data === 'default') node.data = values.data;
-  const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === values.data);
-  const status =
-    running && (await readView<RunningFacts>(accessOf(running, 'operator', undefined), '/status'));
+  const { running, status } = await findRunningNode(values.data);
   const isSaved = node.config !== undefined || origins.mesh !== 'default';
   // A node that got its mesh from flags has saved nothing.
   const unsaved = isSaved ? undefined : readUnsavedMesh(running, status);
@@ -137,6 +135,20 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
 interface RunningFacts {
   readonly did: string;
   readonly addresses: readonly string[];
+}
+
+/** A record may outlive its node: a killed process takes time to end, and after a reboot its id may be another program's. */
+async function findRunningNode(data: string): Promise<{ running?: LocalNode; status?: RunningFacts }> {
+  const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === data);
+  if (running === undefined) return {};
+
+  try {
+    return { running, status: await readView(accessOf(running, 'operator', undefined), '/status') };
+  } catch (error) {
+    const socketError = Object(error).cause?.cause;
+    if (['ECONNREFUSED', 'ECONNRESET'].includes(socketError?.code)) return {};
+    throw error;
+  }
 }
 
 type Mesh = Pick<JoinFacts, 'mesh' | 'swarmKey'>;

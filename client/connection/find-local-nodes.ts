@@ -1,5 +1,7 @@
 /** Finds this machine's nodes as the command line does. It loads Node.js modules at run time, so browsers can import it. */
+
 import { AmpError } from '../../protocol/errors.ts';
+import { isAlive } from '../../protocol/is-alive.ts';
 import {
   isElsewhere,
   type LocalNode,
@@ -66,14 +68,6 @@ export function findHomeFolder(): string {
   const shared = process.env.AMPMESH_HOME ?? `${os.homedir()}/.ampmesh`;
   const own = `${shared}/hosts/${os.hostname().split('.')[0]}`;
   return process.getBuiltinModule('node:fs').existsSync(own) ? own : shared;
-}
-
-export function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
-  }
 }
 
 /** The nodes whose process lives, the oldest first. */

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
+import { isAlive } from '../../protocol/is-alive.ts';
 import {
   isElsewhere,
   isOneMesh,
@@ -70,15 +71,6 @@ function readNode(file: string): LocalNode | undefined {
   } catch {
     // Half written by a process that died.
     return undefined;
-  }
-}
-
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 

@@ -7,8 +7,8 @@ import { basename, join } from 'node:path';
 import * as z from 'zod';
 import { reasonOf } from '../../client/connection/index.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
-import { isAlive } from '../../node/local/local-nodes.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
+import { isAlive } from '../../protocol/is-alive.ts';
 import {
   type HookEvent,
   type HookInput,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
-import { isAlive } from '../../node/local/local-nodes.ts';
+import { isAlive } from '../../protocol/is-alive.ts';
 import { installWheel } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
@@ -71,7 +71,7 @@ test('of 10,000 records, neither language misses one through a rotation and kill
   await Promise.all(first.map((agent) => agent.kill()));
   const pids = await web.listPids();
   await web.killAll();
-  // A killed node counts as running until the system has reaped it.
+  // A killed process takes a moment to end.
   await expect.poll(() => pids.filter(isAlive)).toEqual([]);
 
   appendUpTo(6_000);

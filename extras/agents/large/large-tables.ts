@@ -15,8 +15,8 @@ import type { Corrections } from '../../../apps/documents/files/table/correction
 import type { TableReading } from '../../../apps/documents/files/table/table.ts';
 import { sleep } from '../../../client/connection/index.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
-import { isAlive } from '../../../node/local/local-nodes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { isAlive } from '../../../protocol/is-alive.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 
 /** Version of the cache format. Tables cached with an older version are read again. */
