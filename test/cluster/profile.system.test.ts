@@ -133,7 +133,10 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
 
   test('a host that is cut off is named as missing, and a pod that has ended is not', async () => {
     const reconnect = cutOff(hosts.get('web01')!);
-    await head.untilOutput(/log on web01 was not searched.*1 of 2 machines answered/s, ...ask());
+    await head.untilOutput(
+      /(log on web01|web01 \([^)]*log\)) was not searched.*1 of 2 machines answered/s,
+      ...ask(),
+    );
     reconnect();
 
     container.kill();
