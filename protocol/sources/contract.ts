@@ -51,7 +51,7 @@ export const recordSchema = z.object({
   place: line.optional(),
   /** When it happened, in Unix ms. */
   at: time.optional(),
-  /** A log's capitalised words are not followed as names. */
+  /** A log's lines count once for each template, and their wording is not followed. */
   isLog: z.boolean().optional(),
   /** For `lookup`: the identifier that it was found for. */
   identifier: z.string().max(200).optional(),

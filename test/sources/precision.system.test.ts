@@ -1,10 +1,21 @@
 /** What must not arrive beside a chain. All data is invented and model-written. */
+
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { makeOutFolder } from '../../apps/host/out-folder.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { startSourceMesh, time } from './source-mesh.ts';
+
+function runGit(cwd: string, ...words: string[]): string {
+  const author = ['-c', 'user.name=A', '-c', 'user.email=a@example.com'];
+  return execFileSync('git', [...author, ...words], { cwd, stdio: 'pipe', encoding: 'utf8' });
+}
+
+function commitAll(cwd: string, subject: string): void {
+  for (const words of [['init'], ['add', '.'], ['commit', '-m', subject]]) runGit(cwd, ...words);
+}
 
 test('a host without a digit links two notes, other list items lead nowhere, and a miss is admitted', async () => {
   const { share, ask } = await startSourceMesh();
@@ -33,7 +44,7 @@ test('beside a repository, an answer and an LLM’s first prompt have only what 
   const { share, ask, folderOf, startLlm, prompts } = await startSourceMesh();
   const guides = ['a', 'b', 'c', 'd'].map((name) => [
     `guide-${name}.md`,
-    `Guide ${name} of February: a page may show sessions, and needs TLS. Call res.redirect.`,
+    `Guide ${name} of February: a page may show sessions, and needs TLS. Call res.redirect or cleanPath.`,
   ]);
   const cwd = writeFiles(folderOf('code'), {
     ...Object.fromEntries(guides),
@@ -41,12 +52,7 @@ test('beside a repository, an answer and an LLM’s first prompt have only what 
     'path.go': 'func cleanPath(p string) string {\n  return p\n}\n',
     'router.go': 'route = cleanPath(prefix)\n',
   });
-  const git = (...words: string[]) =>
-    execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], {
-      cwd,
-      stdio: 'pipe',
-    }).toString();
-  for (const words of [['init'], ['add', '.'], ['commit', '-m', 'Be strict']]) git(...words);
+  commitAll(cwd, 'Be strict');
   await share('code', {}, { include: ['history', 'queries'] });
   await share('notes', {
     'todo.md': '- The invoice page shows a 500, request req-7f3a91.\n- Renew TLS in February.\n- Buy milk\n',
@@ -82,7 +88,7 @@ test('beside a repository, an answer and an LLM’s first prompt have only what 
 
   makeOutFolder(join(cwd, 'ampmesh-out'));
   writeFiles(join(cwd, 'ampmesh-out'), { 'answer.md': 'A quotation' });
-  expect(git('status', '--porcelain')).toBe('');
+  expect(runGit(cwd, 'status', '--porcelain')).toBe('');
 });
 
 test('an answer shows six items and counts the rest, and a log without a past shows its failures', async () => {
@@ -101,4 +107,51 @@ test('an answer shows six items and counts the rest, and a log without a past sh
   const [first] = (await ask('What changed?', { since: time(0) })).text.split('Source: ');
   expect(first).toContain('ERROR');
   expect(first).toContain('no earlier ones');
+});
+
+test('a window leads from a traceback to its commit, and not to the other requests of a client', async () => {
+  const { share, ask, folderOf } = await startSourceMesh();
+  const cwd = writeFiles(folderOf('code'), { 'tix/pricing.py': 'fee = seat["venue_fee"]\n' });
+  commitAll(cwd, 'Simplify fee handling');
+  await share('code', {}, { include: ['history'] });
+
+  const seconds = Array.from({ length: 600 }, (_, at) => 3 * at);
+  const hasFailed = (second: number) => second > 1_500 && second % 9 === 0;
+  const toAccess = (second: number) =>
+    `${time(second)} 192.0.2.${second % 67} "GET /book HTTP/1.1" ${hasFailed(second) ? 500 : 200}\n`;
+  function toMessage(second: number): string {
+    if (second === 1_500) return 'INFO starting release v2.14.0';
+    if (second === 30 || second === 1_497) return 'ERROR smtp timeout, will retry';
+    if (!hasFailed(second)) return 'INFO served';
+    return 'ERROR booking failed\nTraceback:\n  File "/srv/tix/pricing.py", line 1, in price\nKeyError: venue_fee';
+  }
+  await share('logs', {
+    'access.log': seconds.map(toAccess).join(''),
+    'app.log': seconds.map((second) => `${time(second)} ${toMessage(second)}\n`).join(''),
+  });
+
+  const { text } = await ask('What is wrong?', { since: time(1_440), until: time(1_800) });
+  expect(text).toMatch(/KeyError.*v2\.14\.0.*Simplify fee handling/s);
+  expect(text).not.toMatch(/Found through 192|smtp/);
+});
+
+test('a note hides no matching failure, one word answers no question, and unread files take one line', async () => {
+  const { share, ask } = await startSourceMesh();
+  await share('notes', {
+    'shop.md': 'If checkout should fail in the morning, call Dana.',
+    'spa.md': 'The sauna closes at eight.',
+  });
+  const log = `${time(0)} ERROR Internal Server Error: /checkout/\n`;
+  await share(
+    'logs',
+    { 'app.log': log, 'old.log.gz': gzipSync(log), 'a.journal': Buffer.alloc(64) },
+    { include: [] },
+  );
+
+  const { text, team } = await ask('Why did checkout fail this morning?');
+  expect(text).toMatch(/call Dana.*Internal Server Error.*--since/s);
+  expect(text).toContain('Some data of logs was not read.');
+  expect(text).not.toContain('a.journal');
+  expect(team!.checked!.notices.join()).toContain('a.journal');
+  expect((await ask('Who built the sauna?')).text).toMatch(/^No source covers.*closes at eight/s);
 });

@@ -52,6 +52,8 @@ export function describeGaps(result: SearchResult): readonly string[] {
   ];
 }
 
+const unreadOwnersMax = 2;
+
 /** One sentence for each owner that was not reached, or that has not read all of its files. */
 export function describeLimits({
   unanswered,
@@ -61,13 +63,23 @@ export function describeLimits({
 }: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy' | 'notices'>): readonly string[] {
   return [
     ...describeUnanswered(unanswered),
-    ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
+    ...describeUnread(unreadBy),
     ...notices.map((notice) => oneLine(notice, 400)),
     ...pendingBy.map(({ name, count }) =>
       count === 0
         ? `${oneLine(name, 64)} is still indexing: some files were searched only by keywords, so a passage in other words may be missing. Ask again later.`
         : `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
     ),
+  ];
+}
+
+/** Many owners share one sentence, which names the first. */
+function describeUnread(owners: SearchResult['unreadBy']): string[] {
+  if (owners.length <= unreadOwnersMax)
+    return owners.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`);
+  const total = owners.reduce((sum, { count }) => sum + count, 0);
+  return [
+    `${oneLine(owners[0]!.name, 64)} and ${owners.length - 1} other sources could not read ${total} of their files.`,
   ];
 }
 

@@ -49,6 +49,8 @@ export interface SearchInit extends DocumentFilter, Labelled {
   readonly limit?: number | undefined;
   /** Passages to request from each owner, at most 50. @default limit */
   readonly ownerLimit?: number | undefined;
+  /** The best passages of each owner that are returned even beyond `limit`. @default 0 */
+  readonly keptPerOwner?: number | undefined;
   /** The search widens until a passage has this score. @default 0.48 */
   readonly scoreWanted?: number | undefined;
   /** Query every owner, regardless of its summary. @default false */
@@ -218,7 +220,7 @@ export async function searchDocuments(
       ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
       : [],
   );
-  const passages = mergeCopies(found, limit).map(({ lead, link, ...passage }): Passage => {
+  const passages = selectBest(found, limit, init.keptPerOwner).map(({ lead, link, ...passage }): Passage => {
     const own = privateOwners.find((one) => one.agent === passage.agent);
     return own
       ? { label: [{ agent: own.agent, epoch: own.epoch }], ...passage, isRestricted: true }
@@ -281,6 +283,13 @@ export async function listOwners(
   });
   const isChosen = (owner: { readonly agent: Did }) => chosen.includes(owner.agent);
   return { owners: owners.filter(isChosen), offline: offline.filter(isChosen), gap };
+}
+
+function selectBest(found: readonly Passage[], limit: number, keptPerOwner = 0): readonly Passage[] {
+  if (keptPerOwner === 0) return mergeCopies(found, limit);
+  const ranked = mergeCopies(found);
+  const byOwner = Map.groupBy(ranked, ({ agent }) => agent);
+  return ranked.filter((one, at) => at < limit || byOwner.get(one.agent)!.indexOf(one) < keptPerOwner);
 }
 
 export const describeListGap = (reason: string) => `Further sources may exist: ${reason}.`;

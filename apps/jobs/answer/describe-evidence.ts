@@ -68,7 +68,10 @@ function quoteBest(
   const listBelow = (from: number | undefined): PooledFact[] =>
     facts.flatMap((fact, at) => (fact.clue === from ? [fact, ...listBelow(at)] : []));
   const ordered = listBelow(undefined);
-  const { main = [], aside = [] } = Object.groupBy(ordered, ({ isAside }) => (isAside ? 'aside' : 'main'));
+  // The best match keeps its place, even if it is weak and a weaker one leads further.
+  const { main = [], aside = [] } = Object.groupBy(ordered, ({ isAside }, at) =>
+    isAside && at > 0 ? 'aside' : 'main',
+  );
 
   // A chain of guesses is the likelier, the more words its links have.
   const countWords = ({ clue, link = '' }: PooledFact): number =>
@@ -150,8 +153,10 @@ export function adviseOnRecords(
   facts: readonly Evidence[] = [],
 ): readonly string[] {
   if (checked?.hasRecords !== true) return [];
-  const needsWindow = checked.window === undefined && !facts.some(({ isRecord }) => isRecord);
-  const since = needsWindow ? ' To see what changed in the logs, ask with `--since 1h`.' : '';
+  const since =
+    checked.window === undefined
+      ? ' To choose a time and see what changed in the logs, add `--since 1h`.'
+      : '';
   const hasDefinition = facts.some(({ place }) => place?.endsWith(', definition'));
   const uses = hasDefinition ? ' For every use of a name, run `ampmesh search --grep NAME`.' : '';
   return [`Nothing was computed. To count, sum or rank records, use \`ampmesh query\`.${since}${uses}`];

@@ -34,13 +34,14 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
 
   const used = searches.flatMap((search) => search.used);
   for (const one of used) sources.inherit({ owner: one.agent, text: one.text }, one.label ?? []);
-  // Beside records, the follower ranks the passages again.
+  const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
+  // Beside records, the follower ranks the passages again. One that a name led to may match the question too.
   const scoreMin = sources.hasRecords ? 0 : weakScoreMin;
   const nearest = first.result.passages
     .filter(({ score, agent: owner }) => score >= scoreMin && (among?.includes(owner) ?? true))
-    .filter((one) => one.via === undefined && !used.some(({ text }) => text === one.text))
+    .filter(({ via, label }) => via === undefined || (sources.hasRecords && label === undefined))
+    .filter((one) => !passages.some(({ text }) => text === one.text))
     .map(toBriefed);
-  const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
   const claims = knownSchema
     .parse(init.context?.known ?? [])
     .map(({ id, text, status }) => ({ by: graphName, place: `${status} ${id}`, text }));

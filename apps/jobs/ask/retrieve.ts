@@ -24,9 +24,9 @@ import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } fro
 
 /**
  * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
- * passage covers nearly all of the question.
+ * passage covers nearly all of the question. A few repositories would fill the limit, and displace every note.
  */
-const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: answeredScore } as const;
+const candidatePassages = { limit: 50, ownerLimit: 15, keptPerOwner: 4, scoreWanted: answeredScore } as const;
 
 /** The search starts with the first call. */
 export function retrieve(agent: Agent, init: AskInit): Retrieve {

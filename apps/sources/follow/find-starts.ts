@@ -1,25 +1,22 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
+
 import type { Evidence } from '../../../protocol/job/messages.ts';
-import {
-  findIdentifiers,
-  hasBound,
-  hasWhole,
-  rareHitsMax,
-  type SourceRecord,
-} from '../../../protocol/sources/index.ts';
+import { findIdentifiers, hasBound, hasWhole, rareHitsMax } from '../../../protocol/sources/index.ts';
 import { graphName } from '../client/graph-source.ts';
 import { groupRecords, rankChanges, type SourceAnswer } from '../client/index.ts';
+import { chooseNearest, isBulk, type Match } from './choose-nearest.ts';
 import {
   type Find,
   findInPassage,
   findInRecords,
   foldRecord,
+  isFailure,
   isLongDocument,
   isSameFile,
   isShortDocument,
   keyOf,
 } from './find.ts';
-import { isCommit, listClues, noteCharsMax, shapeOf } from './list-clues.ts';
+import { isCommit, listClues, shapeOf } from './list-clues.ts';
 import { listTerms } from './match-clue.ts';
 import type { JobSources } from './open-sources.ts';
 import { weighQuestion } from './weigh-question.ts';
@@ -42,7 +39,7 @@ export interface FirstTexts {
   readonly claims: readonly Evidence[];
 }
 
-interface Candidate {
+interface Candidate extends Match {
   readonly text: string;
   readonly owner?: string | undefined;
   readonly passage?: Evidence;
@@ -54,9 +51,12 @@ const startsMax = { matches: 3, exact: 5, changes: 9 } as const;
 /** The share of the question that a text needs to be tried, to be shown as an aside, to be quoted, and to count as an answer. */
 const coverMin = { tried: 0.15, nearest: 0.25, quoted: 0.4, answer: 0.6 } as const;
 const shareOfBestMin = 0.8;
-const weakShareOfBestMin = 0.7;
-const bulkFactor = 0.5;
-const codeBonus = 0.12;
+/** Of each further nearest match, so that the best one's chain is followed first. */
+const nextNearestFactor = 0.7;
+const likelyNearestMax = 2;
+const failureScoreMin = 0.5;
+const codeBonus = { definition: 0.16, use: 0.08, mention: 0, commit: -0.08 } as const;
+const codeCoverWeight = 0.15;
 const unmatchedMax = 4;
 /** By an owner's rank. The cause often follows several of its effects. */
 const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
@@ -78,17 +78,25 @@ export async function findStarts(sources: JobSources, question: string, first: F
     !isExact(text) &&
     findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
 
-  function rate({ text, record }: Candidate): number {
-    const cover = weights.cover(text);
-    const exactCover = shareOfBestMin + (1 - shareOfBestMin) * cover;
-    if (isExact(text)) return exactCover;
-    // Of a name in code, the definition comes before its uses, and those before its history.
+  function rate(candidate: Candidate): number {
+    const { text, record } = candidate;
+    const cover = sources.hasRecords && isBulk(candidate) ? weights.coverClosely(text) : weights.cover(text);
+    if (isExact(text)) return shareOfBestMin + (1 - shareOfBestMin) * cover;
+    // Of a name in code, the definition comes first, then its uses in the same language, guides, and its history.
     const isDefinition = record?.place === 'definition' && codes.includes(record.identifier ?? '');
-    if (isDefinition || defined.some((name) => hasWhole(text, name)))
-      return exactCover + codeBonus * (Number(isDefinition) - Number(isCommit(text)));
+    if (isDefinition) return shareOfBestMin + codeBonus.definition + codeCoverWeight * cover;
+    if (defined.some((name) => hasWhole(text, name))) {
+      const isUse = definitions.some((one) => extensionOf(one) === extensionOf(candidate));
+      const kind = isCommit(text) ? 'commit' : isUse ? 'use' : 'mention';
+      return shareOfBestMin + codeBonus[kind] + codeCoverWeight * cover;
+    }
     // A text that shares only words with the question is a look-alike of those that have its identifier.
     if (wanted.length > 0) return record !== undefined || isAboutAnother(text) ? 0 : cover * coverMin.answer;
     return defined.length > 0 ? cover * shareOfBestMin : cover;
+  }
+  function isAnswer({ text, cover }: Candidate & { readonly cover: number }): boolean {
+    const isNamed = isExact(text) || codes.some((name) => hasWhole(text, name));
+    return cover >= coverMin.answer && (isNamed || !weights.hasOnlySubject(text));
   }
   const ranked = candidates
     .map((one) => ({ ...one, cover: rate(one) }))
@@ -104,17 +112,26 @@ export async function findStarts(sources: JobSources, question: string, first: F
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
     const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
-    const isWeak =
-      sources.hasRecords && !isTimed(league[0]!) && !sources.isConfined(league[0]!) && best < coverMin.answer;
-    const near = isWeak ? chooseWeak(league) : league.filter(({ cover }) => cover >= shareOfBestMin * best);
+    const isOpenLeague = !isTimed(league[0]!) && !sources.isConfined(league[0]!);
+    const isWeak = sources.hasRecords && isOpenLeague && !league.some(isAnswer);
+    const near = isWeak
+      ? chooseNearest(question, league)
+      : league.filter(({ cover }) => cover >= shareOfBestMin * best);
     function strengthOf(one: (typeof near)[number]): number {
-      if (!sources.hasRecords || !isBulk(one) || isExact(one.text)) return isWeak ? 1 : one.cover / best;
+      if (!sources.hasRecords || !isBulk(one) || isExact(one.text))
+        return isWeak ? nextNearestFactor ** near.indexOf(one) : one.cover / best;
       // Behind a note or a record, a manual is quoted, but its clues would lead only to more of its kind.
       if (!isBulk(near[0]!)) return 0;
       return isWeak ? weakStrength : one.cover / best;
     }
+    /** Lookups of the words of an unlikely start cost the most, and find the least. */
+    function readStart(one: (typeof near)[number]): Find {
+      const find = one.read();
+      const isUnlikely = isWeak && (isBulk(one) || near.indexOf(one) >= likelyNearestMax);
+      return isUnlikely ? keepIdentifiers(find) : find;
+    }
     const distinct = withoutRepeats(
-      near.map((one) => ({ ...one, find: one.read(), strength: strengthOf(one) })),
+      near.map((one) => ({ ...one, find: readStart(one), strength: strengthOf(one) })),
     );
     further.push(
       ...distinct
@@ -156,12 +173,26 @@ export async function findStarts(sources: JobSources, question: string, first: F
 
   // The search also matches by meaning, so its best passage may have few of the words.
   const [byMeaning] = first.passages;
-  const isCovered = changed.length > 0 || chosen.some((one) => isSure(one) && one.cover >= coverMin.answer);
-  if (!isCovered && byMeaning !== undefined && !isAboutAnother(byMeaning.text))
+  const isCovered = changed.length > 0 || chosen.some((one) => isSure(one) && isAnswer(one));
+  if (!isCovered && byMeaning !== undefined && !isAboutAnother(byMeaning.text)) {
+    const find = findInPassage(byMeaning, listTerms(question));
+    const isManual = sources.hasRecords && isLongDocument(byMeaning);
     starts.push({
-      find: findInPassage(byMeaning, listTerms(question)),
-      strength: sources.hasRecords && isLongDocument(byMeaning) ? weakStrength : shareOfBestMin,
+      find: isManual ? keepIdentifiers(find) : find,
+      strength: isManual ? weakStrength : shareOfBestMin,
       isTentative: true,
+      isNearest: sources.hasRecords && isShortDocument(byMeaning),
+    });
+  }
+
+  // A log's line has few of a question's words, so a note on the same subject would hide it.
+  const failure = ranked.find((one) => isMatchingFailure(one) && !sources.isConfined(one));
+  if (failure !== undefined && !chosen.some(({ record }) => record?.isLog))
+    starts.push({
+      find: keepIdentifiers(failure.read()),
+      strength: shareOfBestMin,
+      isTentative: true,
+      isNearest: true,
     });
 
   const names = new Set(
@@ -183,9 +214,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
 async function gatherCandidates(sources: JobSources, question: string, first: FirstTexts) {
   const terms = listTerms(question);
   const lookUp = async (identifiers: string[], skipsDiffsFor: string[] = []) =>
-    identifiers.length === 0
-      ? []
-      : sources.ask({ kind: 'lookup', identifiers, skipsDiffsFor }, undefined, true);
+    identifiers.length === 0 ? [] : sources.ask({ kind: 'lookup', identifiers, skipsDiffsFor }, true);
   const toCandidates = (answers: readonly SourceAnswer[]) =>
     answers.flatMap((answer) =>
       groupRecords(answer.records).map((records): Candidate => {
@@ -253,16 +282,15 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
   return { candidates, weights: weigh(), codes };
 }
 
-/** Manuals, diffs and large tables have a few words of any question, so a short note or a lone record comes first. */
-function chooseWeak<One extends Candidate & { readonly cover: number }>(league: readonly One[]): One[] {
-  const rate = (one: One) => one.cover * (isBulk(one) ? bulkFactor : 1);
-  const ranked = league.toSorted((a, b) => rate(b) - rate(a));
-  return ranked.filter((one) => rate(one) >= weakShareOfBestMin * rate(ranked[0]!));
-}
+const keepIdentifiers = (find: Find): Find => ({
+  ...find,
+  clues: find.clues.filter(({ kind }) => kind === 'identifier'),
+});
 
-function isBulk({ passage, record, text }: Candidate): boolean {
-  if (passage !== undefined) return isLongDocument(passage);
-  return !record!.isLog && (text.length > noteCharsMax || (record!.count ?? 1) > 1);
+const extensionOf = ({ record, passage }: Match) => (record ?? passage)?.file?.split('.').at(-1);
+
+function isMatchingFailure({ record }: Match): boolean {
+  return record?.isLog === true && (record.score ?? 0) > failureScoreMin && isFailure(record);
 }
 
 function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]): One[] {

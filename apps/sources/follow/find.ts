@@ -28,6 +28,8 @@ export interface Find {
   /** How much its clues are worth, up to 1. Many similar records lead in many directions. */
   readonly focus: number;
   readonly isLog?: boolean | undefined;
+  /** Equal sources on other machines have the same key. */
+  readonly peerKey?: string | undefined;
 }
 
 const ticketPassagesMax = 3;
@@ -80,6 +82,7 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     parts: shown.map(({ text }) => text),
     focus: Math.sqrt(kindCount / shown.length),
     isLog: records[0]!.isLog,
+    peerKey: answer.placement?.peerKey,
   };
 }
 
@@ -91,6 +94,9 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const clues = listClues(text, isLog ? 'log' : 'record');
   if (!isLog && listValues(text).length === 0) clues.push(...listPhrases(text, question));
+  if (isLog && record.change !== undefined && record.count !== 1)
+    return clues.map((clue) => ({ ...clue, exampleAt: record.at }));
+
   const alike = isLog ? all.filter((one) => foldRecord(one) === foldRecord(record)) : all;
   if (alike.length <= shownMax.alike || record.change !== undefined) return clues;
   // The last one stands for the others, if they are failures.
@@ -104,6 +110,10 @@ export const isShortDocument = ({ passageCount = Infinity }: Evidence) => passag
 export const isLongDocument = ({ passageCount = 0 }: Evidence) => passageCount > ticketPassagesMax;
 
 export const isShortNote = (fact: Evidence) => isShortDocument(fact) && fact.text.length <= noteCharsMax;
+
+/** An access log's status is at the end of its template. */
+export const isFailure = ({ text }: SourceRecord) =>
+  failureMark.test(text) || failureMark.test(toTemplate(text));
 
 /** Records with the same result count once. */
 export const foldRecord = ({ text, isLog }: SourceRecord) => (isLog ? toTemplate(text) : text);

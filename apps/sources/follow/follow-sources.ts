@@ -108,7 +108,8 @@ export async function followSources(
 
 /**
  * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * or continues a chain of notes, is kept as an aside, which a small LLM does not get, and which is never confined.
+ * continues a chain of notes, or shares several words with the nearest match is kept as an aside. A small LLM gets no
+ * asides, and none is confined.
  */
 function discardGuesses(
   facts: readonly PooledFact[],
@@ -128,12 +129,21 @@ function discardGuesses(
     path.every(({ isRecord }) => !isRecord) &&
     (main.has(path[0]!) || new Set(path.map(({ by }) => by)).size > 2);
 
+  const continuesBest = ({ clue, link }: PooledFact) =>
+    clue === 0 && isNearest(facts[0]!) && link?.includes(' ');
+
   const paths = facts.map(pathTo);
   const isSound = (path: readonly PooledFact[]) =>
     isSure(path.at(-1)!) && path.filter(search.isGuess).length < 2;
   const main = new Set(paths.filter(isSound).flat());
   const asides = paths
-    .filter((path) => main.has(path.at(-2)!) || isNearest(path.at(-1)!) || isChainOfNotes(path))
+    .filter(
+      (path) =>
+        main.has(path.at(-2)!) ||
+        isNearest(path.at(-1)!) ||
+        continuesBest(path.at(-1)!) ||
+        isChainOfNotes(path),
+    )
     .filter((path) => path.every((fact) => main.has(fact) || !sources.isConfined(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };

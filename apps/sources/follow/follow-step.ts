@@ -15,7 +15,7 @@ import {
   isShortNote,
   keyOf,
 } from './find.ts';
-import { findValues } from './find-values.ts';
+import { findVariables } from './find-variables.ts';
 import {
   countHits,
   filesMax,
@@ -26,6 +26,7 @@ import {
   isWord,
   listHits,
   selectRecords,
+  selectRelated,
 } from './judge-clue.ts';
 import { type Clue, listClues, noteCharsMax } from './list-clues.ts';
 import { listTerms } from './match-clue.ts';
@@ -147,7 +148,6 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const skipsRecords = own.every(({ kind, from }) => kind === 'phrase' && guesses.has(facts[from]!.text));
       const answers = await sources.ask(
         { kind: 'lookup', identifiers, skipsDiffsFor, skipsRecords },
-        undefined,
         false,
         label,
       );
@@ -161,7 +161,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const words = own.filter(
         ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
       );
-      const values = await findValues(
+      const values = await findVariables(
         sources,
         words.map(({ text }) => text),
         open,
@@ -223,7 +223,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const origin = { by: answer.name, file };
       // Rows that share a status, and commits that share a word, are not related.
       if (lead.kind !== 'identifier' && isSameFile(parent.fact, origin)) return [];
-      const records = selectRecords(lead, parent, all, lead.hits);
+      const related = selectRelated(lead, parent, answer, all);
+      if (related.length === 0) return [];
+      const records = selectRecords(lead, parent, related, lead.hits);
       if (records.length === 0) {
         if (!sources.isPrivate(answer) || answer.owner === parent.fact.owner)
           drop(facts, lead, `too common in ${answer.name}`);

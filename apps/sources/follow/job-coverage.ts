@@ -1,16 +1,17 @@
 /** Which sources and machines have answered a job, and what they did not read. Equal sources share their lines. */
+
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
-import { lacksData } from '../../../protocol/sources/index.ts';
+import { lacksData, type Severity } from '../../../protocol/sources/index.ts';
 import { describeListGap, describeUnanswered } from '../../documents/client/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
 import type { SourceAnswer, Unanswered } from '../client/index.ts';
 
 type Origin = Pick<SourceAnswer, 'name' | 'owner' | 'placement'>;
 
 interface Answered extends Origin {
-  /** For each notice: whether it means missing data. */
-  readonly notices: Map<string, boolean>;
+  readonly notices: Map<string, Severity>;
   /** Set if findings of its peers were left out. */
   omission?: string | undefined;
 }
@@ -34,8 +35,10 @@ export class JobCoverage {
   noteAnswer({ name, owner, placement, notices, coverage, omission }: SourceAnswer): void {
     const key = `${owner} ${name}`;
     const known: Answered = this.#answered.get(key) ?? { name, owner, placement, notices: new Map() };
-    const lacking = coverage?.gaps.filter(lacksData).map(({ text }) => text) ?? notices;
-    for (const notice of notices) known.notices.set(notice, lacking.includes(notice));
+    // A source of release 0.7.0 does not say how grave a notice is.
+    const gaps = coverage?.gaps ?? notices.map((text) => ({ text, severity: 'cut' }) as const);
+    for (const text of notices)
+      known.notices.set(text, gaps.find((gap) => gap.text === text)?.severity ?? 'assumed');
     known.omission ??= omission;
     this.#answered.set(key, known);
   }
@@ -49,13 +52,21 @@ export class JobCoverage {
 
     const quoted = answered.filter(mayQuote);
     const reported = quoted.flatMap((source) =>
-      [...source.notices].map(([text, isGap]) => ({ source, text, isGap })),
+      [...source.notices].map(([text, severity]) => ({ source, text, severity })),
     );
     const toLines = (all: typeof reported) =>
       [...Map.groupBy(all, ({ text }) => text)].flatMap(([text, own]) =>
         nameAll(own.map(({ source }) => source)).map((name) => `${name}: ${text}`),
       );
     const omissions = quoted.flatMap(({ omission }) => omission ?? []);
+
+    // A folder such as /var/log has many unreadable files, and other ones on each host.
+    const { unread = [], other = [] } = Object.groupBy(reported.filter(lacksData), ({ severity }) =>
+      severity === 'unread' ? 'unread' : 'other',
+    );
+    const partlyRead = nameAll([...new Set(unread.map(({ source }) => source))]);
+    const unreadLines =
+      toLines(unread).length > 1 ? [`Some data of ${listNames(partlyRead)} was not read.`] : toLines(unread);
 
     const countMachines = (sources: readonly Origin[]) =>
       new Set(sources.flatMap(({ placement }) => placement?.machine.node ?? [])).size;
@@ -67,7 +78,7 @@ export class JobCoverage {
         ...describeUnanswered(unanswered.map((one) => ({ ...one, peer: locate(one) }))),
       ]),
       notices: limitLines([...toLines(reported), ...omissions]),
-      gaps: limitLines([...toLines(reported.filter(({ isGap }) => isGap)), ...omissions]),
+      gaps: limitLines([...unreadLines, ...toLines(other), ...omissions]),
       ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total } }),
     };
   }

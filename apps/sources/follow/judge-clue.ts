@@ -1,12 +1,14 @@
 /** Decides which hits of a clue are worth following. Only rarity counts, because a cause rarely resembles the question. */
 import { hasWhole, rareHitsMax, type SourceRecord } from '../../../protocol/sources/index.ts';
 import { groupRecords, type SourceAnswer } from '../client/index.ts';
-import { type Find, foldRecord, isLongDocument, isSameFile } from './find.ts';
+import { type Find, foldRecord, isFailure, isLongDocument, isSameFile } from './find.ts';
 import { type Clue, isCommit, listValues, subjectOf } from './list-clues.ts';
 
 /** The text that has the clue counts too. */
 export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as const;
 export const filesMax = 4;
+/** The lines of one request are this close in time. */
+const requestMs = 2_000;
 
 /** Such a clue leads to a commit only by its subject, because diffs have most words. */
 export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
@@ -43,6 +45,25 @@ export function isRepeatedCell(
       .filter(([first]) => isSameFile(parent.fact, { by: answer.name, file: first!.file }))
       .some(([first]) => (first!.count ?? 1) > parent.parts.length),
   );
+}
+
+/**
+ * The example of a change has details that its other lines lack, such as a client's address. In logs, those lead only to
+ * the same request, or to the failures and rare lines of another kind of log.
+ */
+export function selectRelated(
+  { exampleAt }: Clue,
+  { fact, peerKey }: Find,
+  { name, placement }: SourceAnswer,
+  records: readonly SourceRecord[],
+): readonly SourceRecord[] {
+  const { isLog, file, count = records.length } = records[0]!;
+  if (exampleAt === undefined || !isLog) return records;
+
+  const isSameRequest = ({ at = exampleAt }: SourceRecord) => Math.abs(at - exampleAt) <= requestMs;
+  if (file === fact.file && name === fact.by) return records.filter(isSameRequest);
+  if (file === fact.file && placement?.peerKey !== undefined && placement.peerKey === peerKey) return [];
+  return records.filter((one) => count <= hitsMax.identifier || isSameRequest(one) || isFailure(one));
 }
 
 /** Returns those records of one file to which the clue leads. `isValue` says that a phrase has proved to be one. */

@@ -8,6 +8,8 @@ export interface Clue {
   readonly text: string;
   /** A `compound` is a host, a path or a name such as `a-b`. A `value` is a whole field or cell, or a short number. */
   readonly kind: 'identifier' | 'compound' | 'value' | 'phrase';
+  /** Set if it comes from a log line that is one example of many: the time of that line. */
+  readonly exampleAt?: number | undefined;
 }
 
 /** A passage up to this length is about one thing. */

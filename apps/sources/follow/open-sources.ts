@@ -76,29 +76,21 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     return [...reachable].filter((source) => !hostsOf(source).every((did) => admitted.has(did)));
   }
 
-  /** With `only`, the request goes to that owner alone. `label` is that of its clues. */
-  async function ask(
-    wanted: Omit<SourceRequest, keyof TimeWindow>,
-    only?: string,
-    isForRecords = false,
-    label: Label = [],
-  ) {
+  /** `label` is that of the request's clues. */
+  async function ask(wanted: Omit<SourceRequest, keyof TimeWindow>, isForRecords = false, label: Label = []) {
     const closed = new Set(await listClosed(label));
     const request = { ...wanted, ...window };
     const isForAll = request.kind === 'lookup' && !isForRecords;
-    const chosen = [...reachable]
-      .filter((source) => (source.hasRecords || isForAll) && !closed.has(source))
-      .filter((source) => only === undefined || hostsOf(source).some((did) => did === only));
+    const chosen = [...reachable].filter((source) => (source.hasRecords || isForAll) && !closed.has(source));
     const asked: Promise<SourceAnswer[] | SourceAnswer | undefined>[] = [askAll(chosen, request)];
-    if (request.kind === 'lookup' && only === undefined && askGraph !== undefined)
+    if (request.kind === 'lookup' && askGraph !== undefined)
       asked.push(
         askGraph(request).catch((error) => void noteFailure('The knowledge graph', reasonOf(error))),
       );
     if (isForAll && folders.length > foldersMax)
       noteFailure(`Each of ${folders.length - foldersMax} folders`, `a lookup reaches ${foldersMax} folders`);
 
-    const announced =
-      isForAll && only === undefined ? announcements?.lookUp(request).catch(noteUnannounced) : undefined;
+    const announced = isForAll ? announcements?.lookUp(request).catch(noteUnannounced) : undefined;
     const replies = (await Promise.all([...asked, announced])).flat().filter((reply) => reply !== undefined);
     for (const reply of replies) {
       coverage.noteAnswer(reply);
@@ -115,6 +107,11 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     isEmpty: listed.sources.length === 0,
     hasRecords: withRecords.length > 0,
     ask,
+    /** Asks an owner about a text that it has sent itself. The reply is no evidence, so its gaps are not the job's. */
+    async askAgain(owner: string, wanted: Omit<SourceRequest, keyof TimeWindow>) {
+      const own = [...reachable].filter((source) => hostsOf(source).some((did) => did === owner));
+      return (await askAll(own, { ...wanted, ...window })).flatMap(({ records }) => records);
+    },
     ...labels,
     /** The sources that the question's own label has kept it from. */
     heldBack,

@@ -34,7 +34,8 @@ type Measured = Score & { readonly cpuMs: number; readonly repeatCount: number }
 /** The other release gets only every fifth plain question, because 0.7.0 needs seconds for each. */
 const sampleStep = 5;
 /** On a busy machine, a source may miss its deadline. Such a question is asked again, and counted. */
-const timeout = /the time ran out|took too long|no reply within|not searched in time/;
+const timeout =
+  /the time ran out|took too long|no reply within|not searched in time|Some data of .* was not read/;
 const repeatsMax = 2;
 const cpuShareMax = 0.2;
 /** The first lookups read the diffs of each history, as far as their time allows. */

@@ -27,6 +27,6 @@ test('the truth comes first and whole, and a question without an answer is admit
     const score = scoreAnswer(one, text);
     const expected = one.kind === 'none' ? { saysNothing: true } : { isWhole: true, isFirstRelevant: true };
     expect.soft(score, text).toMatchObject(expected);
-    if (one.kind === 'chain') expect.soft(score.relevantCount, text).toBe(score.itemCount);
+    if (one.kind !== 'none') expect.soft(score.relevantCount, text).toBe(score.itemCount);
   }
 });

@@ -1,4 +1,5 @@
 /** Compares the kinds of record in a window with those before it. */
+import { countOf } from '../../../../protocol/count-of.ts';
 import { failureMark, type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
 import { type Entry, toRecord } from '../scan.ts';
 
@@ -8,6 +9,8 @@ const requestsMax = 20_000;
 const factorMin = 3;
 /** A kind of record must be expected this often before its absence counts. */
 const expectedMin = 3;
+/** A smaller G statistic arises by chance in one of twenty comparisons. */
+const statisticMin = 3.84;
 // The numbers were chosen on the tuning cases of `bench incidents`.
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
@@ -69,13 +72,17 @@ export class TemplateComparison {
     const hasFallen = expected >= expectedMin && inside * factorMin <= expected;
     if (!hasRisen && !hasFallen) return undefined;
 
-    const surprise = Math.log1p(testCounts(inside, total.inside, before, total.before));
+    const statistic = testCounts(inside, total.inside, before, total.before);
+    if (hasRisen && before > 0 && statistic < statisticMin) return undefined;
+
+    const surprise = Math.log1p(statistic);
     const extra = hasRisen && isFailure ? bonus.error : inside === 0 && !isFailure ? bonus.vanished : 0;
     const kind = hasRisen ? (before === 0 ? 'New' : 'More frequent') : inside === 0 ? 'Vanished' : 'Rarer';
+    const amount = `${countOf(inside, 'record')} like this among ${total.inside}`;
     const change =
       total.before === 0
-        ? `In the window: ${inside} of ${total.inside} records, with no earlier ones to compare`
-        : `${kind}: ${inside} of ${total.inside} records, and ${before} of ${total.before} before`;
+        ? `In the window: ${amount}, with no earlier ones to compare`
+        : `${kind}: ${amount} in the window, against ${before} among ${total.before} before it`;
     return { ...toRecord(example), change, count: inside, score: surprise + extra };
   }
 
