@@ -120,6 +120,7 @@ test('a window leads from a traceback to its commit, and not to the other reques
   const toAccess = (second: number) =>
     `${time(second)} 192.0.2.${second % 67} "GET /book HTTP/1.1" ${hasFailed(second) ? 500 : 200}\n`;
   function toMessage(second: number): string {
+    if (second === 0 || second === 3) return 'INFO starting release v2.13.4';
     if (second === 1_500) return 'INFO starting release v2.14.0';
     if (second === 30 || second === 1_497) return 'ERROR smtp timeout, will retry';
     if (!hasFailed(second)) return 'INFO served';

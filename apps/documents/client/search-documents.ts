@@ -123,8 +123,8 @@ export async function searchDocuments(
   const [owners, offline] = [listed.owners.filter(isAmong), listed.offline.filter(isAmong)];
   const placements = new Map(owners.map((owner) => [owner.agent, owner.placement]));
   // The logs of a fleet must not take the places of folders with documents.
-  const searchable =
-    init.skipsRecords && owners.length > askedMax ? owners.filter((owner) => !owner.hasOnlyRecords) : owners;
+  const wantsDocuments = init.about !== undefined || (init.skipsRecords && owners.length > askedMax);
+  const searchable = wantsDocuments ? owners.filter((owner) => !owner.hasOnlyRecords) : owners;
   const travel = await findTravel(
     agent,
     searchable.slice(0, askedMax).map((owner) => owner.agent),

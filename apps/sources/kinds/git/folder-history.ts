@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Gap } from '../../../../protocol/sources/index.ts';
+import { type Gap, hasWhole } from '../../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
 import { withLinesMax } from './describe-commit.ts';
@@ -138,11 +138,14 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     const candidates = await index.find(turn, inDiffs.length === 0 ? [] : shared.commits, inDiffs);
     // Any commit may have written the line of a stack frame.
     const hasFrame = identifiers.some((one) => /:\d+$/.test(one));
-    const tagged = addTags(input.commits, await readTags(repository), identifiers);
+    // Listing the tags costs more than a lookup of plain words.
+    const mayBeTag = inDiffs.length > 0 || identifiers.some((one) => /\d/.test(one));
+    const tagged = addTags(input.commits, mayBeTag ? await readTags(repository) : {}, identifiers);
     const commits = narrowCommits(
       { prefix, commits: tagged },
       identifiers,
       (one) => hasFrame || candidates.byHash.has(one.hash),
+      hasWhole,
     );
     return {
       ...input,

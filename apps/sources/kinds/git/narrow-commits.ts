@@ -12,12 +12,13 @@ export function narrowCommits(
   { commits, prefix }: { readonly commits: readonly Commit[]; readonly prefix: string },
   needles: readonly string[],
   isNeeded: (commit: Commit, position: number) => boolean,
+  confirm: (text: string, needle: string) => boolean = () => true,
 ): Commit[] {
   const lower = needles.map((one) => one.toLowerCase());
   return commits.filter((commit, at) => {
     if (at === commits.length - 1 || isNeeded(commit, at)) return true;
     if (!texts.has(commit)) texts.set(commit, describeCommit(commit, prefix).toLowerCase());
     const text = texts.get(commit)!;
-    return lower.some((one) => text.includes(one) || commit.hash.startsWith(one));
+    return lower.some((one) => (text.includes(one) && confirm(text, one)) || commit.hash.startsWith(one));
   });
 }

@@ -1,6 +1,11 @@
 /** Compares the kinds of record in a window with those before it. */
 import { countOf } from '../../../../protocol/count-of.ts';
-import { failureMark, type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
+import {
+  failureMark,
+  findIdentifiers,
+  type SourceRecord,
+  toTemplate,
+} from '../../../../protocol/sources/index.ts';
 import { type Entry, toRecord } from '../scan.ts';
 
 const templatesMax = 20_000;
@@ -14,12 +19,16 @@ const statisticMin = 3.84;
 // The numbers were chosen on the tuning cases of `bench incidents`.
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
+const rareLine = { countMax: 2, shareMax: 0.01, scoreMin: 0.5 } as const;
+
 const requestId = /\b[\da-f]{32}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/;
 
 interface Counts {
   before: number;
   inside: number;
   example: Entry;
+  /** The last one before the window. */
+  earlier?: Entry;
 }
 
 /** One log with its rotated files, or one table. */
@@ -51,7 +60,10 @@ export class TemplateComparison {
   listChanges(windowMs: number): SourceRecord[] {
     if (this.total.inside === 0) return this.#listSilence(windowMs);
     return [
-      ...[...this.#templates].flatMap(([template, counts]) => this.#judgeTemplate(template, counts) ?? []),
+      ...[...this.#templates].flatMap(
+        ([template, counts]) =>
+          this.#judgeRareLine(template, counts) ?? this.#judgeTemplate(template, counts) ?? [],
+      ),
       ...[...this.#steps].flatMap(([step, counts]) => this.#judgeStep(step, counts) ?? []),
     ];
   }
@@ -59,6 +71,7 @@ export class TemplateComparison {
   #count(all: Map<string, Counts>, key: string, entry: Entry, period: 'before' | 'inside'): void {
     const counts = all.get(key) ?? { before: 0, inside: 0, example: entry };
     if (counts.inside === 0) counts.example = entry;
+    if (period === 'before' && entry.at! >= (counts.earlier?.at ?? -Infinity)) counts.earlier = entry;
     counts[period] += 1;
     if (all.size < templatesMax) all.set(key, counts);
     else if (all === this.#templates) this.isFull = true;
@@ -73,7 +86,7 @@ export class TemplateComparison {
     if (!hasRisen && !hasFallen) return undefined;
 
     const statistic = testCounts(inside, total.inside, before, total.before);
-    if (hasRisen && before > 0 && statistic < statisticMin) return undefined;
+    if (isFailure && hasRisen && before > 0 && statistic < statisticMin) return undefined;
 
     const surprise = Math.log1p(statistic);
     const extra = hasRisen && isFailure ? bonus.error : inside === 0 && !isFailure ? bonus.vanished : 0;
@@ -84,6 +97,19 @@ export class TemplateComparison {
         ? `In the window: ${amount}, with no earlier ones to compare`
         : `${kind}: ${amount} in the window, against ${before} among ${total.before} before it`;
     return { ...toRecord(example), change, count: inside, score: surprise + extra };
+  }
+
+  /** A line such as `starting release v2.14.0` matters by its value, even if it is no more frequent. */
+  #judgeRareLine(template: string, { before, inside, example, earlier }: Counts): SourceRecord | undefined {
+    const isRare =
+      Math.max(before, inside) <= Math.min(rareLine.countMax, rareLine.shareMax * this.total.before);
+    if (!isRare || inside === 0 || earlier === undefined || failureMark.test(template)) return undefined;
+    const listValues = ({ text }: Entry) => findIdentifiers(text).join();
+    if (!example.isLog || listValues(example) === listValues(earlier)) return undefined;
+
+    const surprise = Math.log1p(testCounts(inside, this.total.inside, before, this.total.before));
+    const change = 'Changed: this line had another value before the window';
+    return { ...toRecord(example), change, count: inside, score: Math.max(rareLine.scoreMin, surprise) };
   }
 
   #judgeStep(step: string, { before, inside, example }: Counts): SourceRecord | undefined {
