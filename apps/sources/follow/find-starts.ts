@@ -53,7 +53,9 @@ const coverMin = { tried: 0.15, nearest: 0.25, quoted: 0.4, answer: 0.6 } as con
 const shareOfBestMin = 0.8;
 /** Of each further nearest match, so that the best one's chain is followed first. */
 const nextNearestFactor = 0.7;
+/** Further nearest matches lead on only by their identifiers. */
 const likelyNearestMax = 2;
+/** The share of the question's words that a failure in a log must exceed. */
 const failureScoreMin = 0.5;
 const codeBonus = { definition: 0.16, use: 0.08, mention: 0, commit: -0.08 } as const;
 const codeCoverWeight = 0.15;
@@ -108,12 +110,13 @@ export async function findStarts(sources: JobSources, question: string, first: F
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
   const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
   const leagues = Map.groupBy(ranked, (one) => `${sources.isConfined(one)} ${isTimed(one)}`);
-  const bestOpen = ranked.find((one) => !sources.isConfined(one))?.cover ?? 0;
+  const open = ranked.filter((one) => !sources.isConfined(one));
+  const bestOpen = open[0]?.cover ?? 0;
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
     const best = Math.max(league[0]!.cover, isTimed(league[0]!) ? 0 : bestOpen);
     const isOpenLeague = !isTimed(league[0]!) && !sources.isConfined(league[0]!);
-    const isWeak = sources.hasRecords && isOpenLeague && !league.some(isAnswer);
+    const isWeak = sources.hasRecords && isOpenLeague && !open.some(isAnswer);
     const near = isWeak
       ? chooseNearest(question, league)
       : league.filter(({ cover }) => cover >= shareOfBestMin * best);
@@ -185,16 +188,6 @@ export async function findStarts(sources: JobSources, question: string, first: F
     });
   }
 
-  // A log's line has few of a question's words, so a note on the same subject would hide it.
-  const failure = ranked.find((one) => isMatchingFailure(one) && !sources.isConfined(one));
-  if (failure !== undefined && !chosen.some(({ record }) => record?.isLog))
-    starts.push({
-      find: keepIdentifiers(failure.read()),
-      strength: shareOfBestMin,
-      isTentative: true,
-      isNearest: true,
-    });
-
   const names = new Set(
     further.filter(({ fact }) => fact.isRecord && !sources.isPrivate(fact)).map(({ fact }) => fact.by),
   );
@@ -204,6 +197,8 @@ export async function findStarts(sources: JobSources, question: string, first: F
     starts: starts
       .filter(({ find }, at) => starts.findIndex((one) => one.find.fact.text === find.fact.text) === at)
       .filter((start) => !isLookAlike(start)),
+    /** A log's line has few of a question's words, so a note on the same subject would hide it. */
+    failure: open.find(isMatchingFailure)?.read().fact,
     notices: names.size === 0 ? [] : [`Weaker evidence is not shown from ${[...names].join(', ')}.`],
     shortfall: isCovered
       ? undefined

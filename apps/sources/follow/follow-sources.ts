@@ -1,10 +1,12 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
+
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { describeWindow, hasBound, hasWhole } from '../../../protocol/sources/index.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { graphName } from '../client/graph-source.ts';
+import { isSameFile } from './find.ts';
 import { type FirstTexts, findStarts, type Start } from './find-starts.ts';
 import { createSourceSearch, type SourceSearch } from './follow-step.ts';
 import { limitLines } from './job-coverage.ts';
@@ -38,7 +40,7 @@ export async function followSources(
   first: FirstPassages,
 ): Promise<Followed> {
   const search = createSourceSearch(sources, question);
-  const { starts: all, notices: omitted, shortfall } = await findStarts(sources, question, first);
+  const { starts: all, notices: omitted, shortfall, failure } = await findStarts(sources, question, first);
   const starts = all.slice(0, factsMax.total);
   for (const { find, strength } of starts) {
     // A plain lookup should not ask the same folders for the same names twice.
@@ -59,6 +61,9 @@ export async function followSources(
 
   const { kept, main } = discardGuesses(found, starts, sources, search);
   search.finish(found, kept);
+  if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure)))
+    kept.push(failure);
+
   const facts = kept.map((fact) => ({
     ...fact,
     ...(fact.clue !== undefined && { clue: kept.indexOf(found[fact.clue]!) }),
