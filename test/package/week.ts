@@ -144,7 +144,7 @@ export function testWeek(command: string): void {
     const runbook = readFileSync(join(office.home, 'on-call/runbook.ts'), 'utf8');
     office.write('on-call/runbook.ts', runbook.replace('role=web', 'gpu'));
     office.env.OPS_URL = shop.url;
-    await office.run('deploy', 'on-call/agents.ts', '--env', 'OPS_URL', '--trial', '1s');
+    await office.run('deploy', 'on-call', '--env', 'OPS_URL', '--trial', '1s');
 
     shop.deployBadRelease();
     const [{ id }] = JSON.parse(await office.untilOutput(/roll-back/, 'approvals', '--json'));
