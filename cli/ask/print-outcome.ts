@@ -1,3 +1,4 @@
+/** Prints a job's answer and how it ended, and gives its exit code. */
 import { passagesPart } from '../../apps/documents/client/index.ts';
 import { describeMissing } from '../../client/connection/index.ts';
 import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
-import { isAlive } from '../../node/local/local-nodes.ts';
+import { isAlive } from '../../protocol/is-alive.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
@@ -70,7 +70,7 @@ test('of 10,000 records, neither language misses one through a rotation and kill
   await Promise.all(first.map((agent) => agent.kill()));
   const pids = await web.listPids();
   await web.killAll();
-  // A killed node counts as running until the system has reaped it.
+  // A killed process takes a moment to end.
   await expect.poll(() => pids.filter(isAlive)).toEqual([]);
 
   appendUpTo(6_000);

@@ -1,5 +1,11 @@
 /** Compares the kinds of record in a window with those before it. */
-import { failureMark, type SourceRecord, toTemplate } from '../../../../protocol/sources/index.ts';
+import { countOf } from '../../../../protocol/count-of.ts';
+import {
+  failureMark,
+  findIdentifiers,
+  type SourceRecord,
+  toTemplate,
+} from '../../../../protocol/sources/index.ts';
 import { type Entry, toRecord } from '../scan.ts';
 
 const templatesMax = 20_000;
@@ -8,8 +14,12 @@ const requestsMax = 20_000;
 const factorMin = 3;
 /** A kind of record must be expected this often before its absence counts. */
 const expectedMin = 3;
+/** A smaller G statistic arises by chance in one of twenty comparisons. */
+const statisticMin = 3.84;
 // The numbers were chosen on the tuning cases of `bench incidents`.
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
+
+const rareLine = { countMax: 2, shareMax: 0.01, scoreMin: 0.5 } as const;
 
 const requestId = /\b[\da-f]{32}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/;
 
@@ -17,6 +27,8 @@ interface Counts {
   before: number;
   inside: number;
   example: Entry;
+  /** The last one before the window. */
+  earlier?: Entry;
 }
 
 /** One log with its rotated files, or one table. */
@@ -48,7 +60,10 @@ export class TemplateComparison {
   listChanges(windowMs: number): SourceRecord[] {
     if (this.total.inside === 0) return this.#listSilence(windowMs);
     return [
-      ...[...this.#templates].flatMap(([template, counts]) => this.#judgeTemplate(template, counts) ?? []),
+      ...[...this.#templates].flatMap(
+        ([template, counts]) =>
+          this.#judgeRareLine(template, counts) ?? this.#judgeTemplate(template, counts) ?? [],
+      ),
       ...[...this.#steps].flatMap(([step, counts]) => this.#judgeStep(step, counts) ?? []),
     ];
   }
@@ -56,6 +71,7 @@ export class TemplateComparison {
   #count(all: Map<string, Counts>, key: string, entry: Entry, period: 'before' | 'inside'): void {
     const counts = all.get(key) ?? { before: 0, inside: 0, example: entry };
     if (counts.inside === 0) counts.example = entry;
+    if (period === 'before' && entry.at! >= (counts.earlier?.at ?? -Infinity)) counts.earlier = entry;
     counts[period] += 1;
     if (all.size < templatesMax) all.set(key, counts);
     else if (all === this.#templates) this.isFull = true;
@@ -69,14 +85,31 @@ export class TemplateComparison {
     const hasFallen = expected >= expectedMin && inside * factorMin <= expected;
     if (!hasRisen && !hasFallen) return undefined;
 
-    const surprise = Math.log1p(testCounts(inside, total.inside, before, total.before));
+    const statistic = testCounts(inside, total.inside, before, total.before);
+    if (isFailure && hasRisen && before > 0 && statistic < statisticMin) return undefined;
+
+    const surprise = Math.log1p(statistic);
     const extra = hasRisen && isFailure ? bonus.error : inside === 0 && !isFailure ? bonus.vanished : 0;
     const kind = hasRisen ? (before === 0 ? 'New' : 'More frequent') : inside === 0 ? 'Vanished' : 'Rarer';
+    const amount = `${countOf(inside, 'record')} like this among ${total.inside}`;
     const change =
       total.before === 0
-        ? `In the window: ${inside} of ${total.inside} records, with no earlier ones to compare`
-        : `${kind}: ${inside} of ${total.inside} records, and ${before} of ${total.before} before`;
+        ? `In the window: ${amount}, with no earlier ones to compare`
+        : `${kind}: ${amount} in the window, against ${before} among ${total.before} before it`;
     return { ...toRecord(example), change, count: inside, score: surprise + extra };
+  }
+
+  /** A line such as `starting release v2.14.0` matters by its value, even if it is no more frequent. */
+  #judgeRareLine(template: string, { before, inside, example, earlier }: Counts): SourceRecord | undefined {
+    const isRare =
+      Math.max(before, inside) <= Math.min(rareLine.countMax, rareLine.shareMax * this.total.before);
+    if (!isRare || inside === 0 || earlier === undefined || failureMark.test(template)) return undefined;
+    const listValues = ({ text }: Entry) => findIdentifiers(text).join();
+    if (!example.isLog || listValues(example) === listValues(earlier)) return undefined;
+
+    const surprise = Math.log1p(testCounts(inside, this.total.inside, before, this.total.before));
+    const change = 'Changed: this line had another value before the window';
+    return { ...toRecord(example), change, count: inside, score: Math.max(rareLine.scoreMin, surprise) };
   }
 
   #judgeStep(step: string, { before, inside, example }: Counts): SourceRecord | undefined {
