@@ -109,6 +109,11 @@ export async function prepareDeployment(paths: readonly string[], flags: DeployF
       if (isSame && rejection === undefined) return;
       if (isSame)
         note(`Warning: The same code was rejected as version ${rejection!.version}. ${rejection!.reason}`);
+      const dropped = latest?.entries.filter((entry) => !project.entries.includes(entry)) ?? [];
+      if (dropped.length > 0)
+        note(
+          `Warning: This version of ${name} no longer starts ${dropped.join(', ')}. To keep those agents, deploy all files together.`,
+        );
       const release = { bundle, entries: project.entries, trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });

@@ -27,6 +27,8 @@ const file = defineSkill({ name: 'file', description: 'Files a note', state, aud
 const writeDesk = (version: number) => `import { defineAgent, defineSkill } from 'ampmesh/client';
 const file = defineSkill(${JSON.stringify(file)});
 export const desk = defineAgent({ name: 'desk', skills: [file.handle((text, _, { state }) => 'v${version} note ' + state.notes.push(text))] });`;
+const spareAgent = `import { defineAgent } from 'ampmesh/client';
+export const spare = defineAgent({ name: 'spare' });`;
 
 export function testWeek(command: string): void {
   const windows: MockWindow[] = [];
@@ -83,6 +85,7 @@ export function testWeek(command: string): void {
   test('Tuesday: an agent with state runs on two machines', async () => {
     const { office, colleague } = team;
     office.write('desk/agents.ts', writeDesk(1));
+    office.write('desk/spare.ts', spareAgent);
     await office.run('deploy', 'allow');
     await office.run('deploy', 'desk', '--replicas', '2', '--trial', '1s');
 
@@ -147,7 +150,9 @@ export function testWeek(command: string): void {
     await office.run('deploy', 'on-call', '--env', 'OPS_URL', '--trial', '1s');
 
     shop.deployBadRelease();
-    const [{ id }] = JSON.parse(await office.untilOutput(/roll-back/, 'approvals', '--json'));
+    const [{ id }] = JSON.parse(
+      await office.untilOutput(/roll-back.*A release went out/, 'approvals', '--json'),
+    );
     expect(await shop.visit()).toBe(500);
     await office.run('approvals', 'approve', id);
     await office.untilOutput(/repaired/, 'logs', 'on-call');
@@ -159,9 +164,13 @@ export function testWeek(command: string): void {
     await endDay();
   }, 600_000);
 
-  test('Thursday: the upgraded agent keeps its state', async () => {
+  test('Thursday: the upgraded agent keeps its state, and a dropped one is named', async () => {
     team.office.write('desk/agents.ts', writeDesk(2));
-    await team.office.run('deploy', 'desk', '--trial', '1s');
+    rmSync(join(team.office.home, 'desk/spare.ts'));
+    expect(await team.office.try('deploy', 'desk', '--trial', '1s')).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('no longer starts spare.ts'),
+    });
 
     expect(await fileNote()).toBe('v2 note 3');
     await endDay();
