@@ -27,11 +27,19 @@ export async function verify(self: Self, { remedies }: Runbook, claim: GraphClai
   if (hypothesis === undefined) return false;
 
   const holds = await hasRows(self, hypothesis);
-  const required = remedies[hypothesis.remedy ?? '']?.requires;
-  if (!holds || required === undefined) return holds;
+  const { remedy } = hypothesis;
+  if (!holds || !remedy) return holds;
+
+  const required = remedies[remedy]?.requires;
+  if (required === undefined) {
+    self.log(`ignores the remedy ${JSON.stringify(remedy)}, which the runbook does not list`);
+    return true;
+  }
 
   const isSame = (['sql', 'since', 'on'] as const).every((key) => required[key] === hypothesis[key]);
-  return isSame || hasRows(self, required);
+  const isMet = isSame || (await hasRows(self, required));
+  if (isMet === false) self.log(`finds no row for what the runbook requires of ${remedy}`);
+  return isMet;
 }
 
 export const remedyOf = (claim: GraphClaim) => Hypothesis.safeParse(claim.value).data?.remedy;

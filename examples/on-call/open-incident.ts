@@ -9,6 +9,8 @@ export interface OpenIncident extends Incident {
   readonly failing: readonly string[];
   /** The remedies that are not proposed again. */
   readonly tried: string[];
+  /** What failed during the investigation. */
+  readonly problems: Set<string>;
 }
 
 export function report({ self }: OpenIncident, text: string): Promise<string> {
@@ -19,3 +21,5 @@ export function report({ self }: OpenIncident, text: string): Promise<string> {
 }
 
 export const now = (self: Self) => self.step('now', () => Date.now());
+
+export const describeHistory = ({ id }: Incident) => `History: ampmesh why ${id.split('/').at(-1)}`;

@@ -1,15 +1,20 @@
 /** Asks a person, applies a remedy once, checks that it helped, and undoes it otherwise. */
 import { hasRows, readHealth } from './evidence.ts';
-import { now, type OpenIncident, report } from './open-incident.ts';
+import { describeHistory, now, type OpenIncident, report } from './open-incident.ts';
 
 const approvalMs = 15 * 60_000;
 const checksMax = 3;
+const causeCharsMax = 120;
 
-export async function repair(incident: OpenIncident, remedy: string) {
+export async function repair(incident: OpenIncident, remedy: string, cause: string) {
   const { self, runbook, symptom, tried } = incident;
   const { requires, undo: reverse } = runbook.remedies[remedy]!;
 
-  const question = `Apply ${remedy} to ${runbook.service}, which fails with "${symptom}"?`;
+  const question = [
+    `Apply ${remedy} to ${runbook.service}, which fails with "${symptom}"?`,
+    `A specialist claims ${JSON.stringify(cause.slice(0, causeCharsMax))}.`,
+    describeHistory(incident),
+  ].join(' ');
   await report(incident, `waits for a person to approve ${remedy}`);
   if (!(await self.approval(question, { timeoutMs: approvalMs })).isApproved) return 'not approved';
 

@@ -1,8 +1,8 @@
 /** Takes an incident from its alarm to its end. It chooses no remedy, and after a crash any replica continues its steps. */
-import { defineAgent, type KeyedWork, type Self } from 'ampmesh/client';
+import { defineAgent, type GraphClaim, type KeyedWork, type Self } from 'ampmesh/client';
 import { Hypothesis, type Runbook, respond, type ServiceState } from './contracts.ts';
 import { readHealth, remedyOf } from './evidence.ts';
-import { now, type OpenIncident, report } from './open-incident.ts';
+import { describeHistory, now, type OpenIncident, report } from './open-incident.ts';
 import { repair } from './repair.ts';
 import { gatherHypotheses, holdVote } from './team.ts';
 
@@ -51,7 +51,15 @@ async function takeAlarm(self: Self, runbook: Runbook, raisedAt: number, work: K
   if (handover && raisedAt < state.closedAt + retryMs) return 'a person has it';
 
   const id = `incident/${runbook.service}/${work.id}`;
-  const incident = { self, runbook, id, symptom, failing, tried: handover?.tried ?? [] };
+  const incident = {
+    self,
+    runbook,
+    id,
+    symptom,
+    failing,
+    tried: handover?.tried ?? [],
+    problems: new Set<string>(),
+  };
   await report(
     incident,
     `opens ${id}: the alarm's trace is strong, and "${symptom}" is on ${failing.join(', ')}`,
@@ -75,11 +83,11 @@ async function resolve(incident: OpenIncident, { findings }: ServiceState) {
   for await (const claims of gatherHypotheses(incident, findings[symptom])) {
     for (let remedy = await holdVote(incident, claims); remedy; remedy = await holdVote(incident, claims)) {
       tried.push(remedy);
-      const outcome = await repair(incident, remedy);
+      const [best] = claims.filter((one) => remedyOf(one) === remedy).sort((a, b) => b.support - a.support);
+      const outcome = await repair(incident, remedy, best!.text);
       if (outcome === 'no help') continue;
       if (outcome !== 'repaired') return outcome;
 
-      const [best] = claims.filter((one) => remedyOf(one) === remedy).sort((a, b) => b.support - a.support);
       findings[symptom] = { cause: best!.text, ...Hypothesis.parse(best!.value) };
       await self.graph.claim(`${remedy} repaired "${symptom}" of ${runbook.service}. ${best!.text}`);
       return outcome;
@@ -89,14 +97,13 @@ async function resolve(incident: OpenIncident, { findings }: ServiceState) {
 }
 
 async function page(incident: OpenIncident): Promise<void> {
-  const { self, runbook, id, symptom, failing, tried } = incident;
+  const { self, runbook, id, symptom, failing, tried, problems } = incident;
   const claims = await self.graph.query({ subject: id });
   const text = [
     `${runbook.service} fails with "${symptom}" on ${failing.join(', ')}. Proposed so far: ${tried.join(', ') || 'nothing'}.`,
-    ...claims.map(
-      (one) => `${one.support} for, ${one.dispute} against: ${JSON.stringify([one.text, one.value])}`,
-    ),
-    `History: ampmesh why ${id.split('/').at(-1)}`,
+    ...claims.map(describeClaim),
+    ...[...problems].map((problem) => `The investigation was incomplete: ${problem}`),
+    describeHistory(incident),
   ].join('\n');
 
   await report(incident, `pages a person: ${text}`);
@@ -109,4 +116,11 @@ async function page(incident: OpenIncident): Promise<void> {
       await self.sleep(5_000);
     }
   }
+}
+
+/** The graph counts only independent reviews, so those on the author's own node are not among them. */
+function describeClaim({ support, dispute, text, value }: GraphClaim): string {
+  const reviews =
+    support + dispute === 0 ? 'Not checked on another node' : `${support} for, ${dispute} against`;
+  return `${reviews}: ${JSON.stringify([text, value])}`;
 }

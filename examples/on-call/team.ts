@@ -12,7 +12,11 @@ const reviewPollsMax = 10;
 export async function* gatherHypotheses(incident: OpenIncident, recalled: Finding | undefined) {
   const { self, runbook, id, symptom } = incident;
   const input = { id, symptom };
-  const skip = async (error: unknown) => void (await report(incident, `continues after: ${error}`));
+
+  async function skip(error: unknown): Promise<undefined> {
+    incident.problems.add(String(error));
+    await report(incident, `continues after: ${error}`);
+  }
 
   if (recalled !== undefined) {
     await report(incident, `recalls that ${recalled.remedy} helped the last time`);

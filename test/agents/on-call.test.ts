@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { listAgentFiles } from '../../cli/agent/dev/source-files.ts';
 import type { SourceQuery } from '../../client/index.ts';
+import { defineAgent } from '../../client/index.ts';
 import type { Runbook } from '../../examples/on-call/contracts.ts';
+import { investigate } from '../../examples/on-call/contracts.ts';
 import { defineLiar } from '../../examples/on-call/liar.ts';
 import { defineResponder } from '../../examples/on-call/responder.ts';
 import { runbook as usual } from '../../examples/on-call/runbook.ts';
@@ -160,3 +162,15 @@ test('the finding of an LLM reaches the person, and its unlisted remedy does not
       return JSON.stringify({ sql: "FROM lines WHERE text LIKE '%expired%'", cause, remedy: 'renew' });
     },
   ));
+
+test('the page names a specialist that failed, and a dispute has its reason', () =>
+  play(async (service, { start, end, logs }) => {
+    const broken = investigate.handle(() => Promise.reject(new Error('no such column')));
+    await start(defineAgent({ name: 'cache', skills: [broken] }));
+    service.evidence = ['SELECT 1'];
+    service.cure = 'unknown';
+
+    expect(await end()).toBe('handed to a person');
+    expect(service.pages).toEqual([expect.stringMatching(/was incomplete: .*no such column/)]);
+    expect(logs).toContain('releases: finds no row for what the runbook requires of end-blockers');
+  }));
