@@ -65,7 +65,9 @@ export function addAskCommand(program: Command): void {
   const command = program
     .command('ask [intent]')
     .summary('ask the agents of the mesh and print their answer')
-    .showHelpAfterError('(attach your file with --attach FILE; add --help for examples)')
+    .showHelpAfterError(
+      '(attach your file with --attach FILE; choose a time with --since 30m; add --help for examples)',
+    )
     .addHelpText(
       'before',
       `Examples:

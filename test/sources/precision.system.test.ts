@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { makeOutFolder } from '../../apps/host/out-folder.ts';
@@ -134,6 +135,11 @@ test('a window leads from a traceback to its commit, and not to the other reques
   const { text } = await ask('What is wrong?', { since: time(1_440), until: time(1_800) });
   expect(text).toMatch(/KeyError.*v2\.14\.0.*Simplify fee handling/s);
   expect(text).not.toMatch(/Found through 192|smtp/);
+
+  // Routine lines that have one word of the question come after the changes.
+  const named = await ask('Why is serving broken?', { since: time(1_440), until: time(1_800) });
+  expect(named.text.split('KeyError')[0]).not.toMatch(/```\n\S+ INFO served/);
+  expect((await ask('How many requests returned 500?')).text).toMatch(/HTTP\/1.1" 500.*of 33 records/s);
 });
 
 test('a note hides no matching failure, one word answers no question, and unread files take one line', async () => {
@@ -155,4 +161,22 @@ test('a note hides no matching failure, one word answers no question, and unread
   expect(text).not.toContain('a.journal');
   expect(team!.checked!.notices.join()).toContain('a.journal');
   expect((await ask('Who built the sauna?')).text).toMatch(/^No source covers.*closes at eight/s);
+});
+
+test('a row leads to the rows that refer to it, and not to others with the same number', async () => {
+  const { share, ask, folderOf } = await startSourceMesh();
+  const database = new DatabaseSync(join(writeFiles(folderOf('shop'), { 'app.db': '' }), 'app.db'));
+  database.exec(`
+    CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT);
+    CREATE TABLE payments (user_id INTEGER, remark TEXT);
+    CREATE TABLE bikes (id INTEGER PRIMARY KEY, colour TEXT);
+    INSERT INTO users VALUES (1042, 'Marta Lind');
+    INSERT INTO payments VALUES (1042, 'first'), (1042, 'second'), (1043, 'third');
+    INSERT INTO bikes VALUES (1042, 'green');`);
+  database.close();
+  await share('shop', {}, { include: ['databases'] });
+
+  const { facts } = await ask('Why was Marta Lind charged twice?');
+  expect(facts).toMatch(/Marta Lind.*first.*second/s);
+  expect(facts).not.toMatch(/third|green/);
 });

@@ -8,8 +8,10 @@ import { quotePassage } from '../../documents/client/index.ts';
 import { describeMachines } from '../../sources/client/index.ts';
 import { cutToMatch } from './cut-to-match.ts';
 
-export const evidenceHeading =
-  'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
+export const evidenceHeadings = {
+  covering: 'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.',
+  nearest: 'The nearest matches, which may be unrelated. No LLM has drawn a conclusion from them.',
+};
 
 const shownMax = { items: 6, chars: 4_500, nearest: 3, names: 8, gaps: 3 } as const;
 
@@ -49,7 +51,7 @@ export function describeEvidence(found: Found, question = ''): readonly string[]
 
   return [
     ...admission,
-    evidenceHeading,
+    evidenceHeadings[admission.length === 0 ? 'covering' : 'nearest'],
     ...chain,
     ...(restCount > 0
       ? [`Not shown: ${countOf(restCount, 'further item')}. \`ampmesh why\` and the job’s page show all.`]

@@ -4,7 +4,7 @@ import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { mergeLimits, notFound, unescapeHostRanges } from '../../documents/client/index.ts';
-import { describeEvidence, evidenceHeading, summariseChecked } from './describe-evidence.ts';
+import { describeEvidence, evidenceHeadings, summariseChecked } from './describe-evidence.ts';
 import { readableText } from './readable.ts';
 
 export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
@@ -204,7 +204,9 @@ export function describeUnusedPassages(
   team: Pick<TeamView, 'passages' | 'facts' | 'checked'> = {},
   body = '',
 ): readonly string[] {
-  const quoted = body.split('\n\n', 2).includes(evidenceHeading) ? [] : describeEvidence(team);
+  const head = body.split('\n\n', 2);
+  const isQuoted = Object.values(evidenceHeadings).some((heading) => head.includes(heading));
+  const quoted = isQuoted ? [] : describeEvidence(team);
   const isPassages = quoted.length > 0 && !team.facts?.length;
   const opening = isPassages ? ['No LLM wrote an answer. These passages match the question:'] : [];
   return [...opening, ...quoted, ...listChecked(team, [])];

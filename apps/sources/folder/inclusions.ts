@@ -19,5 +19,5 @@ export const inclusionWords: Readonly<Record<Inclusion, string>> = {
   history: 'git history',
   repositories: 'the git history of repositories in its subfolders',
   deleted: 'deleted files in the git history',
-  queries: 'SQL queries over all of their rows',
+  queries: 'SQL queries over all rows and commits',
 };

@@ -40,10 +40,6 @@ export interface FirstTexts {
 }
 
 interface Candidate extends Match {
-  readonly text: string;
-  readonly owner?: string | undefined;
-  readonly passage?: Evidence;
-  readonly record?: SourceRecord;
   read(): Find;
 }
 
@@ -168,10 +164,16 @@ export async function findStarts(sources: JobSources, question: string, first: F
     isTentative: !isSure(one),
     isNearest: sources.hasRecords && !isClaim(one.find.fact) && one.cover >= coverMin.nearest,
   });
+  /** Frequent lines that name only the question's subject say less than what has changed. */
+  function isRoutine(one: (typeof chosen)[number]): boolean {
+    const isFrequent = one.record?.isLog === true && (one.record.count ?? 1) > rareHitsMax;
+    return changed.length > 0 && isFrequent && !isAnswer(one) && weights.hasOnlySubject(one.text);
+  }
   const starts: Start[] = [
-    ...chosen.filter(isTimed).map(toStart),
+    ...chosen.filter((one) => isTimed(one) && !isRoutine(one)).map(toStart),
     ...changed.map((find) => ({ find, strength: weakStrength, isTentative: false })),
     ...chosen.filter((one) => !isTimed(one)).map(toStart),
+    ...chosen.filter(isRoutine).map((one) => ({ ...toStart(one), strength: 0 })),
   ];
 
   // The search also matches by meaning, so its best passage may have few of the words.

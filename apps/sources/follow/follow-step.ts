@@ -25,6 +25,7 @@ import {
   isRow,
   isWord,
   listHits,
+  refersTo,
   selectRecords,
   selectRelated,
 } from './judge-clue.ts';
@@ -221,9 +222,11 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     return listHits(answer, lead.text).flatMap((all) => {
       const { file, isLog, count = all.length } = all[0]!;
       const origin = { by: answer.name, file };
-      // Rows that share a status, and commits that share a word, are not related.
-      if (lead.kind !== 'identifier' && isSameFile(parent.fact, origin)) return [];
-      const related = selectRelated(lead, parent, answer, all);
+      // Rows that share a status, and commits that share a word, are not related, unlike those with a foreign key.
+      const needsKey = lead.kind !== 'identifier' && isSameFile(parent.fact, origin);
+      const related = needsKey
+        ? all.filter((one) => refersTo(one, parent, lead.text))
+        : selectRelated(lead, parent, answer, all);
       if (related.length === 0) return [];
       const records = selectRecords(lead, parent, related, lead.hits);
       if (records.length === 0) {

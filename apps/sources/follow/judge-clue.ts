@@ -33,6 +33,15 @@ export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table '
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
 
+/** Whether a row has the key of the parent's row in a column that is named after its table, as `user_id` is after `users`. */
+export function refersTo(record: SourceRecord, { fact }: Find, key: string): boolean {
+  const table = /\btable (?:\w+\.)?(\w+)/.exec(fact.place ?? '')?.[1]?.toLowerCase();
+  if (table === undefined || !isRow(record)) return false;
+
+  const cells = record.text.toLowerCase().matchAll(/\b(\w{3,40}?)_?id=(\d+)\b/g);
+  return cells.some(([, name, value]) => value === key && table.startsWith(name!));
+}
+
 /** A cell that other rows of its table have too, such as a status, does not identify its row. */
 export function isRepeatedCell(
   { text, kind }: Clue,
@@ -43,6 +52,7 @@ export function isRepeatedCell(
   return answers.some((answer) =>
     listHits(answer, text)
       .filter(([first]) => isSameFile(parent.fact, { by: answer.name, file: first!.file }))
+      .filter((records) => !records.some((one) => refersTo(one, parent, text)))
       .some(([first]) => (first!.count ?? 1) > parent.parts.length),
   );
 }

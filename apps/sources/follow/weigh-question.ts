@@ -11,6 +11,9 @@ const closeWordsMax = 15;
 
 const listWords = (text: string) => text.toLowerCase().match(/\p{sc=Han}|[\p{L}\p{M}\d]+/gu) ?? [];
 
+/** A number of three digits, such as an HTTP status, is too short for a lookup. It counts like a rare word instead. */
+const weighWord = (word: string) => (/^\d{3}$/.test(word) ? 1 : weightOf(word));
+
 /** A word also counts inside a name such as `readTimeout`. */
 function readStems(text: string): ReadonlySet<string> {
   const split = text.replaceAll(/(?<=[A-Za-z])(?=[A-Z][a-z])/g, ' ');
@@ -27,12 +30,12 @@ export function weighQuestion(question: string, texts: readonly string[]) {
 
   const all = texts.map(listStems);
   const terms = [...new Set(listWords(question))]
-    .filter((word) => weightOf(word) > 0)
+    .filter((word) => weighWord(word) > 0)
     .map((word) => {
       const root = stem(word);
       const count = all.filter((stems) => stems.has(root)).length;
       const rarity = Math.log(1 + commonCount / Math.max(1, count));
-      return { word, root, count, weight: Math.sqrt(weightOf(word)) * rarity };
+      return { word, root, count, weight: Math.sqrt(weighWord(word)) * rarity };
     });
   const sum = (some: typeof terms) => some.reduce((total, { weight }) => total + weight, 0);
 
