@@ -40,10 +40,6 @@ export interface FirstTexts {
 }
 
 interface Candidate extends Match {
-  readonly text: string;
-  readonly owner?: string | undefined;
-  readonly passage?: Evidence;
-  readonly record?: SourceRecord;
   read(): Find;
 }
 
