@@ -32,6 +32,8 @@ export const sourceRequestSchema = z.object({
   identifiers: z.array(z.string().min(2).max(200)).max(identifiersMax).optional(),
   /** For `lookup` in a folder: only its documents are wanted. Release 0.7.0 ignores it. */
   skipsRecords: z.boolean().optional(),
+  /** For `lookup`: only tables and documents are wanted, and no logs, history or commands. Release 0.7.0 ignores it. */
+  skipsLogs: z.boolean().optional(),
   /** For `lookup` in a history: these identifiers are wanted only in messages and file names. Release 0.7.0 ignores it. */
   skipsDiffsFor: z.array(z.string().max(200)).max(identifiersMax).optional(),
   since: time.optional(),

@@ -163,20 +163,28 @@ test('a note hides no matching failure, one word answers no question, and unread
   expect((await ask('Who built the sauna?')).text).toMatch(/^No source covers.*closes at eight/s);
 });
 
-test('a row leads to the rows that refer to it, and not to others with the same number', async () => {
+test('a row leads to the rows that refer to it, and a name in free text to its row or note', async () => {
   const { share, ask, folderOf } = await startSourceMesh();
   const database = new DatabaseSync(join(writeFiles(folderOf('shop'), { 'app.db': '' }), 'app.db'));
   database.exec(`
     CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT);
     CREATE TABLE payments (user_id INTEGER, remark TEXT);
     CREATE TABLE bikes (id INTEGER PRIMARY KEY, colour TEXT);
-    INSERT INTO users VALUES (1042, 'Marta Lind');
+    INSERT INTO users VALUES (1042, 'Marta Lind'), (7, 'tvasko');
     INSERT INTO payments VALUES (1042, 'first'), (1042, 'second'), (1043, 'third');
-    INSERT INTO bikes VALUES (1042, 'green');`);
+    INSERT INTO bikes VALUES (1042, 'green'), (8, 'mauve tandem on hire from Ardleigh Cycles');`);
   database.close();
-  await share('shop', {}, { include: ['databases'] });
+  await share(
+    'shop',
+    { 'hire.md': 'Ardleigh Cycles close on Mondays.', 'post.md': 'A cron job sends the post.' },
+    { include: ['databases'] },
+  );
+  await share('logs', { 'app.log': `${time(0)} WARN price list purged by tvasko via cron\n` });
 
   const { facts } = await ask('Why was Marta Lind charged twice?');
   expect(facts).toMatch(/Marta Lind.*first.*second/s);
   expect(facts).not.toMatch(/third|green/);
+
+  expect((await ask('Who purged the price list?')).facts).toMatch(/via cron\nid=7 name=tvasko$/);
+  expect((await ask('Where is the mauve tandem?')).facts).toContain('close on Mondays');
 });

@@ -59,7 +59,7 @@ export async function callCodeSource(
 }
 
 /** The hints are for folders. A skill refuses a field that its release does not know. */
-function withoutHints({ skipsRecords, skipsDiffsFor, ...request }: SourceRequest): SourceRequest {
+function withoutHints({ skipsRecords, skipsLogs, skipsDiffsFor, ...request }: SourceRequest): SourceRequest {
   return request;
 }
 

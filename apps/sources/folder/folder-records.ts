@@ -121,10 +121,14 @@ export function openFolderRecords(
       request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
     const words = isByWords ? createWordMatcher(request.text ?? '').prefixes : undefined;
     const wanted = { identifiers, skipsDiffsFor: request.skipsDiffsFor, words, deadlineAtMs };
-    const history = await histories.read(wanted, (file) => matchesFilter({ file }, { path }));
+    const history = await histories.read(
+      wanted,
+      (file) => !request.skipsLogs && matchesFilter({ file }, { path }),
+    );
     const isForIndex = (file: string) => skipsIndexed || (isByWords && !hasLogName(file));
     const chosen = files
       .filter((file) => !(file.isIndexed && isForIndex(file.file)))
+      .filter(({ kind, isIndexed }) => !request.skipsLogs || kind !== 'log' || isIndexed)
       .map((file) => ({
         ...file,
         modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now(),

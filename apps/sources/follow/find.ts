@@ -13,6 +13,7 @@ import {
   focusOn,
   isCommit,
   listClues,
+  listFreeText,
   listPhrases,
   listValues,
   noteCharsMax,
@@ -90,9 +91,12 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
 function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], question: Terms): Clue[] {
   const { text, isLog, place, identifier = '' } = record;
   if (place === 'definition' || (/:\d+$/.test(identifier) && text.startsWith(identifier))) return [];
-  if (isCommit(text)) return listClues(subjectOf(text), 'record');
 
-  const clues = listClues(text, isLog ? 'log' : 'record');
+  const isLone = (record.count ?? all.length) <= shownMax.alike && record.change === undefined;
+  const freeText = isLone ? listFreeText(text, isLog || isCommit(text) ? 'line' : 'row', question) : [];
+  if (isCommit(text)) return [...listClues(subjectOf(text), 'record'), ...freeText];
+
+  const clues = [...listClues(text, isLog ? 'log' : 'record'), ...freeText];
   if (!isLog && listValues(text).length === 0) clues.push(...listPhrases(text, question));
   if (isLog && record.change !== undefined && record.count !== 1)
     return clues.map((clue) => ({ ...clue, exampleAt: record.at }));

@@ -124,12 +124,16 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     });
 
     const leads: Lead[] = [];
-    for (const lead of all.sort((a, b) => b.strength - a.strength)) {
+    for (const lead of all.sort(
+      (a, b) => Number(!b.isFreeText) - Number(!a.isFreeText) || b.strength - a.strength,
+    )) {
       const word = lead.text.toLowerCase();
       const key = `${nameConfinement(facts[lead.from]!)}${word}`;
-      if (followed.has(word) || followed.has(key) || hasWhole(questionText, word)) continue;
+      // Free text reaches few sources, so another clue with its words is still followed.
+      const ownKey = lead.isFreeText ? `${key} (free text)` : key;
+      if ([word, key, ownKey].some((one) => followed.has(one)) || hasWhole(questionText, word)) continue;
       if (leads.length < identifiersMax && lead.strength >= strengthMin && stepCount <= stepsMax) {
-        followed.add(key);
+        followed.add(ownKey);
         leads.push(lead);
       } else drop(facts, lead, 'beyond the limits of one job');
     }
@@ -147,8 +151,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const skipsDiffsFor = own.filter(isWord).map(({ text }) => text);
       // The wording of a guess is not worth reading every log and table.
       const skipsRecords = own.every(({ kind, from }) => kind === 'phrase' && guesses.has(facts[from]!.text));
+      const skipsLogs = own.every(({ isFreeText }) => isFreeText);
       const answers = await sources.ask(
-        { kind: 'lookup', identifiers, skipsDiffsFor, skipsRecords },
+        { kind: 'lookup', identifiers, skipsDiffsFor, skipsRecords, skipsLogs },
         false,
         label,
       );
@@ -160,7 +165,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         (answer) => label.some(({ agent }) => agent === answer.owner) || !sources.isConfined(answer),
       );
       const words = own.filter(
-        ({ kind, text }) => kind === 'phrase' && countHits(open, text).files <= filesMax,
+        ({ kind, text, isFreeText }) =>
+          kind === 'phrase' && !isFreeText && countHits(open, text).files <= filesMax,
       );
       const values = await findVariables(
         sources,
@@ -208,6 +214,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         const isCell =
           fact.isRecord && listClues(fact.text.split('\n').at(-1)!, 'row').some(({ text }) => text === link);
         const isGuess = kind !== 'identifier' && !/[./]/.test(link) && !isCell;
+        if (lead.isFreeText && isGuess && !(link.includes(' ') && isShortNote(fact))) return [];
         // A manual has most words somewhere.
         if (isGuess && sources.hasRecords && /^\p{L}+$/u.test(link) && isLongDocument(fact) && count > 2)
           return [];
@@ -243,6 +250,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
       }
       const isValue = (isLog && lead.isValue) || records.some((one) => hasValue(one, lead.text));
+      if (lead.isFreeText && !(isValue && isRow(all[0]!))) return [];
       // Large tables and histories have most words somewhere.
       const isLoneWord = lead.kind === 'phrase' && !isValue && !isLog && !lead.text.includes(' ');
       if (isLoneWord && (lead.hits.texts > 2 || isRow(all[0]!))) return [];
@@ -334,7 +342,12 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       );
 
       const leading = new Set(exact.filter((one) => !one.isGuess && one.read()).map(({ lead }) => lead.from));
-      const phrases = listLeads(facts, first, ({ kind }, from) => kind === 'phrase' && !leading.has(from));
+      const phrases = listLeads(
+        facts,
+        first,
+        ({ kind, isFreeText }, from) =>
+          kind === 'phrase' && !leading.has(from) && !(isFreeText && guesses.has(facts[from]!.text)),
+      );
       const alike = mayGuess || sources.hasRecords ? await lookUp(facts, phrases) : [];
       waiting.push(...exact, ...choosePhrases(alike));
       return takeBest(facts, Math.min(room, stepFactsMax));

@@ -10,6 +10,8 @@ export interface Clue {
   readonly kind: 'identifier' | 'compound' | 'value' | 'phrase';
   /** Set if it comes from a log line that is one example of many: the time of that line. */
   readonly exampleAt?: number | undefined;
+  /** Set for a phrase in the free text of a record. It leads only to a whole cell, or with several words to a note. */
+  readonly isFreeText?: boolean;
 }
 
 /** A passage up to this length is about one thing. */
@@ -112,6 +114,17 @@ export function listPhrases(text: string, question: Terms): Clue[] {
       if (words.every(isWord) && words.some(isNew) && isName(words.join(' '))) phrases.add(words.join(' '));
     }
   return [...phrases].map((one) => ({ text: one, kind: 'phrase' }));
+}
+
+/** The phrases of a log's message, a commit's subject or a row's remarks, which may name a person, a host or a vendor. */
+export function listFreeText(text: string, origin: 'line' | 'row', question: Terms): Clue[] {
+  // A short cell is followed as a whole, and one word of a name would lead to namesakes.
+  const remarks = listValues(text).filter((value) => value.split(' ').length > phraseWordsMax);
+  const free =
+    origin === 'row' ? remarks.join('; ') : subjectOf(text).replaceAll(/\w{0,64}=(?:"[^"]*"|\S*)/g, ';');
+  return listPhrases(free, question)
+    .filter((clue) => origin === 'line' || clue.text.includes(' '))
+    .map((clue) => ({ ...clue, isFreeText: true }));
 }
 
 /**

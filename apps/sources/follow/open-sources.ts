@@ -81,7 +81,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     const closed = new Set(await listClosed(label));
     const request = { ...wanted, ...window };
     const isForAll = request.kind === 'lookup' && !isForRecords;
-    const chosen = [...reachable].filter((source) => (source.hasRecords || isForAll) && !closed.has(source));
+    const chosen = [...reachable]
+      .filter((source) => (source.hasRecords || isForAll) && !closed.has(source))
+      .filter((source) => !request.skipsLogs || 'agent' in source);
     const asked: Promise<SourceAnswer[] | SourceAnswer | undefined>[] = [askAll(chosen, request)];
     if (request.kind === 'lookup' && askGraph !== undefined)
       asked.push(

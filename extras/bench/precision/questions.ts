@@ -26,7 +26,7 @@ interface Prose {
 }
 
 /** The follower was tuned on all but `held-out`. */
-const sets = ['held-out', 'tuning', 'tuning-2', 'design'];
+const sets = ['held-out', 'tuning', 'tuning-2', 'tuning-3', 'design'];
 
 export function readQuestions(set: string): Question[] {
   if (!sets.includes(set)) throw new AmpError('AMP-1502', `--part must be one of ${sets.join(', ')}.`);

@@ -183,6 +183,7 @@ export function openCommandShare(
   }
 
   async function collect(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
+    if (request.skipsLogs) return { records: [], read: [], gaps: [] };
     if (takesIdentifier(words))
       return request.kind === 'changes'
         ? withoutRecords('assumed', 'It only looks up identifiers.')
