@@ -137,7 +137,7 @@ interface RunningFacts {
   readonly addresses: readonly string[];
 }
 
-/** A record may outlive its node: a killed process takes time to end, and after a reboot its id may be another program's. */
+/** Ignores a registered node that refuses connections. Its process may be ending, or another program may have reused its id. */
 async function findRunningNode(data: string): Promise<{ running?: LocalNode; status?: RunningFacts }> {
   const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === data);
   if (running === undefined) return {};

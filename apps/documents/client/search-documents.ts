@@ -49,7 +49,7 @@ export interface SearchInit extends DocumentFilter, Labelled {
   readonly limit?: number | undefined;
   /** Passages to request from each owner, at most 50. @default limit */
   readonly ownerLimit?: number | undefined;
-  /** The best passages of each owner that are returned even beyond `limit`. @default 0 */
+  /** How many of each owner's best passages are always returned, even if the result then exceeds `limit`. @default 0 */
   readonly keptPerOwner?: number | undefined;
   /** The search widens until a passage has this score. @default 0.48 */
   readonly scoreWanted?: number | undefined;

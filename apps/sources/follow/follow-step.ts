@@ -229,7 +229,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     return listHits(answer, lead.text).flatMap((all) => {
       const { file, isLog, count = all.length } = all[0]!;
       const origin = { by: answer.name, file };
-      // Rows that share a status, and commits that share a word, are not related, unlike those with a foreign key.
+      // Within one file, only an identifier or a foreign key links two records. A shared status or word does not.
       const needsKey = lead.kind !== 'identifier' && isSameFile(parent.fact, origin);
       const related = needsKey
         ? all.filter((one) => refersTo(one, parent, lead.text))

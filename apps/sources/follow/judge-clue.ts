@@ -33,7 +33,7 @@ export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table '
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
 
-/** Whether a row has the key of the parent's row in a column that is named after its table, as `user_id` is after `users`. */
+/** Whether a row has a foreign key to the parent's row. Names decide: `user_id=1042` refers to the key 1042 of `users`. */
 export function refersTo(record: SourceRecord, { fact }: Find, key: string): boolean {
   const table = /\btable (?:\w+\.)?(\w+)/.exec(fact.place ?? '')?.[1]?.toLowerCase();
   if (table === undefined || !isRow(record)) return false;
