@@ -209,6 +209,9 @@ test('an answer that lacks a machine is not called complete, and fails if that m
   runFleet({ hostCount: 3, sourcesEach: 2 }, async (fleet) => {
     async function judge(on?: string) {
       const result = await ask(fleet.asker, { query: 'Who loaded cfg-20931?', ...(on && { on }) });
+      const stored = await fleet.asker.query('space', result.space);
+      expect(stored.items).toContainEqual(expect.objectContaining({ type: 'dissolve', reason: result.end }));
+
       const outcome = { result, answer: composeAnswer(result), files: [], lost: [], earlier: undefined };
       return [describeEnd(outcome)[0]!.split(' after ')[0], exitCodeOfJob(outcome)];
     }

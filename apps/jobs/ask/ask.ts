@@ -2,7 +2,6 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { judgeEnd } from '../../../protocol/job/verdict.ts';
 import { type RecalledResult, type RecallInit, reportRequest } from '../cache/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
@@ -63,14 +62,8 @@ export const attachedRunner: Runner = {
       const result = await runJob(agent, own, { ...hooks, retrieve: passages });
       if (result !== undefined) await learnFrom(agent, request, result);
       return result;
-    }).then((result) => judgeSelection(request, result)),
+    }),
 };
-
-/** A request that selects machines needs all of them. Any other must not fail whenever a colleague's laptop is off. */
-function judgeSelection({ on }: AskInit, result: JobResult): JobResult {
-  if (on === undefined) return result;
-  return { ...result, end: judgeEnd(result.end, { unanswered: result.view.team?.checked?.unanswered }) };
-}
 
 async function chooseRunner(agent: Agent, init: RoutedInit, wanted: Runner): Promise<Runner> {
   if (!wanted.isDetached || (await mayDetach(agent, init))) return wanted;

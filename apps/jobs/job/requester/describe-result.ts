@@ -8,7 +8,12 @@ import { listCurrent, scoreContext } from '../../../../protocol/job/roles.ts';
 import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
-import type { JobResult } from './ask-types.ts';
+import type { AskInit, JobResult } from './ask-types.ts';
+
+/** A request that selects machines needs all of them. Any other must not fail whenever a colleague's laptop is off. */
+export function judgeSelection({ on }: AskInit, space: Space, end: JobResult['end']): JobResult['end'] {
+  return on === undefined ? end : judgeEnd(end, { unanswered: space.view().team?.checked?.unanswered });
+}
 
 export function describeResult(
   space: Space,

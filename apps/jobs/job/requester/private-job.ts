@@ -27,7 +27,7 @@ import { admitReaders, candidatesMax, passagesPart } from '../../../documents/cl
 import { adviseOnRecords, describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
-import { describeResult } from './describe-result.ts';
+import { describeResult, judgeSelection } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
 import { admitToQuestion } from './question-audience.ts';
 import type { Run } from './run.ts';
@@ -283,7 +283,7 @@ export async function answerWithPassages(
         .map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&')),
     ].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
-    const end = reasons.length === 0 ? 'complete' : 'incomplete';
+    const end = judgeSelection(init, space, reasons.length === 0 ? 'complete' : 'incomplete');
     await space.dissolve(end);
     const unmet = reasons.length === 0 ? [] : [{ ...teamAnswer, why: 'missing', reason } as const];
     const names = new Map([[agent.did, passages[0]!.by]]);

@@ -16,7 +16,7 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { createMemorySpace, type MemorySpace } from '../memory-space.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import type { Team } from './choose-team.ts';
-import { describeResult } from './describe-result.ts';
+import { describeResult, judgeSelection } from './describe-result.ts';
 import { createDirectTeam, type MemberEnd } from './direct-team.ts';
 import { findWatcher } from './invite-watcher.ts';
 import type { JobRecord } from './job-record.ts';
@@ -146,12 +146,20 @@ export async function runDirect(
   }
   const { offers, names } = machine.bidding;
   const spent = budget.spent();
-  await space.dissolve(ended.over.end);
+  const end = judgeSelection(init, space, ended.over.end);
+  await space.dissolve(end);
   record.noteOffers(team.offers.filter(({ isGathered }) => isGathered));
   record.noteSpent(spent, names);
   await Promise.all([record.finish(), run.hooks.onDissolving?.()]);
   run.show(space, true);
-  const result = describeResult(space, { ...run, ...ended.over, troubles: ended.troubles, offers, names });
+  const result = describeResult(space, {
+    ...run,
+    ...ended.over,
+    end,
+    troubles: ended.troubles,
+    offers,
+    names,
+  });
   return equal ? { ...result, joined: { asker: equal.asker, request: equal.job } } : { ...result, spent };
 }
 

@@ -28,7 +28,7 @@ import {
   isPassageOffer,
   type Team,
 } from './choose-team.ts';
-import { describeResult } from './describe-result.ts';
+import { describeResult, judgeSelection } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
 import { createDraftReader, followDraft } from './follow-draft.ts';
@@ -330,10 +330,18 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
       const { followed, checked } = await hooks.retrieve();
       await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
     }
+    const end = judgeSelection(init, space, ended.over.end);
     // The result stands even if the members cannot be notified: they leave once the requester is gone.
-    await Promise.allSettled([space.dissolve(ended.over.end), hooks.onDissolving?.()]);
+    await Promise.allSettled([space.dissolve(end), hooks.onDissolving?.()]);
     space.forget();
-    const result = describeResult(space, { ...run, ...ended.over, troubles: ended.troubles, offers, names });
+    const result = describeResult(space, {
+      ...run,
+      ...ended.over,
+      end,
+      troubles: ended.troubles,
+      offers,
+      names,
+    });
     return { ...withoutDeclined(result), spent: budget.spent() };
   } finally {
     over.abort(new Error('the job is over'));
