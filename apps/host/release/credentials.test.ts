@@ -47,6 +47,41 @@ test.each([
 });
 
 test.each([
+  'keytool -list -storepass § -v',
+  'keytool -importkeystore -srckeypass §',
+  'openssl pkcs12 -in a.p12 -passin pass:§',
+  'openssl enc -aes256 -k §',
+  'gpg --batch --passphrase § a.gpg',
+  'influx -username ann -password §',
+  'mc --s3-secret-key §',
+  'redis-server --requirepass §',
+  'docker login -u ann -p § registry',
+  'mongodump -u ann -p §',
+  'ipmitool -U root -P § power status',
+  'unzip -P § a.zip',
+  '7z x -p§ a.7z',
+  'ldapsearch -D cn=ann -w § uid=bob',
+  'snmpwalk -v2c -c § switch',
+  'ssh-keygen -N "§" -f id',
+  'smbclient //files/a -U ann%§',
+  'htpasswd -cb users ann §',
+  'htpasswd -nb ann §',
+  'rabbitmqctl add_user ann §',
+  'mysqladmin -u root password §',
+  'sqlplus ann/§',
+  'echo "ann:§" | sudo chpasswd',
+])('the password in sudo’s record of %j is masked', async (command) => {
+  const line = `sudo: ann : TTY=pts/0 ; USER=root ; COMMAND=/usr/bin/${command}`;
+  expect(await maskCredentials(line.replace('§', 'Kettle93x'))).toBe(line.replace('§', '[credential]'));
+});
+
+test.each([
+  'docker run mongo -p 27017:27017',
+  'wget a.zip -P /srv/files',
+  'mysql -h db -P 3306',
+  'openssl rsa -passin file:/run/key2',
+  'a high-pass 200Hz filter',
+  'htpasswd -c users annette',
   'Password: at least 12 characters',
   'The bearer of this letter has basic training.',
   'const token = readToken(file);',

@@ -2,6 +2,7 @@
 
 import { tokenPrefix } from '../../../../protocol/token-record.ts';
 import { findAssignments } from './assignments.ts';
+import { namedFlag, positional, shortFlag } from './command-lines.ts';
 import { placeholder } from './fields.ts';
 import type { FoundCredential } from './found-credential.ts';
 import { findInsertedValues } from './inserted-values.ts';
@@ -76,17 +77,25 @@ export const rules: readonly Rule[] = [
     ['cookie'],
     /\b(?<field>cookie)[\\"']{0,2} ?[:=][\\"' []{0,4}([\w.-]{1,80}=[^\r\n\t"'\\,]+)/dgi,
   ),
-  // A value needs a digit or mixed case, because a manual continues with prose or a name in capitals.
-  format(
-    'flag',
-    ['pass', 'token', 'secret', 'key'],
-    /--(?:[a-z]{1,20}-)?(?:pass(?:word|wd)?|token|secret|api-key) ["']?(?![-$<{[])(?=\S{0,80}(?:\d|[a-z][A-Z]))((?:[^\s"'`\\]|\\\\|\\(?!["n])){4,200})/dg,
-  ),
+  format('flag', ['pass', 'token', 'secret', 'key'], namedFlag),
   format(
     'short-flag',
-    ['mysql', 'mariadb', 'sshpass', 'redis-cli', 'curl'],
-    /\b(?:(?:mysql|mariadb)[^\r\n|;]{0,120}? -p|sshpass -p ?|redis-cli[^\r\n|;]{0,120}? -a |curl[^\r\n|;]{0,120}? (?:-u|--user) [^\s:]{1,80}:)["']?(?![-$<{[])((?:[^\s"'`\\]|\\\\|\\(?!["n])){4,200})/dg,
+    [
+      'mysql',
+      'mariadb',
+      'sshpass',
+      'redis-cli',
+      'curl',
+      ' -p',
+      'ldap',
+      'snmp',
+      'keygen',
+      'openssl',
+      'smbclient',
+    ],
+    shortFlag,
   ),
+  format('argument', ['pass', 'rabbitmq', 'sqlplus'], positional),
   format(
     'key-variable',
     ['key'],
