@@ -1,6 +1,6 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
 
-import { describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
+import { describeGapLines, describeLack, describeMachines } from '../apps/sources/client/index.ts';
 import type { Agent } from '../client/connection/index.ts';
 import { repeatIfNodeLost } from '../client/define/index.ts';
 import { countOf } from '../protocol/count-of.ts';
@@ -31,7 +31,7 @@ const waitMs = 2_000;
 /** Long enough for a restart of this machine's node. */
 const reconnectMs = 120_000;
 const otherSources =
-  'Only logs, text files and commands were searched. Use "ampmesh query" for tables and history, and a plain search for other documents.';
+  'Only logs, text files and commands were searched, and only those that are shared with you. Use "ampmesh query" for tables and history, and a plain search for other documents.';
 
 export function searchLines(text: string, flags: LineFlags): Promise<void> {
   const filter = { [flags.regex ? 'pattern' : 'text']: text || undefined, ignoreCase: flags.ignoreCase };
@@ -56,6 +56,7 @@ async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Pro
   const shownCount = records.filter(({ isContext }) => !isContext).length;
   const all =
     `${countOf(total, 'matching line')} ${describeWindow({ since: firstAt, until: lastAt })}`.trim();
+  for (const line of describeLack(result.coverage)) note(line);
   reportCoverage(
     result.coverage,
     shownCount < total ? `The newest ${shownCount} of ${all}; see --limit.` : `${all}.`,

@@ -26,7 +26,7 @@ export async function rollOut(rollout: Rollout): Promise<HostAnswer[]> {
 
   for (const [at, hosts] of batches.entries()) {
     const position = batches.length > 1 ? ` (batch ${at + 1} of ${batches.length})` : '';
-    rollout.onProgress(`Starting ${countOf(hosts.length, 'host')}${position}.`);
+    rollout.onProgress(`Applying any changes to ${countOf(hosts.length, 'host')}${position}.`);
     const started = await rollout.start(hosts);
     for (const answer of started) answers.set(answer.health.host, answer);
 

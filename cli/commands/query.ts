@@ -4,7 +4,13 @@ import { describeCatalogue, describeLack } from '../../apps/sources/client/index
 import { countOf } from '../../protocol/count-of.ts';
 import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
+import {
+  describeWindow,
+  hasBound,
+  type QueryResult,
+  readWindow,
+  type SourceQuery,
+} from '../../protocol/sources/index.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';
@@ -57,6 +63,7 @@ async function query(words: readonly string[], flags: QueryFlags): Promise<void>
   }
 
   const request = { sql: readQueries(words), merge, contains, ...readScope(flags) };
+  const window = readWindow(request, Date.now());
   const result = await withSources(flags, (sources) => sources.query(request));
   if (flags.json === true) print(json(result));
   else printRows(result, flags);
@@ -64,6 +71,7 @@ async function query(words: readonly string[], flags: QueryFlags): Promise<void>
   const { sources } = result.coverage;
   const sentCount = sources.reduce((sum, { rowCount = 0 }) => sum + rowCount, 0);
   reportCoverage(result.coverage, `${countOf(sources.length, 'source')} sent ${countOf(sentCount, 'row')}.`);
+  if (hasBound(window)) note(`The window is ${describeWindow(window)}.`);
 }
 
 function readQueries(words: readonly string[]): SourceQuery['sql'] {
