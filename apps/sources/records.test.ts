@@ -210,6 +210,15 @@ describe('changes', () => {
     ]);
   });
 
+  test.each([
+    ['/dev/vda 252G 42G 51G 46% /', '/dev/vda 252G 42G 50G 46% /', false],
+    ['tcp LISTEN 1 511 *:4001', 'tcp LISTEN 0 511 *:4001', false],
+    ['tcp LISTEN 0 511 *:4001', 'tcp LISTEN 0 511 *:4002', true],
+    ['surge 25% replicas 3', 'surge 25% replicas 1', true],
+  ])('from %j to %j rank high: %s', (old, now, isHigh) => {
+    expect(compare(old, now)[0]!.score! > 1).toBe(isHigh);
+  });
+
   test('of a state without a past are its failures, and the lack is a gap', () => {
     const snapshots = [{ at: at(5), text: 'cart Running\nmail Error' }];
     expect(compareSnapshots('kubectl', snapshots, { since: at(0) })).toMatchObject({

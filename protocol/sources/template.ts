@@ -5,6 +5,12 @@ const prefixCharsMax = 64;
 const charsMax = 600;
 /** The fields in which common logging libraries put the level, the message and the error. */
 const jsonFields = ['level', 'severity', 'log', 'msg', 'message', 'MESSAGE', 'event', 'error', 'err'];
+/** The numeric levels of pino and Bunyan that mark a failure. */
+const levelNames = new Map<unknown, string>([
+  [40, 'warn'],
+  [50, 'error'],
+  [60, 'fatal'],
+]);
 const calendarDate = /\b(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d? (?=\d\d:)|\b\d\d[/ ][A-Z][a-z]{2}[/ ]\d{4}/g;
 const httpStatus = /(?:HTTP\/[\d.]+"? |status(?:_?code)?"?[=:] ?"?)([1-5]\d\d)\b/i;
 /** It would use up two of the words. */
@@ -28,7 +34,10 @@ function unwrapJson(text: string): string {
     const fields: Record<string, unknown> = JSON.parse(text.slice(start).split('\n', 1)[0]!);
     const known = jsonFields.map((name) => fields[name]).filter((value) => typeof value === 'string');
     const isOnlyLevel = known.length === Number(typeof (fields.level ?? fields.severity) === 'string');
-    return isOnlyLevel ? text : [text.slice(0, start), ...known.map(unwrapJson)].join(' ');
+    if (isOnlyLevel) return text;
+
+    const level = levelNames.get(fields.level) ?? '';
+    return [text.slice(0, start), level, ...known.map(unwrapJson)].join(' ');
   } catch {
     return text;
   }
@@ -36,4 +45,4 @@ function unwrapJson(text: string): string {
 
 /** The levels and statuses by which logs mark a failure. */
 export const failureMark =
-  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b| 5\d\d$/i;
+  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b|"level": ?[456]0\b| 5\d\d$/i;

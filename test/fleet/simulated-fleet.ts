@@ -32,6 +32,9 @@ export interface FleetInit extends Pick<VirtualWorldInit, 'index' | 'connections
   onPeer?(host: number, components: MeshPeerComponents): void;
 }
 
+/** Texts by the names of their files. */
+type Logs = Readonly<Record<string, string>>;
+
 export type Fleet = Awaited<ReturnType<typeof startFleet>>;
 
 export const nameOf = (host: number) => `web${String(host).padStart(3, '0')}`;
@@ -68,12 +71,12 @@ async function startFleet(
   const connect = (host: number, name: string, more: Partial<Parameters<typeof connectAgent>[0]> = {}) =>
     connectAgent({ nodes: [addressOfPlace(host)], name, reconnectMs: Infinity, threshold: 0, ...more });
 
-  async function share(host: number, name: string, text: string, more: { audience?: string[] } = {}) {
+  async function share(host: number, name: string, logs: Logs | string, more: { audience?: string[] } = {}) {
     const owner = describeOwner({ hasRecords: true, audience: undefined }, '1', false);
     const agent = await connect(host, name, {
       capabilities: [{ ...owner, tags: [...owner.tags!, noDocumentsTag], ...more }],
     });
-    serveLog(agent, text, () => worked.add(host));
+    serveLogs(agent, typeof logs === 'string' ? { 'app.log': logs } : logs, () => worked.add(host));
     return agent;
   }
 
@@ -120,7 +123,7 @@ async function startFleet(
   };
 }
 
-function serveLog(agent: Agent, text: string, onWork: () => void): void {
+function serveLogs(agent: Agent, logs: Logs, onWork: () => void): void {
   agent.on('message', onWork);
   serveDocuments(agent, {
     share: 'passages',
@@ -131,14 +134,14 @@ function serveLog(agent: Agent, text: string, onWork: () => void): void {
     },
     async records(request) {
       onWork();
-      const inputs = [{ kind: 'output', file: 'app.log', text } as const];
+      const inputs = Object.entries(logs).map(([file, text]) => ({ kind: 'output', file, text }) as const);
       const { records, read, gaps } = await scanInputs({ request, inputs, deadlineAtMs: Infinity });
       return { records: [...records], coverage: toCoverage(read, gaps) };
     },
     async operate(request) {
       onWork();
       return {
-        ...evaluate(request, text.trim().split('\n')),
+        ...evaluate(request, Object.values(logs).join('').trim().split('\n')),
         coverage: toCoverage([{ name: 'app.log' }], []),
       };
     },

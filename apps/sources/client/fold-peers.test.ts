@@ -55,7 +55,7 @@ test('a machine that has not read everything is not said to lack a line', () => 
     (host) => (host < 2 ? [] : [{ text: 'loaded cfg-20931', isLog: true }]),
     (host) => ({ notices: host === 1 ? ['The time ran out.'] : [] }),
   );
-  expect(records).toMatchObject([{ spread: '18 of 20 machines: not n0; read only in part on n1' }]);
+  expect(records).toMatchObject([{ spread: '18 of 20 machines: not n0; data is missing on n1' }]);
 });
 
 test('a private source does not show in the count of open ones', () => {
@@ -74,4 +74,13 @@ test('a machine that has run both releases counts for both', () => {
     'all 20 machines that answered',
     '6 of 20 machines: n[0-5]',
   ]);
+});
+
+test('a variant of a change names the machines with the other variants', () => {
+  const { records } = fold((host) =>
+    host < 3
+      ? [{ text: `[exec-${host === 0 ? 12 : 13}] loaded certificates`, change: 'New', isLog: true }]
+      : [],
+  );
+  expect(records.map(({ spread }) => spread)).toContain('1 of 20 machines: n0; with other values on n1, n2');
 });

@@ -38,9 +38,11 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
   const kept = new Map<SourceAnswer, Map<SourceRecord, string>>();
   const omitted: Finding[] = [];
 
+  const kinds = listKinds(peers);
+
   // The hits of one identifier must not displace those of another.
   for (const findings of Map.groupBy(
-    rankFindings(listFindings(peers)),
+    rankFindings([...kinds.values()].flatMap(splitVariants)),
     (one) => exampleOf(one).identifier,
   ).values()) {
     const shown = new Set<SourceAnswer>();
@@ -52,7 +54,8 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
       }
       shown.add(answer);
       const spreads = kept.get(answer) ?? new Map<SourceRecord, string>();
-      const spread = describeSpread(finding, peers);
+      const kind = kinds.get(kindOf(finding.get(answer)![0]!, answer))!;
+      const spread = describeSpread(finding, peers) + describeVariants(finding, kind);
       for (const record of finding.get(answer)!) spreads.set(record, spread);
       kept.set(answer, spreads);
     }
@@ -76,12 +79,12 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
   });
 }
 
-function listFindings(peers: readonly SourceAnswer[]): Finding[] {
+function listKinds(peers: readonly SourceAnswer[]): Map<string, Finding> {
   const kinds = new Map<string, Finding>();
   for (const answer of peers)
     for (const [kind, records] of Map.groupBy(answer.records, (record) => kindOf(record, answer)))
       kinds.set(kind, (kinds.get(kind) ?? new Map()).set(answer, records));
-  return [...kinds.values()].flatMap(splitVariants);
+  return kinds;
 }
 
 /** A log's lines are equal by their template. State and rows keep their numbers and versions. */
@@ -147,8 +150,15 @@ function describeSpread(finding: Finding, peers: readonly SourceAnswer[]): strin
       : lacking.length === 0
         ? []
         : [`not ${foldNames(lacking, rangesMax)}`];
-  if (unsure.length > 0) details.push(`read only in part on ${foldNames(unsure, rangesMax)}`);
+  if (unsure.length > 0) details.push(`data is missing on ${foldNames(unsure, rangesMax)}`);
   return `${having.size} of ${total} machines: ${details.join('; ')}`;
+}
+
+/** The other variants of a change may not be shown, and may differ only by a thread's name. */
+function describeVariants(finding: Finding, kind: Finding): string {
+  const others = [...kind.keys()].filter((answer) => !finding.has(answer)).map(machineOf);
+  if (others.length === 0 || exampleOf(finding).change === undefined) return '';
+  return `; with other values on ${foldNames(others, rangesMax)}`;
 }
 
 function describeOmission(omitted: readonly Finding[]): string {

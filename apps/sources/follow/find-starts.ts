@@ -302,14 +302,16 @@ function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]
   });
 }
 
-/** The best findings of each owner, by file. */
+/** The best findings of each owner, by file. One owner's many files must not hide the new error of another. */
 function listChanges(answers: readonly SourceAnswer[]) {
-  return rankChanges(answers).flatMap((answer, rank) => {
+  const files = rankChanges(answers).flatMap((answer, rank) => {
     const best = answer.records
       .slice(0, findingsEach.leading[rank] ?? findingsEach.further)
       .map((record) => ({ ...record, change: record.change ?? 'Changed', text: shorten(record.text) }));
     return [...Map.groupBy(best, ({ file }) => file).values()].map((records) => ({ answer, records }));
   });
+  const further = files.splice(1).sort((a, b) => b.records[0]!.score! - a.records[0]!.score!);
+  return [...files, ...further];
 }
 
 function shorten(text: string): string {

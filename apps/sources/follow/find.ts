@@ -29,6 +29,8 @@ export interface Find {
   /** How much its clues are worth, up to 1. Many similar records lead in many directions. */
   readonly focus: number;
   readonly isLog?: boolean | undefined;
+  /** It shows changes of a log, or a few of many lines that match some words. */
+  readonly isSample?: boolean | undefined;
   /** Equal sources on other machines have the same key. */
   readonly peerKey?: string | undefined;
 }
@@ -77,19 +79,21 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   const shown = records.filter((record) => chosen.some((one) => one.record === record));
   const count = records[0]!.change === undefined ? (records[0]!.count ?? records.length) : 1;
   const kindCount = records[0]!.isLog ? new Set(chosen.map(({ template }) => template)).size : 1;
+  const { isLog, change, identifier } = records[0]!;
   return {
     fact: citeRecords(answer, shown, count),
     clues: chosen.flatMap(({ record }) => listOwnClues(record, records, question)),
     parts: shown.map(({ text }) => text),
     focus: Math.sqrt(kindCount / shown.length),
-    isLog: records[0]!.isLog,
+    isLog,
+    isSample: isLog && (change !== undefined || (identifier === undefined && count > shownMax.alike)),
     peerKey: answer.placement?.peerKey,
   };
 }
 
 /** Of many records of one kind, only what they share leads on. Code and the lines of a commit lead nowhere. */
 function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], question: Terms): Clue[] {
-  const { text, isLog, place, identifier = '' } = record;
+  const { text, isLog, place, at, count = 0, identifier = '' } = record;
   if (place === 'definition' || (/:\d+$/.test(identifier) && text.startsWith(identifier))) return [];
 
   const isLone = (record.count ?? all.length) <= shownMax.alike && record.change === undefined;
@@ -98,8 +102,8 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const clues = [...listClues(text, isLog ? 'log' : 'record'), ...freeText];
   if (!isLog && listValues(text).length === 0) clues.push(...listPhrases(text, question));
-  if (isLog && record.change !== undefined && record.count !== 1)
-    return clues.map((clue) => ({ ...clue, exampleAt: record.at }));
+  if (isLog && record.change !== undefined && count !== 1 && at !== undefined)
+    return clues.map((clue) => ({ ...clue, example: { at, count } }));
 
   const alike = isLog ? all.filter((one) => foldRecord(one) === foldRecord(record)) : all;
   if (alike.length <= shownMax.alike || record.change !== undefined) return clues;

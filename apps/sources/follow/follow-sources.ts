@@ -59,7 +59,11 @@ export async function followSources(
     found.push(...next);
   }
 
-  const { kept, main } = discardGuesses(found, starts, sources, search);
+  const { kept: sound, main } = discardGuesses(found, starts, sources, search);
+  const sideLines = sources.window.since === undefined ? [] : listSideLines(found, search);
+  // A second such step reaches only other requests.
+  const kept = sound.filter((fact) => !(sideLines.includes(fact) && sideLines.includes(found[fact.clue!]!)));
+  for (const fact of sideLines) main.delete(fact);
   search.finish(found, kept);
   if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure)))
     kept.push(failure);
@@ -122,8 +126,6 @@ function discardGuesses(
   sources: JobSources,
   search: SourceSearch,
 ) {
-  const pathTo = (fact: PooledFact): PooledFact[] =>
-    fact.clue === undefined ? [fact] : [...pathTo(facts[fact.clue]!), fact];
   const isSure = (fact: PooledFact) =>
     fact.link === undefined
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
@@ -137,7 +139,7 @@ function discardGuesses(
   const continuesBest = ({ clue, link }: PooledFact) =>
     clue === 0 && isNearest(facts[0]!) && link?.includes(' ');
 
-  const paths = facts.map(pathTo);
+  const paths = listPaths(facts);
   const isSound = (path: readonly PooledFact[]) =>
     isSure(path.at(-1)!) && path.filter(search.isGuess).length < 2;
   const main = new Set(paths.filter(isSound).flat());
@@ -152,4 +154,21 @@ function discardGuesses(
     .filter((path) => path.every((fact) => main.has(fact) || !sources.isConfined(fact)))
     .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };
+}
+
+/**
+ * The log lines to which a sample has led, unless they lead on to a commit, a row or a note. They must not displace the
+ * changes of a window, which include every line that is news.
+ */
+function listSideLines(facts: readonly PooledFact[], { recall }: SourceSearch): PooledFact[] {
+  const paths = listPaths(facts).filter(([start]) => recall(start!).isSample);
+  const leading = new Set(paths.filter((path) => !recall(path.at(-1)!).isLog).flat());
+  return paths.flatMap((path) => path.slice(1)).filter((fact) => !leading.has(fact));
+}
+
+/** For each fact, the facts from its start to itself. */
+function listPaths(facts: readonly PooledFact[]): PooledFact[][] {
+  const pathTo = (fact: PooledFact): PooledFact[] =>
+    fact.clue === undefined ? [fact] : [...pathTo(facts[fact.clue]!), fact];
+  return facts.map(pathTo);
 }

@@ -21,6 +21,7 @@ import {
   filesMax,
   hasValue,
   hitsMax,
+  isRecurringDetail,
   isRepeatedCell,
   isRow,
   isWord,
@@ -59,6 +60,7 @@ interface Lead extends Clue {
 interface CountedLead extends Lead {
   readonly hits: ReturnType<typeof countHits>;
   readonly isValue: boolean;
+  readonly isRecurring: boolean;
 }
 
 interface Candidate {
@@ -178,9 +180,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         .flatMap((lead) => {
           const openHits = countHits(open, lead.text);
           if (openHits.passages > hitsMax[lead.kind]) drop(facts, lead, 'too common in the documents');
+          const isRecurring = isRecurringDetail(lead, recall(facts[lead.from]!), open);
           return answers.flatMap((answer) => {
             const hits = open.includes(answer) ? openHits : countHits([...open, answer], lead.text);
-            const judged = { ...lead, hits, isValue: values.has(lead.text) };
+            const judged = { ...lead, hits, isRecurring, isValue: values.has(lead.text) };
             return [...listPassages(facts, judged, answer), ...listRecords(facts, judged, answer)];
           });
         });
@@ -330,6 +333,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     /** Registers a fact that the question itself has found. */
     addSeed: (find: Find, strength: number) => void known.set(find.fact.text, { ...find, strength }),
     listClues: (fact: PooledFact) => recall(fact).clues.filter(({ kind }) => kind !== 'phrase'),
+    recall,
     isGuess: ({ text }: PooledFact) => guesses.has(text),
 
     /** Follows the facts from position `first` on, and returns at most `room` new ones. */

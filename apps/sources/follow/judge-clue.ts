@@ -9,6 +9,8 @@ export const hitsMax = { identifier: 4, compound: 4, value: 4, phrase: 3 } as co
 export const filesMax = 4;
 /** The lines of one request are this close in time. */
 const requestMs = 2_000;
+/** Proxies commonly end a request after this time. */
+const slowRequestMs = 60_000;
 
 /** Such a clue leads to a commit only by its subject, because diffs have most words. */
 export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
@@ -57,22 +59,36 @@ export function isRepeatedCell(
   );
 }
 
+/** Whether most lines of a change lack this clue of its example, and other requests have it, as they have a customer's id. */
+export function isRecurringDetail(
+  { text, example }: Clue,
+  { fact }: Find,
+  answers: readonly SourceAnswer[],
+): boolean {
+  if (example === undefined) return false;
+
+  const lines = answers.flatMap((answer) => listHits(answer, text).flat()).filter(({ isLog }) => isLog);
+  const isShared = lines.some(({ file, count = 1 }) => file === fact.file && 2 * count >= example.count);
+  return !isShared && lines.some(({ at = example.at }) => Math.abs(at - example.at) > slowRequestMs);
+}
+
 /**
  * The example of a change has details that its other lines lack, such as a client's address. In logs, those lead only to
- * the same request, or to the failures and rare lines of another kind of log.
+ * the same request, or to the failures and rare lines of another kind of log. A recurring detail leads only to the request.
  */
 export function selectRelated(
-  { exampleAt }: Clue,
+  { example, isRecurring }: Clue & { readonly isRecurring: boolean },
   { fact, peerKey }: Find,
   { name, placement }: SourceAnswer,
   records: readonly SourceRecord[],
 ): readonly SourceRecord[] {
   const { isLog, file, count = records.length } = records[0]!;
-  if (exampleAt === undefined || !isLog) return records;
+  if (example === undefined || !isLog) return records;
 
-  const isSameRequest = ({ at = exampleAt }: SourceRecord) => Math.abs(at - exampleAt) <= requestMs;
+  const isSameRequest = ({ at = example.at }: SourceRecord) => Math.abs(at - example.at) <= requestMs;
   if (file === fact.file && name === fact.by) return records.filter(isSameRequest);
   if (file === fact.file && placement?.peerKey !== undefined && placement.peerKey === peerKey) return [];
+  if (isRecurring) return records.filter(isSameRequest);
   return records.filter((one) => count <= hitsMax.identifier || isSameRequest(one) || isFailure(one));
 }
 

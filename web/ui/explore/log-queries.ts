@@ -9,7 +9,7 @@ import {
 import type { View } from './view.ts';
 
 /** The levels and the HTTP statuses of a failure, in the syntax that RE2 and JavaScript share. */
-export const failurePattern = String.raw`\b(?:error|err|fatal|panic|crit|critical|emerg|severe)\b|(?:exception|error):|(?:HTTP/[\d.]+"? |status"?[=:] ?"?)5\d\d\b`;
+export const failurePattern = String.raw`\b(?:error|err|fatal|panic|crit|critical|emerg|severe)\b|(?:exception|error):|"level": ?[56]0\b|(?:HTTP/[\d.]+"? |status"?[=:] ?"?)5\d\d\b`;
 export const failureForm = new RegExp(failurePattern, 'i');
 
 const isFailure = `regexp_matches(text, ${quoteText(failurePattern)}, 'i')`;

@@ -12,6 +12,7 @@ import { findingsMax } from './collect-changes.ts';
 import {
   countChanges,
   type Edit,
+  isCounterEdit,
   listEdits,
   rateGauges,
   type StateLine,
@@ -98,12 +99,14 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
       const isFailure = failureMark.test(state);
       const [, old] = (isFailure ? undefined : byFirstWord.get(firstWordOf(state))?.shift()) ?? [];
       if (old !== undefined) {
+        // One snapshot does not show whether a number is a setting or a counter.
+        const mayDrift = before.length === 1 && isCounterEdit(old, { text, line });
         found.set(state, {
           ...place,
           line,
           text: `${text}\nwas: ${old.text}`,
           change: 'Changed line',
-          score: scores.changed,
+          score: mayDrift ? 2 * scores.drift : scores.changed,
         });
         continue;
       }

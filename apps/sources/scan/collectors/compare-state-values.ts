@@ -15,6 +15,9 @@ export interface Edit {
 
 export const timestamp = /(?:\w{3}, )?\d\d? \w{3} \d{4}|\d{4}-\d\d-\d\dT?|\d\d:\d\d:\d\d\S*/g;
 
+/** As `df` prints it, with a unit or in blocks. */
+const size = /^(?:[\d.]+[KMGT]|\d{6,})$/;
+
 export const splitState = (text: string): StateLine[] =>
   text
     .split('\n')
@@ -59,7 +62,7 @@ export function countChanges(steps: readonly (readonly Edit[])[]): (edit: Edit) 
 }
 
 /**
- * A gauge is a line in which a percentage has changed, and otherwise only amounts, as in `df`. Its move is the share of
+ * A gauge is a line with a percentage, in which only that and amounts have changed, as in `df`. Its move is the share of
  * the way to 100 %, so that 98 to 100 is large, and 28 to 30 is small.
  */
 function measureGauge({ now, old }: Edit): number | undefined {
@@ -72,7 +75,11 @@ function measureGauge({ now, old }: Edit): number | undefined {
     .filter((pair) => pair.every((word) => word.endsWith('%')))
     .map((pair) => pair.map(Number.parseFloat).sort((a, b) => a - b))
     .map(([low = 0, high = 0]) => (high - low) / (Math.max(100, high) - low) || 0);
-  return moves.length === 0 ? undefined : moves.reduce((a, b) => Math.max(a, b));
+  if (moves.length > 0) return moves.reduce((a, b) => Math.max(a, b));
+
+  const isRoundedAway =
+    oldWords.some((word) => /^\d+%$/.test(word)) && pairs.flat().every((word) => size.test(word));
+  return isRoundedAway ? 0 : undefined;
 }
 
 /** Returns by how much a gauge has moved further than in any of the `steps`, up to 1. */
@@ -95,4 +102,10 @@ export function rateGauges(steps: readonly (readonly Edit[])[]): (edit: Edit) =>
 function subtract(lines: readonly StateLine[], others: readonly StateLine[]): StateLine[] {
   const unmatched = Map.groupBy(others, ({ text }) => text);
   return lines.filter(({ text }) => unmatched.get(text)?.pop() === undefined);
+}
+
+/** Whether one of several neighbouring numbers has changed, as the length of a queue does in `ss`. */
+export function isCounterEdit(old: StateLine, now: StateLine): boolean {
+  const withoutCounts = ({ text }: StateLine) => text.replaceAll(/(?: \d+){2,}(?= |$)/g, '');
+  return withoutCounts(old) === withoutCounts(now) && listEdits([old], [now])[0]?.values.length === 1;
 }
