@@ -24,7 +24,7 @@ function writeLogs(host: number): Record<string, string> {
     const hasFailed = isChanged && second > seconds.change && below(3) === 0;
     const isFull = host === fullHost && second > seconds.change;
 
-    const outcome = hasFailed ? 'ERROR carrier handshake refused' : 'INFO label created';
+    const outcome = hasFailed ? 'ERROR CarrierException: handshake refused' : 'INFO label created';
     const stored = isFull ? { level: 50, msg: 'no space left' } : { level: 30, msg: 'pdf stored' };
     logs['app.log'] += `${time} ${outcome} parcel=${parcel} merchant=${merchant}\n`;
     logs['proxy.log'] += `${time} ${merchant} "POST /labels HTTP/1.1" ${hasFailed ? 502 : 200}\n`;
@@ -48,6 +48,6 @@ test('all new errors and the change before them are shown, and not the other req
     expect(overview).toMatch(/no space left.*truststore/s);
     expect(overview).not.toMatch(/Found through m-/);
 
-    const answer = await fleet.ask('Why was the carrier handshake refused?', window);
-    expect(answer).toMatch(/handshake refused.*truststore/s);
+    for (const question of ['Why was the handshake refused?', 'What causes the CarrierException?'])
+      expect(await fleet.ask(question, window)).toMatch(/handshake refused.*truststore/s);
   }));

@@ -3,6 +3,7 @@ import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import {
   failureMark,
   findIdentifiers,
+  isIdentifier,
   type SourceRecord,
   toTemplate,
 } from '../../../protocol/sources/index.ts';
@@ -79,14 +80,14 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   const shown = records.filter((record) => chosen.some((one) => one.record === record));
   const count = records[0]!.change === undefined ? (records[0]!.count ?? records.length) : 1;
   const kindCount = records[0]!.isLog ? new Set(chosen.map(({ template }) => template)).size : 1;
-  const { isLog, change, identifier } = records[0]!;
+  const { isLog, change, identifier = '' } = records[0]!;
   return {
     fact: citeRecords(answer, shown, count),
     clues: chosen.flatMap(({ record }) => listOwnClues(record, records, question)),
     parts: shown.map(({ text }) => text),
     focus: Math.sqrt(kindCount / shown.length),
     isLog,
-    isSample: isLog && (change !== undefined || (identifier === undefined && count > shownMax.alike)),
+    isSample: isLog && (change !== undefined || (!isIdentifier(identifier) && count > shownMax.alike)),
     peerKey: answer.placement?.peerKey,
   };
 }

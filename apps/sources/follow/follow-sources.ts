@@ -158,7 +158,7 @@ function discardGuesses(
 
 /**
  * The log lines to which a sample has led, unless they lead on to a commit, a row or a note. They must not displace the
- * changes of a window, which include every line that is news.
+ * changes of a window, which already have the new kinds of line.
  */
 function listSideLines(facts: readonly PooledFact[], { recall }: SourceSearch): PooledFact[] {
   const paths = listPaths(facts).filter(([start]) => recall(start!).isSample);
