@@ -47,7 +47,8 @@ test.skipIf(!hasChromium)(
     await press('link', 'Explore');
     await see('2,281 log lines. 4 of 4 machines answered.');
     await press('link', 'Zoom to the peak');
-    await see(/Each bar is [12] min/);
+    // The zoomed window ends with the current half hour, so its length depends on the time of day.
+    await see(/Each bar is (60 s|2 min)/);
     await page.locator('.results:focus').waitFor();
     await inspect('logs');
 
@@ -74,6 +75,7 @@ test.skipIf(!hasChromium)(
     await see('web2, web3');
     await inspect('folded', 'dark');
     await press('button', 'Oldest first');
+    await page.getByRole('list', { name: 'Kinds of line' }).waitFor({ state: 'detached' });
     await press('link', /ERROR/);
     expect(await page.locator('.numbered .own').textContent()).toMatch(/^402.*req-250000/);
     await inspect('record');
