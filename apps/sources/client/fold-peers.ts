@@ -154,7 +154,7 @@ function describeSpread(finding: Finding, peers: readonly SourceAnswer[]): strin
   return `${having.size} of ${total} machines: ${details.join('; ')}`;
 }
 
-/** The other variants of a change may not be shown, and may differ only by a thread's name. */
+/** Names the machines that report the same change with other identifiers, such as another thread's name. */
 function describeVariants(finding: Finding, kind: Finding): string {
   const others = [...kind.keys()].filter((answer) => !finding.has(answer)).map(machineOf);
   if (others.length === 0 || exampleOf(finding).change === undefined) return '';

@@ -302,7 +302,7 @@ function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]
   });
 }
 
-/** The best findings of each owner, by file. One owner's many files must not hide the new error of another. */
+/** The best findings of each owner, by file. After the first, files are sorted by score, so that one owner cannot fill the answer. */
 function listChanges(answers: readonly SourceAnswer[]) {
   const files = rankChanges(answers).flatMap((answer, rank) => {
     const best = answer.records

@@ -30,7 +30,7 @@ export interface Find {
   /** How much its clues are worth, up to 1. Many similar records lead in many directions. */
   readonly focus: number;
   readonly isLog?: boolean | undefined;
-  /** It shows changes of a log, or a few of many lines that match some words. */
+  /** True if its log lines are only examples, either of a change or of many matches. */
   readonly isSample?: boolean | undefined;
   /** Equal sources on other machines have the same key. */
   readonly peerKey?: string | undefined;

@@ -157,7 +157,7 @@ function discardGuesses(
 }
 
 /**
- * The log lines to which a sample has led, unless they lead on to a commit, a row or a note. They must not displace the
+ * Lists the log lines found through an example line that lead to no commit, row or note. They must not displace the
  * changes of a window, which already have the new kinds of line.
  */
 function listSideLines(facts: readonly PooledFact[], { recall }: SourceSearch): PooledFact[] {

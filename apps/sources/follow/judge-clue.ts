@@ -59,7 +59,7 @@ export function isRepeatedCell(
   );
 }
 
-/** Whether most lines of a change lack this clue of its example, and other requests have it, as they have a customer's id. */
+/** Whether a clue, such as a customer's id, occurs in few of a change's lines, and also in requests at other times. */
 export function isRecurringDetail(
   { text, example }: Clue,
   { fact }: Find,

@@ -8,7 +8,7 @@ export interface Clue {
   readonly text: string;
   /** A `compound` is a host, a path or a name such as `a-b`. A `value` is a whole field or cell, or a short number. */
   readonly kind: 'identifier' | 'compound' | 'value' | 'phrase';
-  /** Set if it comes from a log line that is one example of many: the time of that line, and their number. */
+  /** Set if the clue's log line represents `count` similar lines. `at` is the time of that line. */
   readonly example?: { readonly at: number; readonly count: number };
   /** Set for a phrase in the free text of a record. It leads only to a whole cell, or with several words to a note. */
   readonly isFreeText?: boolean;

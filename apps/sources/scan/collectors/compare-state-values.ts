@@ -62,7 +62,7 @@ export function countChanges(steps: readonly (readonly Edit[])[]): (edit: Edit) 
 }
 
 /**
- * A gauge is a line with a percentage, in which only that and amounts have changed, as in `df`. Its move is the share of
+ * A gauge is a line with a percentage, as in `df`, in which only numbers have changed. Its move is the share of
  * the way to 100 %, so that 98 to 100 is large, and 28 to 30 is small.
  */
 function measureGauge({ now, old }: Edit): number | undefined {
