@@ -9,6 +9,7 @@ const commits = {
   '0.5.0': '8bbe645e',
   '0.6.0': 'ffc86d32',
   '0.7.0': 'e00df28a',
+  '0.8.0': 'd076cec8',
 } as const;
 
 /**
