@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { gateFiles } from './test/gate-files.ts';
 import { DurationReporter } from './test/harness/duration-reporter.ts';
 import { longFiles, slowFiles } from './test/tier-lists.ts';
 import { tier } from './test/tiers.ts';
@@ -27,11 +28,11 @@ const isolated = [
   'test/crdt/mutants.test.ts',
 ];
 
-const missing = [...isolated, ...slowFiles, ...longFiles].filter(
+const missing = [...isolated, ...slowFiles, ...longFiles, ...gateFiles].filter(
   (path) => !existsSync(join(import.meta.dirname, path)),
 );
 if (hasTier && missing.length > 0)
-  throw new Error(`vitest.config.ts or test/tier-lists.ts names missing files: ${missing.join(', ')}`);
+  throw new Error(`vitest.config.ts or a list in test/ names missing files: ${missing.join(', ')}`);
 
 const filesOf = {
   quick: {
