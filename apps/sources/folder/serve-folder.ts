@@ -68,6 +68,10 @@ export interface Knowledge {
   readonly zone?: string | undefined;
   /** Further formats of times, in the notation of strftime. */
   readonly timeFormats?: readonly string[] | undefined;
+  /** Further formats of access logs, in the notation of nginx or Apache. */
+  readonly logFormats?: readonly string[] | undefined;
+  /** Files whose gaps do not make a result incomplete, as patterns of a `.gitignore` file. */
+  readonly accept?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
