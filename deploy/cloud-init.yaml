@@ -1,10 +1,11 @@
 #cloud-config
 # Joins a new machine to a mesh at its first boot: see docs/cluster.md. The image must have ampmesh installed.
+# Such a machine only answers. Run the mesh's three trusted machines on hosts that serve no public traffic.
 users:
   - default
   - { name: ampmesh, groups: [adm], shell: /bin/sh }
 write_files:
-  # From "ampmesh invite --uses 100 --until 30d". To use your own profile, write it here too, and name its path below.
+  # From "ampmesh invite --serve-only --uses 100 --until 30d". To use your own profile, write it here too, and name its path below.
   - { path: /run/ampmesh.link, permissions: "0600", content: "ampmesh:join#REPLACE" }
 runcmd:
   - loginctl enable-linger ampmesh

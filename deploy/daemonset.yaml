@@ -1,7 +1,8 @@
 # A node on every machine of a Kubernetes cluster, which shares the logs of its pods: see docs/cluster.md.
-#   ampmesh invite --uses 500 --until 90d | kubectl create secret generic ampmesh-hosts --from-file=link=/dev/stdin
+#   ampmesh invite --serve-only --label cluster=kubernetes --uses 500 --until 90d | kubectl create secret generic ampmesh-hosts --from-file=link=/dev/stdin
 #   kubectl create configmap ampmesh-hosts --from-file=profile.yaml=profiles/kubernetes-node.yaml
 #   kubectl apply -f daemonset.yaml
+# These nodes only answer. Run the mesh's three trusted machines apart from public workloads, such as with kubernetes.yaml.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -216,10 +216,13 @@ function isWithinCost(cost: CapabilityRecord['cost'], wants: QueryFilter['cost']
 export interface Seeker {
   readonly agent?: Did;
   readonly spaces?: Pick<ReadonlySet<string>, 'has'>;
+  /** Removes records before they are ranked, so that they cannot displace others. */
+  readonly reaches?: (record: CapabilityRecord) => boolean;
 }
 
 /** Whether the record is meant for this viewer. The agent that signed it always sees it. */
 export function isInAudience(record: CapabilityRecord, viewer: Seeker): boolean {
+  if (viewer.reaches?.(record) === false) return false;
   if (record.audience === 'mesh' || viewer.agent === record.agent) return true;
   return record.audience.some((entry) => entry === viewer.agent || viewer.spaces?.has(entry) === true);
 }

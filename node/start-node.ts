@@ -20,6 +20,7 @@ import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { createSystemClock } from './adapters/system-clock.ts';
 import { openBlobAudiences } from './blobs/blob-audiences.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
+import { chooseBlobPeers } from './blobs/blob-peers.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
 import { createChannelService, createLibp2pChannelTransport } from './channels/index.ts';
@@ -305,7 +306,7 @@ async function startOn(
       blobs: withModelFiles(blobs, init.embedderModelsFolder),
       openStream: transport.openStream,
       handleStream: transport.handleStream,
-      candidates: (_sha256, hint) => blobCandidates(peer, hint),
+      ...chooseBlobPeers(peer, blobs),
       onProblem: ({ node, ...problem }) => peer.events.note({ kind: 'blob-problem', peer: node, ...problem }),
       onFetched: ({ node, ...piece }) => peer.events.note({ kind: 'blob-fetched', peer: node, ...piece }),
     },
@@ -389,6 +390,7 @@ async function startOn(
           ...views.status(),
           ...maintenance.status(),
           ...(peer.tokens.people.ownerOfPersonal(did) !== undefined && { isPersonal: true }),
+          ...(peer.servers.hasSelf && { isServeOnly: true }),
           embeddingSpace: embedder.space,
           rules: describeRules(rules, init.rules),
         }),
@@ -484,15 +486,6 @@ function nameConnections(transport: Libp2pTransport) {
   return transport
     .connectionList()
     .map((connection) => ({ ...connection, name: names.get(connection.node) }));
-}
-
-/** The node of the agent that mentioned the file first, then every neighbour. */
-function blobCandidates(peer: MeshPeer, hint: string | undefined): readonly NodeId[] {
-  const hinted = peer.attachments().find((attachment) => attachment.agent === hint)?.node as
-    | NodeId
-    | undefined;
-  const all = [...(hinted === undefined ? [] : [hinted]), ...peer.peers()];
-  return [...new Set(all)].filter((node) => node !== peer.self);
 }
 
 function urlHost(host: string): string {

@@ -103,6 +103,10 @@ export const errorTable = {
     name: 'too-many-connections',
     todo: 'Close connections that are not needed, or connect to another node.',
   },
+  'AMP-1222': {
+    name: 'serve-only',
+    todo: 'Use a trusted or personal machine. An operator can lift the limit with `ampmesh access tighten MACHINE --undo`.',
+  },
   'AMP-1301': {
     name: 'store-failed',
     todo: 'Free disk space or repair the disk, then restart the node. The failed write was not confirmed to any client.',

@@ -70,6 +70,9 @@ export const documentsCapability = {
   text: 'Searches its own documents',
   tags: [documentsTag, 'owner'],
 } as const;
+/** Every request to an owner is a call of this skill, or a `question` whose content has this key. */
+export const searchSkill = 'amp:search';
+export const searchMark = 'amp/1/search';
 /** On that record: the owner announces no summary. */
 export const noSummaryTag = 'no-summary';
 /** On that record: the owner has only records, such as logs. */

@@ -99,6 +99,16 @@ export type TransportEvent =
  */
 export type GossipVerdict = 'accept' | 'ignore' | 'reject';
 
+/** What the runtime allows between this node and others, where only the transport can enforce it. */
+export interface LinkPolicy {
+  /** Whether a neighbour may get the publications of a topic, including those that this node only forwards. */
+  mayHear(node: NodeId, topic: string): boolean;
+  /** Whether a stream of this protocol may be opened to or from a node. */
+  mayStream(node: NodeId, protocol: string): boolean;
+  /** The nodes to stay connected to, however many other neighbours there are. */
+  listPinned(): readonly NodeId[];
+}
+
 /**
  * Carries bytes between nodes, at most once and with no ordering across peers. A publisher does not receive its own
  * publications. The transport's creator is responsible for stopping it.
@@ -109,7 +119,7 @@ export interface Transport {
   readonly bytesMax: number;
   /** The largest message that `publish` accepts, in bytes. Smaller than `bytesMax`, because many nodes forward it. */
   readonly publishBytesMax: number;
-  start(listener: (event: TransportEvent) => void): void;
+  start(listener: (event: TransportEvent) => void, policy?: LinkPolicy): void;
   publish(topic: string, bytes: Uint8Array): void;
   subscribe(topic: string): void;
   unsubscribe(topic: string): void;

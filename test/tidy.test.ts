@@ -165,6 +165,7 @@ const modules: Record<string, readonly string[]> = {
     'decisions',
     'graph',
     'replication',
+    'servers',
     'messaging',
   ],
   client: [

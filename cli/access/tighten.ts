@@ -1,4 +1,4 @@
-/** `ampmesh access tighten`: makes machines that have already joined personal. */
+/** `ampmesh access tighten`: makes machines that have already joined personal or serve-only. */
 
 import { findByNameOrDid } from '../../node/operator/find-named.ts';
 import type { MeshChanged, MeshMember, MeshMembers } from '../../node/operator/index.ts';
@@ -7,10 +7,19 @@ import { AmpError } from '../../protocol/errors.ts';
 import { confirm } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
+import {
+  chooseServers,
+  describeOpenInvitations,
+  makeServers,
+  readServerLabels,
+  serverEffects,
+} from './serve-only.ts';
 import { applySecrets, describeSecrets, planSecrets } from './tighten-secrets.ts';
 
 interface TightenFlags extends OperatorFlags {
   readonly person?: string;
+  readonly serveOnly?: boolean;
+  readonly label?: readonly string[];
   readonly undo?: boolean;
   readonly secrets?: boolean;
   readonly yes?: boolean;
@@ -32,9 +41,12 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
   const { nodes } = flags.secrets ? { nodes: [] } : await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
   const after = nodes.map((one) =>
-    machines.some(({ did }) => did === one.did) ? { ...one, isPersonal: !flags.undo } : one,
+    machines.some(({ did }) => did === one.did)
+      ? { ...one, isPersonal: !flags.undo && !flags.serveOnly, isServeOnly: flags.serveOnly === true }
+      : one,
   );
-  const warnings = flags.secrets ? [] : describeWeakSpots(after);
+  const warnings = flags.secrets ? [] : [...describeWeakSpots(after)];
+  if (flags.serveOnly) warnings.push(...(await describeOpenInvitations(flags, machines)));
   if (flags.json !== true) printPreview(machines, after, flags);
   if (flags.json !== true) for (const warning of warnings) print(warning);
   if (flags.json !== true && secrets !== undefined) print(...describeSecrets(secrets));
@@ -43,7 +55,9 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
   const hasChanges = machines.length > 0 || secrets !== undefined;
   const isApplied = hasChanges && (flags.yes === true || (mayAsk && (await confirm('Apply this?')))) === true;
   const unheard = new Map<string, MeshChanged['unheard'][number]>();
-  for (const { did: node, person } of isApplied ? machines : []) {
+  if (isApplied && flags.serveOnly)
+    for (const one of (await makeServers(flags, machines)).unheard) unheard.set(one.did, one);
+  for (const { did: node, person } of isApplied && !flags.serveOnly ? machines : []) {
     const wanted = { change: 'assign', node, person: flags.undo ? undefined : person };
     const changed = await callAsOperator<MeshChanged>(flags, 'POST /members', wanted);
     for (const one of changed.unheard) unheard.set(one.did, one);
@@ -62,12 +76,16 @@ function chooseMachines(
   machine: string | undefined,
   flags: TightenFlags,
 ): readonly MeshMember[] {
+  const labels = readServerLabels(flags);
   if (machine === undefined) {
-    if ((flags.person ?? flags.undo) !== undefined) throw new AmpError('AMP-1502', 'Name the machine.');
+    if ((flags.person ?? flags.undo ?? flags.serveOnly) !== undefined)
+      throw new AmpError('AMP-1502', 'Name the machine.');
     return nodes.filter(
       ({ state, person, isPersonal }) => state === 'member' && person !== undefined && !isPersonal,
     );
   }
+
+  if (flags.serveOnly) return chooseServers(nodes, machine, labels);
 
   const did = findByNameOrDid(nodes, machine, 'AMP-1220');
   if (!did.ok) throw new AmpError('AMP-1502', did.refusal.message);
@@ -77,42 +95,55 @@ function chooseMachines(
 
   const { person = found.person } = flags;
   if (person === undefined && flags.undo !== true)
-    throw new AmpError('AMP-1502', `Whose machine is ${machine}? Add --person NAME.`);
+    throw new AmpError(
+      'AMP-1502',
+      `Whose machine is ${machine}? Add --person NAME, or --serve-only for a server.`,
+    );
   return [{ ...found, person }];
 }
 
 function printPreview(
   machines: readonly MeshMember[],
   after: readonly MeshMember[],
-  { undo }: TightenFlags,
+  { undo, serveOnly }: TightenFlags,
 ): void {
-  for (const one of machines)
-    print(
-      `${showMachine(one)} becomes ${undo ? 'trusted: it may store, read, delete and approve everybody’s work' : `the personal machine of ${one.person}`}.`,
-    );
-  if (undo === true) return;
-  if (machines.length > 0) print(...effects);
+  function describeRole({ person, allowedLabels = [] }: MeshMember): string {
+    if (undo) return 'trusted: it may store, read, delete and approve everybody’s work';
+    if (!serveOnly) return `the personal machine of ${person}`;
+    return `serve-only, with ${allowedLabels.length === 0 ? 'no labels' : `the labels ${allowedLabels.join(', ')}`}`;
+  }
 
-  const staying = after.filter(({ state, isPersonal }) => state === 'member' && !isPersonal);
+  for (const one of machines) print(`${showMachine(one)} becomes ${describeRole(one)}.`);
+  if (undo === true) return;
+  if (machines.length > 0) print(...(serveOnly ? serverEffects : effects));
+
+  const staying = after.filter((one) => one.state === 'member' && isTrusted(one));
   if (staying.length > 0)
     print(
-      `These machines stay trusted: ${staying.map(showMachine).join(', ')}. To convert one, run: ampmesh access tighten MACHINE --person NAME`,
+      `These machines stay trusted: ${staying.map(showMachine).join(', ')}. To convert one, run: ampmesh access tighten MACHINE ${serveOnly ? '--serve-only' : '--person NAME'}`,
     );
 }
 
-/** What keeps the limits of personal machines from holding, and what they cost. */
-export function describeWeakSpots(nodes: readonly MeshMember[]): readonly string[] {
+const isTrusted = ({ isPersonal, isServeOnly }: MeshMember) => !isPersonal && !isServeOnly;
+
+/** What keeps the limits of personal and serve-only machines from holding, and what they cost. */
+export function describeWeakSpots(
+  nodes: readonly MeshMember[],
+  hasServers = nodes.some(({ isServeOnly }) => isServeOnly),
+): readonly string[] {
   const members = nodes.filter(({ state }) => state === 'member' || state === 'operator');
-  const older = members.filter(({ trustsEveryMachine }) => trustsEveryMachine).map(showMachine);
+  const older = members
+    .filter((one) => (hasServers ? one.trustsServers : one.trustsEveryMachine))
+    .map(showMachine);
   const silent = members.filter(({ answers }) => !answers).map(showMachine);
-  const trustedCount = members.filter(({ isPersonal }) => !isPersonal).length;
+  const trustedCount = members.filter(isTrusted).length;
   const lines: string[] = [];
 
   if (older.length > 0)
     lines.push(`Warning: these nodes do not enforce the limits until you upgrade them: ${older.join(', ')}.`);
   if (silent.length > 0)
     lines.push(
-      `These nodes do not answer, and enforce the limits only from release 0.7.0: ${silent.join(', ')}.`,
+      `These nodes do not answer, and enforce the limits only from release ${hasServers ? '0.9.0' : '0.7.0'}: ${silent.join(', ')}.`,
     );
   if (trustedCount < keepersWanted)
     lines.push(

@@ -28,6 +28,9 @@ const planSchema = z.object({
   profile: z.string().optional(),
   install: z.boolean().optional(),
   allowDeploy: z.boolean().optional(),
+  serveOnly: z.boolean().optional(),
+  /** With `serveOnly`: the DID of each host's node, so that no host can report another machine's. */
+  nodes: z.record(z.string(), z.string()).optional(),
   /** By host. */
   labels: z.record(z.string(), words).optional(),
   slurm: z.int().optional(),

@@ -35,6 +35,7 @@ import { issueClusterPass, prepareClusterDeployment } from './deploy-to-cluster.
 import { listHosts } from './host-list.ts';
 import { installOnHosts } from './install/install-hosts.ts';
 import { prepareRelease } from './install/pack-release.ts';
+import { limitHosts, listCommonLabels } from './limit-hosts.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
 import { cancelJob, readJobHealth, readJobState, submitJob } from './slurm-job.ts';
 import { askHosts, type HostAnswer } from './ssh-hosts.ts';
@@ -48,7 +49,7 @@ interface ClusterFlags {
 type UpFlags = ClusterFlags &
   Pick<
     ClusterPlan,
-    'agents' | 'add' | 'set' | 'env' | 'ssh' | 'sbatch' | 'profile' | 'install' | 'allowDeploy'
+    'agents' | 'add' | 'set' | 'env' | 'ssh' | 'sbatch' | 'profile' | 'install' | 'allowDeploy' | 'serveOnly'
   > & { readonly slurm?: string; readonly batch?: string; readonly label: readonly string[] };
 
 const connectMs = 60_000;
@@ -79,12 +80,13 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
     throw wrong('No other machine can reach this node. Run: ampmesh up --address ADDRESS');
   // A host that only shares sources is spared the deployer's process.
   const allowsDeploy = plan.profile === undefined || plan.agents !== undefined || plan.allowDeploy;
-  const pass = allowsDeploy ? await issueClusterPass(folder, flags.name) : undefined;
+  const pass = allowsDeploy && !plan.serveOnly ? await issueClusterPass(folder, flags.name) : undefined;
   const { usesMax, lifeMs } =
     plan.slurm === undefined ? { usesMax: plan.hosts.length, lifeMs: 24 * hourMs } : jobInvitation;
   const wanted = {
     change: 'create',
     label: `cluster ${flags.name}`,
+    ...(plan.serveOnly && { serveOnly: { labels: listCommonLabels(plan, profile, flags.name) } }),
     usesMax,
     expiresAt: Date.now() + lifeMs,
   };
@@ -126,6 +128,12 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
       note(
         `To take a host out of the cluster, run: ampmesh cluster down ${lost.host}${flags.name === 'default' ? '' : ` --name ${flags.name}`}`,
       );
+    if (plan.serveOnly) {
+      const limited = await limitHosts(plan, reports, invitation);
+      savePlan(folder, { ...plan, unreached, nodes: limited.nodes });
+      for (const warning of limited.warnings) note(warning);
+      return report(limited.reports, flags);
+    }
     return report(deploy === undefined ? reports : await deploy(reports), flags);
   }
   try {
@@ -214,6 +222,10 @@ function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], fl
     profile: flags.profile === undefined ? before?.profile : locateProfile(flags.profile),
     install: flags.install ?? before?.install,
     allowDeploy: flags.allowDeploy ?? before?.allowDeploy,
+    serveOnly: flags.serveOnly ?? before?.serveOnly,
+    nodes:
+      before?.nodes &&
+      Object.fromEntries(Object.entries(before.nodes).filter(([host]) => before.hosts.includes(host))),
     labels: { ...before?.labels, ...Object.fromEntries(labelled) },
     slurm: flags.slurm === undefined ? before?.slurm : Number(flags.slurm),
     sbatch: flags.sbatch ?? before?.sbatch,
@@ -222,6 +234,10 @@ function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], fl
     throw wrong('A cluster has either SSH hosts or --slurm COUNT. For a second cluster, give --name.');
   if (plan.slurm !== undefined && (plan.install || flags.batch !== undefined))
     throw wrong('--install and --batch are for SSH hosts.');
+  if (plan.serveOnly && (plan.agents !== undefined || plan.allowDeploy))
+    throw wrong(
+      'Serve-only hosts run no agents for others, but this cluster has --agents or --allow-deploy. Use a second cluster, with --name.',
+    );
   const hasCode =
     plan.agents !== undefined && existsSync(plan.agents) && listSourceFiles([plan.agents]).length > 0;
   if (plan.agents !== undefined && !hasCode && listAgentFiles(plan.agents).length === 0)

@@ -51,6 +51,11 @@ See docs/cluster.md.
       collect,
       [],
     )
+    .option(
+      '--serve-only',
+      'let the hosts only answer from their own sources, also those that have already joined',
+    )
+    .option('--no-serve-only', 'let new hosts join as trusted machines again')
     .option('--allow-deploy', 'with --profile, also let the hosts take your deployments')
     .option('--agents <folder>', 'run the TypeScript, Python or YAML agents of this folder on each host')
     .option(

@@ -70,10 +70,10 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {
-  const rows = nodes.map(({ did, name, state, answers, expiresAt }) => [
+  const rows = nodes.map(({ did, name, state, answers, expiresAt, isServeOnly }) => [
     name ?? '',
     `…${did.slice(-8)}`,
-    state,
+    isServeOnly && state === 'member' ? 'member (serve-only)' : state,
     answers ? 'yes' : 'no',
     expiresAt === undefined ? '' : showMinute(expiresAt),
   ]);

@@ -74,7 +74,7 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
   const status =
     node &&
-    (await readLocalView<{ meshId: string; isPersonal?: true }>(
+    (await readLocalView<{ meshId: string; isPersonal?: true; isServeOnly?: true }>(
       accessOf(node, 'operator', undefined),
       '/status',
     ));
@@ -88,7 +88,13 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
     );
   if (status?.isPersonal === true) {
     const todo = 'To trust it, run on an operator node: ampmesh access tighten MACHINE --undo';
-    throw new AmpError('AMP-1212', 'A personal machine cannot host deployments.', {}, undefined, todo);
+    throw new AmpError(
+      'AMP-1212',
+      `A ${status.isServeOnly ? 'serve-only' : 'personal'} machine cannot host deployments.`,
+      {},
+      undefined,
+      todo,
+    );
   }
   const usual = `deploy-${toName(link.from)}`;
   const name =

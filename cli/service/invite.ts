@@ -4,6 +4,7 @@ import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { readServerLabels, serverSight } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';
 import { readEnd } from '../commands/token.ts';
 import { callAsOperator, type OperatorFlags, showMinute } from '../operator-calls.ts';
@@ -12,6 +13,8 @@ import { json, note, print, table } from '../screen.ts';
 
 interface InviteFlags extends OperatorFlags {
   readonly person?: string;
+  readonly serveOnly?: boolean;
+  readonly label?: readonly string[];
   readonly until: string;
   readonly uses: string;
   readonly list?: boolean;
@@ -24,10 +27,12 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
   if (flags.list === true || flags.revoke !== undefined) return list(flags);
   if (!/^[1-9]\d{0,3}$/.test(flags.uses))
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
+  const labels = readServerLabels(flags) ?? [];
   const wanted = {
     change: 'create',
     label: label ?? flags.person,
     person: flags.person,
+    ...(flags.serveOnly && { serveOnly: { labels } }),
     usesMax: Number(flags.uses),
     expiresAt: readEnd(flags.until, Date.now()),
   };
@@ -52,12 +57,19 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
 }
 
 async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {
-  if (person === undefined)
+  if (person === undefined && !flags.serveOnly)
     return [
-      'The machine will be trusted: it may store, read, delete and approve everybody’s work. For a colleague, add --person NAME.',
+      'The machine will be trusted: it may store, read, delete and approve everybody’s work. For a colleague, add --person NAME. For a server that only shares its logs, add --serve-only.',
     ];
 
   const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
+  if (flags.serveOnly)
+    return [
+      `The machine will only answer from its own sources. It may have ${flags.label?.length ? `the labels ${flags.label.join(', ')}` : 'no labels, unless you add --label'}.`,
+      serverSight,
+      ...describeWeakSpots(nodes, true),
+    ];
+
   return [
     `The machine will act for ${person}. It may use what is open or shared with ${person}, share its own parts, and see the mesh's questions. It will neither store nor administer other people’s work.`,
     ...describeWeakSpots(nodes),
@@ -69,7 +81,7 @@ async function list(flags: InviteFlags): Promise<void> {
   if (flags.json === true) return print(json(all));
   const rows = all.map((one) => [
     one.id,
-    one.person === undefined ? (one.label ?? '') : `${one.person} (personal)`,
+    describeInvitee(one),
     describeState(one),
     one.uses.map(({ name, node, at }) => `${name} (…${node.slice(-8)}) at ${showMinute(at)}`).join(', '),
   ]);
@@ -78,6 +90,11 @@ async function list(flags: InviteFlags): Promise<void> {
       ? 'This node has issued no invitation.'
       : table(['id', 'for', 'state', 'used by'], rows),
   );
+}
+
+function describeInvitee({ label = '', person, serveOnly }: ShownInvitation): string {
+  if (serveOnly !== undefined) return `${label} (serve-only)`.trim();
+  return person === undefined ? label : `${person} (personal)`;
 }
 
 function describeState({ uses, usesMax, isRevoked, expiresAt }: ShownInvitation): string {

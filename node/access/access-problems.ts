@@ -4,9 +4,9 @@ import type { Libp2pTransport } from '../adapters/index.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { otherNodes } from '../runtime/tokens/index.ts';
+import { findServerProblems, accessNote as note } from './server-problems.ts';
 
 const keepersWanted = 3;
-const note = (what: string, todo: string): Problem => ({ kind: 'access', level: 'note', what, todo });
 
 export function findAccessProblems(peer: MeshPeer, transport: Libp2pTransport): readonly Problem[] {
   const hasRules =
@@ -21,22 +21,23 @@ export function findAccessProblems(peer: MeshPeer, transport: Libp2pTransport): 
   const what = `These nodes run a release that enforces neither the limits of personal machines nor the rules of queues: ${older.map(({ node, name }) => name ?? node).join(', ')}. Their users cannot use an agent or a queue that was added with --with.`;
   return [
     ...(older.length === 0 ? [] : [note(what, 'Upgrade them, the keepers first.')]),
+    ...findServerProblems(peer, transport),
     ...(peer.tokens.people.hasPersonal ? [...findMeshProblems(peer), ...findTakenNames(peer)] : []),
   ];
 }
 
-function* findMeshProblems({ self, tokens, keeping }: MeshPeer): Generator<Problem> {
+function* findMeshProblems({ self, tokens, keeping, servers }: MeshPeer): Generator<Problem> {
   const mayStore = (node: string) => tokens.identities.mayMachine(node, 'store');
   if (tokens.admissions.admits(otherNodes))
     yield note(
-      'The mesh is open, so the owner of a personal machine can join again with a trusted one.',
+      'The mesh is open, so the owner of a personal or serve-only machine can join again with a trusted one.',
       'Run "ampmesh mesh close" on an operator node.',
     );
 
   const keepers = keeping.listKeepers();
-  for (const { name } of keepers.filter(({ node }) => !mayStore(node)))
+  for (const { name, node } of keepers.filter(({ node }) => !mayStore(node)))
     yield note(
-      `The personal machine ${name} still stores everybody's jobs and queues.`,
+      `The ${servers.has(node) ? 'serve-only' : 'personal'} machine ${name} still stores everybody's jobs and queues.`,
       'Keep the keepers online and upgraded, so that they can replace it.',
     );
 
@@ -46,12 +47,13 @@ function* findMeshProblems({ self, tokens, keeping }: MeshPeer): Generator<Probl
   const trusted = new Set([self, ...[...admitted, ...keepers].map(({ node }) => node)].filter(mayStore));
   if (tokens.operators.has(self) && trusted.size < keepersWanted)
     yield note(
-      `Personal machines store no jobs or queues, and fewer than ${keepersWanted} machines are trusted. Losing a trusted machine can therefore stop or lose them.`,
+      `Personal ${servers.isEmpty ? '' : 'and serve-only '}machines store no jobs or queues, and fewer than ${keepersWanted} machines are trusted. Losing a trusted machine can therefore stop or lose them.`,
       'Add machines of your own with a plain "ampmesh invite", or make backups.',
     );
 }
 
-function* findTakenNames({ self, local, capabilities }: MeshPeer): Generator<Problem> {
+function* findTakenNames({ self, local, capabilities, servers }: MeshPeer): Generator<Problem> {
+  if (servers.hasSelf) return;
   for (const { did, name, link } of local.list()) {
     const taken = link && capabilities.names.findTakenName(did, self);
     if (taken !== undefined)

@@ -8,3 +8,4 @@ export { findAccessProblems } from './access-problems.ts';
 export { mayApprove } from './approvers.ts';
 export type { DescribeAccess, MachineReport } from './machine-reports.ts';
 export { type NodeAccessControl, openAccessControl } from './open-access-control.ts';
+export { suggestServers } from './server-problems.ts';

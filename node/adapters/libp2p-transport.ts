@@ -10,7 +10,8 @@ import { multiaddr } from '@multiformats/multiaddr';
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Clock, GossipVerdict, TransportEvent } from '../../protocol/ports.ts';
+import type { Clock, GossipVerdict, LinkPolicy, TransportEvent } from '../../protocol/ports.ts';
+import { serveOnlyReason, serveOnlyRefusal } from '../../protocol/privacy/index.ts';
 import { createDirectLanes, directBytesMax } from './direct-lanes.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
@@ -18,6 +19,7 @@ import { planLags } from './lags.ts';
 import { createNode } from './libp2p-node.ts';
 import { limitGossipAnswers } from './libp2p-patches/gossip-answers.ts';
 import { limitGossipArrivals } from './libp2p-patches/gossip-arrivals.ts';
+import { limitGossipAudience } from './libp2p-patches/gossip-audience.ts';
 import { type GossipStreams, monitorGossipStreams } from './libp2p-patches/gossip-streams.ts';
 import { routeByConnections, spareRefreshes } from './libp2p-patches/kad-routing.ts';
 import { gossipLazily } from './libp2p-patches/lazy-gossip.ts';
@@ -29,7 +31,7 @@ import type {
   Libp2pTransportComponents,
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
-import { toNodeId } from './node-id.ts';
+import { parseNodeId, toNodeId } from './node-id.ts';
 import { createLinkManager } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 import { chooseStunHost, startStunServer } from './stun-server.ts';
@@ -104,6 +106,7 @@ export async function createLibp2pTransport(
   const subscribed = new Set<string>();
   const published = { published: 0, publishFailed: 0 };
   let listener: ((event: TransportEvent) => void) | undefined;
+  let policy: LinkPolicy | undefined;
   let starting: Promise<void> | undefined;
   let stopping: Promise<void> | undefined;
   let stopStun: (() => void) | undefined;
@@ -112,6 +115,12 @@ export async function createLibp2pTransport(
   const emit = (event: TransportEvent) => {
     if (stopping === undefined) listener?.(event);
   };
+
+  function mayHear(peer: string, topic: string): boolean {
+    const node = parseNodeId(peer);
+    return node !== undefined && policy?.mayHear(node, topic) !== false;
+  }
+  limitGossipAudience(pubsub, mayHear);
 
   const gate = createGossipGate({ clock });
   limitGossipArrivals(pubsub, (neighbour) => {
@@ -133,7 +142,8 @@ export async function createLibp2pTransport(
     {
       clock,
       isReady(topic, waitedMs) {
-        const isOpen = (peer: PeerId) => pubsubInside.streamsOutbound.has(peer.toString());
+        const isOpen = (peer: PeerId) =>
+          pubsubInside.streamsOutbound.has(peer.toString()) && mayHear(peer.toString(), topic);
         return pubsub.getSubscribers(topic).some(isOpen) && (waitedMs >= settleMs || !hasNewcomer());
       },
       publish: async (topic, bytes) => {
@@ -154,6 +164,7 @@ export async function createLibp2pTransport(
       libp2p,
       webRtc,
       mayConnect,
+      listPinned: () => policy?.listPinned() ?? [],
       brokenWith: (node) => [
         ...(gossipStreams.isBroken(peerIdOf(node)) ? ['broadcasts'] : []),
         ...(lanes.isFailing(node) ? ['direct messages'] : []),
@@ -334,9 +345,10 @@ export async function createLibp2pTransport(
     roundTrips: links.roundTrips,
     bytesMax: directBytesMax,
     publishBytesMax,
-    start(newListener) {
+    start(newListener, newPolicy) {
       if (starting !== undefined || stopping !== undefined) return;
       listener = newListener;
+      policy = newPolicy;
       starting = listen();
       // `listening()` reports the error. This only prevents an unhandled rejection.
       starting.catch(() => undefined);
@@ -373,6 +385,7 @@ export async function createLibp2pTransport(
       const accept = (stream: Stream, connection: Connection) => {
         const from = toNodeId(connection.remotePeer);
         if (from === undefined || stopping !== undefined) stream.abort(new Error('refused'));
+        else if (policy?.mayStream(from, protocol) === false) stream.abort(new Error(serveOnlyReason));
         else handler(stream, from);
       };
       await libp2p.handle(protocol, accept, {
@@ -383,6 +396,8 @@ export async function createLibp2pTransport(
     },
     async openStream(to, protocol, signal = AbortSignal.timeout(dialTimeoutMs)) {
       await starting;
+      if (policy?.mayStream(to, protocol) === false)
+        throw new AmpError(serveOnlyRefusal.code, serveOnlyRefusal.message);
       links.noteUse(to);
       const opening = async () =>
         libp2p.dialProtocol(peerIdOf(to), protocol, { signal, runOnLimitedConnection: true });

@@ -23,6 +23,8 @@ export interface BlobExchangeComponents {
   readonly handleStream: (protocol: string, handler: (stream: Stream, from: NodeId) => void) => Promise<void>;
   /** Returns the nodes to ask for a blob, the most likely holder first. */
   readonly candidates: (sha256: string, hint: string | undefined) => readonly NodeId[];
+  /** @default every node that knows the hash */
+  readonly mayFetch?: (node: NodeId, sha256: string) => boolean;
   readonly onProblem: (problem: {
     readonly sha256: string;
     readonly node: NodeId;
@@ -178,7 +180,8 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
       const rule = isValid ? components.audiences?.read(sha256) : undefined;
       // An older node cannot apply the rule, but its agents may be in the job.
       const isWithheld = rule !== undefined && !components.audiences!.maySend(sha256 as string, to);
-      const bytes = isValid && !isWithheld ? blobs.size(sha256 as string) : undefined;
+      const isAllowed = isValid && components.mayFetch?.(to, sha256) !== false;
+      const bytes = isAllowed && !isWithheld ? blobs.size(sha256 as string) : undefined;
       stream.send(
         utf8(
           `${JSON.stringify(bytes === undefined ? {} : { bytes, isPaced: isPaced === true, ...(keepsRules === true && { rule }) })}\n`,

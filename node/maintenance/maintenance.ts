@@ -12,7 +12,7 @@ import { limits } from '../../protocol/limits.ts';
 import type { Clock } from '../../protocol/ports.ts';
 import { keeperBuckets, workStoreKinds } from '../../protocol/raft/index.ts';
 import type { Attachment } from '../../protocol/records.ts';
-import { findAccessProblems } from '../access/index.ts';
+import { findAccessProblems, suggestServers } from '../access/index.ts';
 import { keysBucket } from '../adapters/ed25519-keys.ts';
 import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
@@ -337,7 +337,7 @@ export function createMaintenance(
         hasTls: (init.tlsCert ?? '') !== '',
         residentBytes: process.memoryUsage.rss(),
         ...describeDurability(),
-        problems: problems(),
+        problems: [...problems(), ...suggestServers(peer)],
       };
     },
     async run(asked: z.infer<typeof choreSchema>): Promise<Checked<object>> {

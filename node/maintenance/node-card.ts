@@ -2,7 +2,7 @@
 
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import { sharedRulesFeature } from '../../protocol/own-marks.ts';
-import { accessFeature } from '../../protocol/privacy/index.ts';
+import { accessFeature, serveOnlyFeature } from '../../protocol/privacy/index.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
 import { listFeatures } from '../gateway/features.ts';
 
@@ -11,5 +11,9 @@ export const release = '0.9.0';
 
 export function cardOf(name: string, embedder?: string, sharedRules?: string): NodeCard {
   const rules = sharedRules === undefined ? [] : [`${sharedRulesFeature}${sharedRules}`];
-  return { name, release, features: [...listFeatures(embedder), additionsFeature, accessFeature, ...rules] };
+  return {
+    name,
+    release,
+    features: [...listFeatures(embedder), additionsFeature, accessFeature, serveOnlyFeature, ...rules],
+  };
 }

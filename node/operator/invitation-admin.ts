@@ -3,6 +3,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
+import { serveOnlyOwner, serverLabelsSchema } from '../../protocol/privacy/index.ts';
 import {
   type InvitationReply,
   type InvitationRequest,
@@ -12,12 +13,14 @@ import {
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { otherNodes } from '../runtime/tokens/index.ts';
 import type { MembershipAdmin } from './membership-admin.ts';
+import { nameServer } from './name-server.ts';
 
 export const invitationChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({
     change: z.literal('create'),
     label: z.string().max(64).optional(),
     person: z.string().max(64).optional(),
+    serveOnly: z.strictObject({ labels: serverLabelsSchema }).optional(),
     expiresAt: z.int().min(0),
     usesMax: z.int().min(1).max(10_000),
   }),
@@ -30,6 +33,8 @@ export interface ShownInvitation {
   readonly label?: string | undefined;
   /** The machines that use it become this person's personal machines. */
   readonly person?: string | undefined;
+  /** The machines that use it become serve-only, and may have these labels. */
+  readonly serveOnly?: { readonly labels: readonly string[] } | undefined;
   readonly expiresAt: number;
   readonly usesMax: number;
   readonly isRevoked?: boolean;
@@ -55,10 +60,13 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
   const find = (id: string): Invitation | undefined =>
     JSON.parse(String(store.get(bucket, id) ?? 'null')) ?? undefined;
   const save = (one: Invitation) => store.commit([{ bucket, key: one.id, value: JSON.stringify(one) }]);
-  const show = ({ secret: _, ...shown }: Invitation): ShownInvitation => shown;
+  const show = ({ secret: _, ...shown }: Invitation): ShownInvitation =>
+    shown.serveOnly ? { ...shown, person: undefined } : shown;
 
   async function create(wanted: Omit<ShownInvitation, 'id' | 'uses'>): Promise<Checked<CreatedInvitation>> {
     const { person } = wanted;
+    if (person !== undefined && wanted.serveOnly !== undefined)
+      return refuse('AMP-1220', 'A serve-only machine acts for no person.', 'person');
     const named = person === undefined ? undefined : peer.tokens.people.checkPerson(person);
     if (named?.ok === false) return named;
 
@@ -79,8 +87,10 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
     if (person !== undefined && peer.tokens.people.find(person) === undefined)
       peer.tokens.changeNames([{ name: person, kind: 'person', keys: [], members: [] }]);
     const secret = randomBytes(16).toString('base64url');
+    // Release 0.8.0 ignores `serveOnly`. After a downgrade, it must not admit a trusted machine.
+    const role = wanted.serveOnly && { person: serveOnlyOwner };
     const invitation = { ...wanted, id: idOfInvitation(secret), secret, uses: [] };
-    save(invitation);
+    save({ ...invitation, ...role });
     return accept({ ...invitation, hasClosedMesh });
   }
 
@@ -89,6 +99,17 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
     if (invitation.uses.length >= invitation.usesMax) return 'The invitation has already been used.';
     if (invitation.expiresAt <= peer.nowMs()) return 'The invitation has expired.';
     return peer.tokens.operators.has(peer.self) ? undefined : 'The inviting node is no longer an operator.';
+  }
+
+  function assignRole({ person, serveOnly }: Invitation, node: string, wantedName: string) {
+    const { tokens } = peer;
+    if (serveOnly === undefined) return tokens.assignMachine(node, person);
+
+    const name = nameServer(peer, mesh.listMembers(), node, wantedName);
+    return tokens.changeNames([
+      tokens.people.planServer(node, { name, ...serveOnly }),
+      ...tokens.people.planDisowning(new Set([node])),
+    ]);
   }
 
   return {
@@ -124,7 +145,7 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
       peer.events.note({ kind: 'invitation', id, label: invitation.label, peer: node, name, refusal });
       if (refusal !== undefined) return { refusal, ...ended };
       // The limits go first, so that no node takes the machine for a trusted one in between.
-      const assigned = peer.tokens.assignMachine(node, invitation.person);
+      const assigned = assignRole(invitation, node, name);
       if (!assigned.ok) return { refusal: assigned.refusal.message, ...ended };
       if (!isRepeat) save({ ...invitation, uses: [...invitation.uses, { node, name, at: peer.nowMs() }] });
       peer.tokens.admit([{ node, admitted: true }]);

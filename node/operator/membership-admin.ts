@@ -8,22 +8,27 @@ import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { type OperatorRecord, operatorRecordSchema } from '../../protocol/operator-record.ts';
 import type { Store } from '../../protocol/ports.ts';
+import { serverLabelsSchema } from '../../protocol/privacy/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import {
   type AdmissionChange,
   type Confirmations,
   isMachineRecord,
+  type NameRecord,
   type OperatorUpdate,
   otherNodes,
 } from '../runtime/tokens/index.ts';
 import { findByNameOrDid } from './find-named.ts';
 
 const named = z.string().min(1).max(128);
+const serversSchema = z.array(z.strictObject({ node: named, labels: serverLabelsSchema })).max(10_000);
 export const meshChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
   z.strictObject({ change: z.literal('remove'), node: named }),
   /** Makes the node this person's personal machine, or without a person a trusted one. */
   z.strictObject({ change: z.literal('assign'), node: named, person: named.optional() }),
+  /** Makes these members serve-only. Each keeps its current name, and may have these labels. */
+  z.strictObject({ change: z.literal('serve-only'), machines: serversSchema }),
   z.strictObject({ change: z.enum(['close', 'open']) }),
   /** Answers no longer miss this node's own machine. Its next start undoes that. */
   z.strictObject({ change: z.literal('retire') }),
@@ -41,6 +46,12 @@ export interface MeshMember {
   /** For whom its built-in tokens act. */
   readonly person?: string | undefined;
   readonly isPersonal?: boolean;
+  readonly isServeOnly?: boolean;
+  readonly labels?: readonly string[];
+  /** For a serve-only machine: the labels that it may have. */
+  readonly allowedLabels?: readonly string[];
+  /** Its release does not enforce the limits of serve-only machines. */
+  readonly trustsServers?: boolean;
   /** Its release does not enforce the limits of personal machines. */
   readonly trustsEveryMachine?: boolean;
   readonly expiresAt?: number | undefined;
@@ -94,6 +105,8 @@ export class MembershipAdmin {
   readonly #knocking = new Set<string>();
   /** Nodes whose latest reply came from a release that knows no personal machines. */
   readonly #older = new Set<string>();
+  /** The same for serve-only machines. */
+  readonly #trustingServers = new Set<string>();
 
   constructor(
     { peer, store }: { readonly peer: MeshPeer; readonly store: Store },
@@ -139,7 +152,11 @@ export class MembershipAdmin {
   }
 
   nameOf(node: string): string | undefined {
-    return this.#seen.get(node)?.name ?? this.#peer.roster.entries.get(node as NodeId)?.body.name;
+    return (
+      this.#peer.servers.find(node)?.name ??
+      this.#seen.get(node)?.name ??
+      this.#peer.roster.entries.get(node as NodeId)?.body.name
+    );
   }
 
   /** Tells the first node of a mesh, which has no bootstrap address, that it is cut off from the nodes it has invited. */
@@ -160,12 +177,14 @@ export class MembershipAdmin {
   async tell(news: OperatorUpdate): Promise<readonly UnconfirmedNode[]> {
     const members = this.listMembers();
     const answers = await this.#call(members, news);
+    const hasServers = news.names?.some((one) => isMachineRecord(one) && one.limits !== undefined);
     return members
       .filter(
         (did) =>
           answers.get(did)?.follows !== true ||
           (((news.names ?? []).length > 0 || news.purge === true) && answers.get(did)?.hasPeople !== true) ||
           (news.names?.some(isMachineRecord) === true && this.#older.has(did)) ||
+          (hasServers && this.#trustingServers.has(did)) ||
           (news.operators !== undefined && answers.get(did)?.hasOperatorLog !== true),
       )
       .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
@@ -183,6 +202,7 @@ export class MembershipAdmin {
         `This node is not an operator of its mesh. Run the command ${where}, or use "ampmesh mesh operators recover".`,
       );
     }
+    if (wanted.change === 'serve-only') return this.#makeServers(wanted.machines);
     const found = 'node' in wanted ? await this.find(wanted.node) : accept(otherNodes);
     if (!found.ok) return found;
     const node = found.value;
@@ -231,12 +251,32 @@ export class MembershipAdmin {
     const { tokens } = this.#peer;
     const names = tokens.assignMachine(node, person);
     if (!names.ok) return names;
+    return accept({ ...(await this.#announceRoles(names.value, person !== undefined)), node });
+  }
 
+  async #makeServers(machines: z.infer<typeof serversSchema>): Promise<Checked<MeshChanged>> {
+    const { tokens } = this.#peer;
+    const members = new Set<string>(this.listMembers());
+    const unfit = machines.find(({ node }) => !members.has(node) || tokens.operators.has(node));
+    if (unfit !== undefined)
+      return refuse('AMP-1220', `${unfit.node} is an operator node, or not the DID of a member.`, 'machines');
+
+    const names = tokens.changeNames([
+      ...machines.map(({ node, labels }) =>
+        tokens.people.planServer(node, { name: this.nameOf(node) || `node-${node.slice(-8)}`, labels }),
+      ),
+      ...tokens.people.planDisowning(new Set(machines.map(({ node }) => node))),
+    ]);
+    return names.ok ? accept(await this.#announceRoles(names.value, true)) : names;
+  }
+
+  async #announceRoles(names: readonly NameRecord[], isLimited: boolean): Promise<MeshChanged> {
+    const { tokens } = this.#peer;
     // With only the join link, the machine could return under a new key as a trusted one.
-    const mustClose = person !== undefined && tokens.admissions.admits(otherNodes);
+    const mustClose = isLimited && tokens.admissions.admits(otherNodes);
     const admissions = tokens.admit(mustClose ? this.#closing(otherNodes) : []);
-    const unheard = await this.tell({ names: names.value, admissions });
-    return accept({ ...this.#show(unheard), node, unheard });
+    const unheard = await this.tell({ names, admissions });
+    return { ...this.#show(unheard), unheard };
   }
 
   /** How many of the connected operator nodes can be lost. `null` if no other node shares this node's operators. */
@@ -307,7 +347,7 @@ export class MembershipAdmin {
   }
 
   #show(unheard: readonly UnconfirmedNode[]): MeshMembers {
-    const { admissions, people } = this.#peer.tokens;
+    const { admissions } = this.#peer.tokens;
     const silent = new Set(unheard.filter(({ why }) => why === 'silent').map(({ did }) => did));
     const knocking = [...this.#knocking].filter((did) => !admissions.admits(did));
     const nodes = [...new Set([...this.#known(), ...knocking])].map((did) => ({
@@ -316,14 +356,29 @@ export class MembershipAdmin {
       state: this.#stateOf(did),
       answers: admissions.admits(did) && !silent.has(did),
       expiresAt: admissions.of(did)?.expiresAt,
-      person: people.ownerOf(did)?.name ?? people.ownerOfPersonal(did),
-      ...(people.ownerOfPersonal(did) !== undefined && { isPersonal: true }),
+      ...this.#describeRole(did as NodeId),
+      ...(this.#trustingServers.has(did) && { trustsServers: true }),
       ...(this.#older.has(did) && { trustsEveryMachine: true }),
     }));
     return {
       invitedOnly: !admissions.admits(otherNodes),
       nodes,
       operators: this.#peer.tokens.operators.list(),
+    };
+  }
+
+  #describeRole(node: NodeId): Partial<MeshMember> {
+    const { servers, roster, tokens } = this.#peer;
+    const { labels } = roster.describe(node);
+    const shown = labels.length > 0 && { labels };
+    const grant = servers.find(node);
+    if (grant !== undefined) return { ...shown, isServeOnly: true, allowedLabels: grant.labels };
+
+    const owner = tokens.people.ownerOfPersonal(node);
+    return {
+      ...shown,
+      person: tokens.people.ownerOf(node)?.name ?? owner,
+      ...(owner !== undefined && { isPersonal: true }),
     };
   }
 
@@ -368,8 +423,10 @@ export class MembershipAdmin {
     return new Promise((resolve) =>
       this.#peer.tokens.confirm(nodes, news, (answers) => {
         this.#remember([...answers.keys()], answers);
-        for (const [node, { hasPersonalMachines }] of answers)
+        for (const [node, { hasPersonalMachines, hasServers }] of answers) {
           this.#older[hasPersonalMachines ? 'delete' : 'add'](node);
+          this.#trustingServers[hasServers ? 'delete' : 'add'](node);
+        }
         resolve(answers);
       }),
     );

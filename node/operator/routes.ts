@@ -37,7 +37,7 @@ export function serveAdminRoutes(
     answer(read.ok ? accept(await accessControl.readLog(read.value)) : read, response);
   });
   serve('GET /members', async (_request, response) => void response.json(await mesh.list()));
-  serve('POST /members', json, async ({ body }, response) => {
+  serve('POST /members', express.json({ limit: '1mb' }), async ({ body }, response) => {
     const read = matchSchema(meshChangeSchema, body);
     answer(read.ok ? await mesh.change(read.value) : read, response);
   });

@@ -1,6 +1,7 @@
 /** Joins a node's own approval queue with the approvals of calls with a key, which the keepers store. */
 import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
+import { serveOnlyRefusal } from '../../protocol/privacy/index.ts';
 import type { CallApproval } from '../../protocol/queue/task-record.ts';
 import type { PendingApproval } from './decisions/index.ts';
 import type { MeshPeer } from './mesh-peer.ts';
@@ -28,6 +29,8 @@ export async function answerAnyApproval(
   answer: Pick<ApprovalAnswer, 'verdict' | 'option' | 'reason' | 'by'>,
 ): Promise<Checked<PendingApproval>> {
   const isOwn = peer.approvals.list().some((one) => one.id === id);
+  if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: serveOnlyRefusal };
+
   const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer });
   if (reply === undefined || reply.refusal?.code === 'AMP-1005') return peer.approvals.answer(id, answer);
   if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };
@@ -39,7 +42,7 @@ export async function answerAnyApproval(
 }
 
 /** Asks nothing in a mesh that has no queues, because that would make its nodes choose keepers. */
-function askKeepers({ keeping, approvals }: MeshPeer, verb: 'approvals' | 'approve', terms: object) {
-  if (keeping.made?.machine.group === undefined) return undefined;
+function askKeepers({ keeping, approvals, servers }: MeshPeer, verb: 'approvals' | 'approve', terms: object) {
+  if (keeping.made?.machine.group === undefined || servers.hasSelf) return undefined;
   return keeping.made.askAsOperator(approvals.findOperator(), verb, terms);
 }

@@ -5,7 +5,7 @@
  */
 import type { Independence } from '../../crdt/index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
-import type { Did, NodeId } from '../../protocol/brand.ts';
+import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -18,6 +18,7 @@ import type {
   PeerCoreComponents,
   PeerCoreInit,
   SealedEnvelope,
+  ServerTable,
   TimerOwner,
 } from './core/index.ts';
 import { PeerCore } from './core/index.ts';
@@ -185,6 +186,7 @@ export class MeshPeer implements TimerOwner {
   readonly #packets: PacketRouter;
   #isStarted = false;
   #isStopped = false;
+  #isServer = false;
 
   constructor(modules: Modules, directory: Directory | undefined) {
     this.#modules = modules;
@@ -215,6 +217,7 @@ export class MeshPeer implements TimerOwner {
     memory.start();
     this.keeping.start();
     for (const outcome of deciding.concluded()) memory.service.learnDecision(outcome);
+    this.#followRole();
     this.onTimer();
     core.note({ kind: 'node-started', self: core.self });
   }
@@ -269,7 +272,8 @@ export class MeshPeer implements TimerOwner {
       case 'direct':
         if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
         this.roster.noteHeard(event.from);
-        return this.#packets.receive(event.from, event.bytes);
+        this.#packets.receive(event.from, event.bytes);
+        return this.#followRole();
       case 'published':
         // A neighbour that does not know of a removal yet may still forward the removed node's messages.
         if (!tokens.admissions.admits(event.origin)) return event.verdict('ignore');
@@ -284,13 +288,26 @@ export class MeshPeer implements TimerOwner {
     }
   }
 
+  /** A new server leaves the broadcasts and deletes the commons. If it is trusted again, anti-entropy brings that back. */
+  #followRole(): void {
+    const { core, memory } = this.#modules;
+    if (this.#isServer === this.servers.hasSelf) return;
+    this.#isServer = this.servers.hasSelf;
+    if (!this.#isServer) return core.transport.subscribe(core.topics.commons);
+
+    core.transport.unsubscribe(core.topics.commons);
+    memory.made?.deleteSpace('commons' as SpaceId);
+    core.turn.flush();
+  }
+
   #greet(node: NodeId): void {
     const { core, tokens, presence, delivery, spaces, capabilities, experience, memory } = this.#modules;
     const { attachments } = presence;
     core.note({ kind: 'peer-up', peer: node });
     tokens.greet(node);
     attachments.lookup?.greet(node);
-    attachments.sync?.greet(node);
+    // A server's sources come with its roster entry, and it cannot vouch for other agents.
+    if (!core.servers.has(node)) attachments.sync?.greet(node);
     capabilities.peerChanged('peer-up', node);
     this.roster.greet(node);
     memory.made?.greetNode(node);
@@ -377,6 +394,10 @@ export class MeshPeer implements TimerOwner {
 
   get tokens(): TokenService {
     return this.#modules.tokens;
+  }
+
+  get servers(): ServerTable {
+    return this.#modules.core.servers;
   }
 
   get ignoredCounts(): ReadonlyMap<string, number> {

@@ -6,27 +6,31 @@ import { isKeeperPacket } from '../../protocol/raft/index.ts';
 import { receiptsSignature } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
-import { judgeBundle } from './core/index.ts';
-import { isCallPacket } from './messaging/index.ts';
+import { isCallPacket, judgeBundle } from './core/index.ts';
 import type { Modules } from './modules.ts';
+import { type MachineName, ServerBoundary } from './servers/index.ts';
 import { mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {
   readonly #modules: Modules;
   readonly #core: PeerCore;
+  readonly #boundary: ServerBoundary;
 
   constructor(modules: Modules) {
     this.#modules = modules;
     this.#core = modules.core;
+    this.#boundary = new ServerBoundary(modules);
+    this.#core.transport.guard = this.#boundary;
   }
 
   /** Handles a packet that another node sent directly to this one. */
   receive(from: NodeId, bytes: Uint8Array): void {
     if (isCallPacket(bytes)) return this.#modules.messaging.calls.fromNode(from, bytes);
-    if (isKeeperPacket(bytes)) return this.#modules.keeping.onPacket(from, bytes);
+    if (isKeeperPacket(bytes)) return this.#routeToKeepers(from, bytes);
     const read = this.#core.decoding.readPacket(bytes);
     if (!read.ok) return this.#core.countIgnored('packet', read.refusal.code);
-    const packet = read.value;
+    const packet = this.#boundary.screen(from, read.value);
+    if (packet === undefined) return this.#core.countIgnored('packet', 'serve-only');
     switch (packet.packet) {
       case 'mail':
         return this.#routeMail(from, packet);
@@ -49,8 +53,14 @@ export class PacketRouter {
     }
   }
 
+  #routeToKeepers(from: NodeId, bytes: Uint8Array): void {
+    if (this.#boundary.mayReplicate(from, this.#core.self, bytes))
+      this.#modules.keeping.onPacket(from, bytes);
+    else this.#core.countIgnored('packet', 'serve-only');
+  }
+
   #routeToMachine(from: NodeId, machine: string, body: JsonObject, byteCount: number): void {
-    switch (machine) {
+    switch (machine as MachineName) {
       case 'tokens':
         return this.#modules.tokens.onPacket(from, body);
       case 'moderation':
@@ -127,7 +137,13 @@ export class PacketRouter {
   /** Handles a packet published on a gossipsub topic. The verdict decides whether gossipsub forwards it. */
   judgePublished(origin: NodeId, bytes: Uint8Array): GossipVerdict {
     const packet = this.#core.decoding.readPacket(bytes);
-    return packet.ok ? this.#judge(origin, packet.value) : 'reject';
+    if (!packet.ok) return 'reject';
+    if (this.#boundary.screen(origin, packet.value) === packet.value)
+      return this.#judge(origin, packet.value);
+
+    // A rejection would penalise an older neighbour, which forwards it unchecked.
+    this.#core.countIgnored('packet', 'serve-only');
+    return 'ignore';
   }
 
   #judge(origin: NodeId, packet: Packet): GossipVerdict {
@@ -146,7 +162,7 @@ export class PacketRouter {
   }
 
   #judgeMachine(machine: string, body: JsonObject): GossipVerdict {
-    switch (machine) {
+    switch (machine as MachineName) {
       case 'outcome':
         return this.#modules.experience.outcomes.judgePublished(body);
       case 'roster':

@@ -2,15 +2,31 @@
  * The one decision on access: may this identity do this with that resource? A denial wins. The permissions of a token
  * (`node/permissions/`) are checked before it.
  */
+
+import { searchSkill } from '../own-marks.ts';
+import { isSourceSkill } from '../sources/index.ts';
 import { type AudienceRule, isInAudience, isSamePerson, isTrustedMachine } from './audience.ts';
 import type { Identity } from './identity.ts';
+import { serveOnlyReason } from './serve-only.ts';
 
 export const accessActions = ['use', 'serve', 'store', 'administer'] as const;
 export type AccessAction = (typeof accessActions)[number];
 
 export interface Resource extends AudienceRule {
-  /** `work` is what the keepers store for everybody: jobs, workflow runs, state and deployments. */
-  readonly kind: 'folder' | 'agent' | 'skill' | 'tools' | 'model' | 'queue' | 'question' | 'work';
+  /**
+   * `work` is what nodes store for everybody: jobs, workflow runs, state, deployments, the graph and reputation.
+   * `directory` is the list of members, agents and announcements.
+   */
+  readonly kind:
+    | 'folder'
+    | 'agent'
+    | 'skill'
+    | 'tools'
+    | 'model'
+    | 'queue'
+    | 'question'
+    | 'work'
+    | 'directory';
   readonly name: string;
   /** The agent that serves it. A guest's token names folders and agents by this. */
   readonly did?: string | undefined;
@@ -29,6 +45,7 @@ const grants = {
 } as const;
 
 const denials = {
+  'serve-only': serveOnlyReason,
   guest: 'a guest may use only what the token names',
   'not-in-audience': 'the caller is not in its audience',
   'acts-for-others': 'it has an audience, and the caller is an agent that works for other people',
@@ -54,6 +71,7 @@ export const deny = (rule: keyof typeof denials): Decision => ({
 
 export function decide(who: Identity, action: AccessAction, resource: Resource): Decision {
   if (who.limits !== undefined && !(action === 'use' && isNamedForGuest(who, resource))) return deny('guest');
+  if (who.isServeOnly === true) return decideServer(action, resource);
   if (action === 'use') return decideUse(who, resource);
   if (action !== 'store' && isOwner(who, resource)) return allow('owner');
   if (isTrustedMachine(who)) return allow('trusted-machine');
@@ -64,6 +82,14 @@ export function decide(who: Identity, action: AccessAction, resource: Resource):
 
   const hasNoRule = resource.kind === 'queue' && isOpen && resource.daily === undefined;
   return action === 'administer' && hasNoRule ? allow('open') : deny('not-trusted');
+}
+
+/** A server is listed, gets questions, and answers them from its own sources. */
+function decideServer(action: AccessAction, { kind, name }: Resource): Decision {
+  if (action === 'use' && (kind === 'directory' || kind === 'question')) return allow('open');
+
+  const isSource = kind === 'folder' || (kind === 'skill' && (name === searchSkill || isSourceSkill(name)));
+  return action === 'serve' && isSource ? allow('owner') : deny('serve-only');
 }
 
 /** Only `admitsTeam` admits an owner. A queue differs: its owner runs its tasks, and trusted machines store them. */

@@ -47,6 +47,8 @@ export interface Identity {
   readonly node?: string | undefined;
   /** Set if that node is a personal machine: whose it is. */
   readonly machineOwner?: string | undefined;
+  /** That node is another machine, and serve-only. On the machine itself, its agents may use each other. */
+  readonly isServeOnly?: boolean | undefined;
   /** The agent works for other people, so it does not have the access of the person who runs it. */
   readonly actsForOthers?: boolean | undefined;
   /** An operator has admitted the hosted models and assistants of its person or machine. */

@@ -72,3 +72,11 @@ export {
   partRuleFields,
   splitPartToken,
 } from './part-token.ts';
+export {
+  type ServerGrant,
+  serveOnlyFeature,
+  serveOnlyOwner,
+  serveOnlyReason,
+  serveOnlyRefusal,
+  serverLabelsSchema,
+} from './serve-only.ts';

@@ -37,7 +37,10 @@ export function createLabelCheck<Source extends RuledSource>(
   const withoutTeam = sources.find(({ rule }) => !rule?.admitsTeam);
   const own = new Set(sources.map(({ agent }) => agent));
 
-  return (receiver, isClue) => {
+  return (host, isClue) => {
+    // A server gets the team's questions as a trusted machine does. Its agents and models read no passages.
+    const receiver = host.isServeOnly ? { ...host, machineOwner: undefined } : host;
+
     // Such an owner has admitted readers, but has not agreed that its values are looked up in other sources.
     if (isClue && withoutTeam && !own.has(receiver.agent)) return withoutTeam;
 

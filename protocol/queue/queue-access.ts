@@ -1,6 +1,14 @@
 /** Applies the decision on access to a queue: its audience and daily budget, and the limits of personal machines. */
 import { type Checked, refuse } from '../errors.ts';
-import { type Decision, decide, Gate, type Identity, isSamePerson, type Resource } from '../privacy/index.ts';
+import {
+  type Decision,
+  decide,
+  Gate,
+  type Identity,
+  isSamePerson,
+  type Resource,
+  serveOnlyRefusal,
+} from '../privacy/index.ts';
 import { changesRule, type QueueCall } from './queue-call.ts';
 import { isUnused } from './queue-requests.ts';
 import type { QueueStateMachine } from './queue-state.ts';
@@ -37,6 +45,8 @@ function resourceOf({ name, settings, rows }: QueueStateMachine): Resource {
 
 /** Refuses a personal machine what concerns the whole mesh. A deployment's plan names its bundles. */
 export function judgeMachine({ request, isPersonal, identify }: QueueCall): Checked<never> | undefined {
+  if (isPersonal && identify().isServeOnly) return { ok: false, refusal: serveOnlyRefusal };
+
   const movesQueue = request.do === 'configure' && request.with.partitions !== undefined;
   if (!isPersonal || !(movesQueue || request.queue === deploymentsQueue)) return undefined;
   return toRefusal(request.queue, decide(identify(), 'store', { kind: 'work', name: request.queue }));

@@ -1,7 +1,7 @@
 /** Prints the figures of "Fleets" in docs/benchmarks.md. They count bytes in virtual time, so they are the same on every machine. */
 import { expect, test } from 'vitest';
+import { isCallPacket } from '../../node/runtime/core/index.ts';
 import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
-import { isCallPacket } from '../../node/runtime/messaging/index.ts';
 import { faults } from './host-logs.ts';
 import { checkManyEqualOne } from './many-equal-one.ts';
 import { countSql, pass, runFleet } from './simulated-fleet.ts';

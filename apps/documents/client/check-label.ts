@@ -92,7 +92,9 @@ export async function selectStores(agent: Agent, owners: readonly string[], labe
 
   const sources = await readLabel(agent, { label });
   const admitted = await selectAdmitted(agent, owners, { label });
-  const stores = await Promise.all(admitted.map((one) => readSource(agent, one)));
+  const hosts = await Promise.all(admitted.map((one) => identifyHost(agent, one)));
+  const storing = hosts.filter((host) => !host.isServeOnly || label.every((one) => one.agent === host.agent));
+  const stores = await Promise.all(storing.map((host) => readSource(agent, host.agent)));
   return stores
     .filter((store) =>
       sources.every(

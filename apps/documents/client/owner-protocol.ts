@@ -14,6 +14,7 @@ import {
 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { searchMark as mark, searchSkill } from '../../../protocol/own-marks.ts';
 import {
   type Delegation,
   privateMark,
@@ -48,8 +49,6 @@ import {
 import type { Placement } from './read-directory.ts';
 import { filterSchema } from './search-filter.ts';
 
-const mark = 'amp/1/search';
-const searchSkill = 'amp:search';
 /** Beside the request: for whom it is made. */
 const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */

@@ -30,6 +30,7 @@ export interface LinksComponents {
   readonly libp2p: MeshLibp2p;
   readonly webRtc: WebRtc;
   readonly mayConnect: (node: NodeId) => boolean;
+  readonly listPinned: () => readonly NodeId[];
   readonly brokenWith: (node: NodeId) => readonly string[];
   readonly onClockRecovered: (node: NodeId) => void;
   readonly onCheck: () => void;

@@ -38,6 +38,8 @@ export interface PeerDialerComponents {
   readonly relayedConnectionsTo: (node: NodeId, isKnownOnly?: boolean) => readonly string[];
   readonly webRtc: { readonly isOn: boolean };
   readonly mayConnect: (node: NodeId) => boolean;
+  /** Nodes to dial even with enough connections. */
+  readonly listPinned?: () => readonly NodeId[];
 }
 
 export interface PeerDialerInit {
@@ -174,6 +176,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const hasFew =
       new Set(libp2p.getConnections().map(({ remotePeer }) => toNodeId(remotePeer))).size <
       Math.max(connectionsFew, init.connectionsWanted);
+    const pinned = new Set(components.listPinned?.().map(candidateOf));
     const all = [...candidates.values()].map((one) => {
       const connection = connectionOf(one);
       // A relayed node is tried directly from time to time.
@@ -181,7 +184,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
       const isNamed = one.configured.length > 0 && (hasFew || one.states.size === 0 || one.failureCount > 0);
       return {
         key: one.key,
-        isPinned: isNamed || silenced.includes(one.key),
+        isPinned: isNamed || pinned.has(one) || silenced.includes(one.key),
         isConnected: connection !== undefined,
         isDialing: one.dialing !== undefined && connection === undefined,
         retryAtMs: one.retryAtMs,

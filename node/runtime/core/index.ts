@@ -9,6 +9,7 @@ export {
   type Signer,
 } from './envelope-service.ts';
 export type { EventListener, EventLog, MeshEvent } from './events.ts';
+export type { TransportGuard } from './guarded-transport.ts';
 export { hasRows } from './has-rows.ts';
 export { type InstanceRow, readInstances } from './instance-table.ts';
 export type { MessageTrail } from './message-trail.ts';
@@ -18,6 +19,7 @@ export {
   encodeEntries,
   encodeMail,
   encodePacket,
+  isCallPacket,
   type Packet,
   type PacketOf,
   readPacket,
@@ -25,6 +27,7 @@ export {
 export { PeerCore, type PeerCoreComponents, type PeerCoreInit } from './peer-core.ts';
 export { judgeBundle } from './publication-service.ts';
 export { RoundRobin } from './round-robin.ts';
+export type { ServerTable } from './server-table.ts';
 export type { TimerOwner } from './timers.ts';
 export { meshIdOf, spaceTopicOf, topicsOf } from './topics.ts';
 export { Turn } from './turn.ts';

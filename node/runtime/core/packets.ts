@@ -1,5 +1,6 @@
 /** The JSON packets that nodes exchange over the direct protocol and the gossipsub topics. */
 import * as z from 'zod';
+import { batchSeparator } from '../../../protocol/batch-frame.ts';
 import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -84,6 +85,9 @@ export const packetSchemas = { mail, batch, receipts, attachments: attached, spa
 export type PacketKind = keyof typeof packetSchemas;
 export type PacketOf<Kind extends PacketKind> = z.infer<(typeof packetSchemas)[Kind]>;
 export type Packet = { [Kind in PacketKind]: PacketOf<Kind> }[PacketKind];
+
+/** The frames of calls travel as text, each after a separator. */
+export const isCallPacket = (bytes: Uint8Array) => bytes[0] === batchSeparator.charCodeAt(0);
 
 /** Encodes a packet as JSON. Fields that are `undefined` are omitted. */
 export function encodePacket(packet: Packet): Uint8Array {

@@ -6,11 +6,13 @@ import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports
 import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
+import { GuardedTransport } from './guarded-transport.ts';
 import { InstanceTable } from './instance-table.ts';
 import { MessageTrail } from './message-trail.ts';
 import { PrivateSpaces } from './private-spaces.ts';
 import { PublicationService } from './publication-service.ts';
 import { ReplayService } from './replay-service.ts';
+import { ServerTable } from './server-table.ts';
 import { Timers } from './timers.ts';
 import { type Topics, topicsOf } from './topics.ts';
 import { Turn } from './turn.ts';
@@ -47,7 +49,8 @@ export class PeerCore {
   readonly rng: Rng;
   readonly keys: Keys;
   readonly store: Store;
-  readonly transport: Transport;
+  readonly transport: GuardedTransport;
+  readonly servers: ServerTable;
   readonly decoding: Decoding;
   readonly turn: Turn;
   readonly timers: Timers;
@@ -68,12 +71,14 @@ export class PeerCore {
     const { clock, rng, keys, store, transport } = components;
     this.self = transport.self;
     this.mesh = mesh;
-    this.nameOfNode = (node) => (node === this.self ? nodeName : nameOfNode?.(node));
+    this.servers = new ServerTable(this.self);
+    this.nameOfNode = (node) =>
+      this.servers.find(node)?.name ?? (node === this.self ? nodeName : nameOfNode?.(node));
     this.clock = clock;
     this.rng = rng;
     this.keys = keys;
     this.store = store;
-    this.transport = transport;
+    this.transport = new GuardedTransport(transport);
     this.decoding = components.decoding ?? createDecoding();
     this.turn = new Turn(components, { onStoreFailed: onFatal });
     this.timers = new Timers(clock);
@@ -95,6 +100,12 @@ export class PeerCore {
 
   get topics(): Topics {
     return topicsOf(this.mesh);
+  }
+
+  /** The neighbours that share the graph, reputation, votes and stored work with this node: all but servers. */
+  fullPeers(): readonly NodeId[] {
+    const peers = this.transport.peers();
+    return this.servers.isEmpty ? peers : peers.filter((node) => !this.servers.separates(node));
   }
 
   /** The time that a request to a node and its reply spend on the network, in ms. @see planTravelMs */

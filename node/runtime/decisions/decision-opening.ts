@@ -116,7 +116,9 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
   const stranger = named.find((did) => !known.has(did));
   if (stranger !== undefined)
     return refuse('AMP-1857', `${stranger} is not a member of the space.`, 'voters');
-  const located = named.flatMap((did) => facts.locate(did as Did) ?? []);
+  const located = named
+    .flatMap((did) => facts.locate(did as Did) ?? [])
+    .filter(({ node }) => !core.servers.separates(node));
   const roster = rule === 'byzantine' ? chooseRoster(core, asked, facts, located) : undefined;
   const key = asker.isHosted ? asker.did : (asker.attachment.sessionKey as Did);
   const decision = signObject(core.keys, key, decisionDomains.decision, {
@@ -184,6 +186,7 @@ function chooseRoster(
   const isShort = new Set(members.map((one) => one.node)).size < rosterMin;
   const witnesses = facts.attached
     .filter((one) => isShort && !isVoter.has(one.agent) && standsForNode(one))
+    .filter((one) => !core.servers.separates(one.node))
     .filter((one) => one.node === core.self || facts.isUp(one.node as NodeId))
     .map(toCandidate);
   const select = (candidates: readonly RosterCandidate[]) =>

@@ -173,13 +173,9 @@ export class DeliveryService implements TimerOwner {
   }
 
   #addMail(node: NodeId, mail: Mail): void {
-    if (
-      this.#core.transport.featuresOf?.(node)?.includes(additionsFeature) === false &&
-      hasAdditions(mail.text)
-    ) {
-      const receipts = [
-        { id: mail.id, receiver: mail.receiver, level: 'dead', reason: 'older-node' } as const,
-      ];
+    const reason = this.#findObstacle(node, mail);
+    if (reason !== undefined) {
+      const receipts = [{ id: mail.id, receiver: mail.receiver, level: 'dead', reason } as const];
       return this.#core.turn.afterCommit(() =>
         this.step({ type: 'receipts-arrived', node, receipts, atMs: this.#core.clock.nowMs() }),
       );
@@ -188,6 +184,14 @@ export class DeliveryService implements TimerOwner {
     const known = mails.get(mail.id);
     if (known === undefined) mails.set(mail.id, { to: [mail.receiver], text: mail.text, from: mail.from });
     else if (!known.to.includes(mail.receiver)) known.to.push(mail.receiver);
+  }
+
+  #findObstacle(node: NodeId, { text }: Mail): 'refused' | 'older-node' | undefined {
+    const { guard, featuresOf } = this.#core.transport;
+    if (guard?.mayMail(node, text) === false) return 'refused';
+    return featuresOf?.(node)?.includes(additionsFeature) === false && hasAdditions(text)
+      ? 'older-node'
+      : undefined;
   }
 
   #addReceipt(node: NodeId, receipt: NodeReceipt, sender: Did): void {

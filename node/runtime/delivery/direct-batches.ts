@@ -37,7 +37,7 @@ export class DirectBatches {
    */
   send(id: string, bytes: Uint8Array, known: readonly NodeId[]): boolean {
     const { transport, timers, clock, topics, self } = this.#core;
-    const nodes = known.filter((node) => node !== self);
+    const nodes = known.filter((node) => node !== self && !this.#core.servers.separates(node));
     if (nodes.length > limits.directSpaceNodesMax || !this.#reachesAll(nodes)) return false;
     if (this.#unconfirmed.size >= unconfirmedMax || this.#unconfirmed.has(id)) return false;
 
@@ -54,7 +54,7 @@ export class DirectBatches {
   /** Whether all nodes are connected, and take direct batches. It dials the others, for later broadcasts. */
   #reachesAll(nodes: readonly NodeId[]): boolean {
     const { transport, clock } = this.#core;
-    const peers = transport.peers();
+    const peers = this.#core.fullPeers();
     const hasFeature = (node: NodeId) =>
       transport.featuresOf === undefined || transport.featuresOf(node)?.includes(crowdsFeature);
     if (!peers.every((node) => nodes.includes(node) && hasFeature(node))) return false;

@@ -7,6 +7,7 @@ import type { PeerCore } from '../core/index.ts';
 export function admitProofs(core: PeerCore, input: GossipIndexInput): void {
   for (const { body } of listRecords(input)) {
     if (!isProofCapability(body.capability) || body.withdrawn === true) continue;
+    if (core.servers.has(body.node)) continue;
     if (!core.instances.admit(body.agent as Did, body.input)) core.countIgnored('instances', 'bad-proof');
   }
 }

@@ -30,6 +30,7 @@ import type { PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import type { DenseService, QueryVectors } from './dense-service.ts';
 import type { DhtService } from './dht-service.ts';
+import { isWithinReach } from './server-records.ts';
 
 /** The discovery index in use. `both` stores all records and also serves the DHT. */
 export type IndexMode = 'gossip' | 'dht' | 'both';
@@ -241,7 +242,8 @@ export class CapabilitySearch {
   }
 
   #viewerOf(agent: Did): Seeker {
-    return { agent, spaces: this.#parts.spaces.membershipOf(agent) };
+    const { core, spaces } = this.#parts;
+    return { agent, spaces: spaces.membershipOf(agent), reaches: (record) => isWithinReach(core, record) };
   }
 
   /** The draw that selects a service version for a query. It is uniform, and deterministic for replay. */

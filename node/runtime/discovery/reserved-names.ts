@@ -26,6 +26,7 @@ import { modelOfferSchema } from '../../../protocol/shared-models.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
+import { isWithinReach } from './server-records.ts';
 
 export interface ReservedNamesComponents {
   readonly core: PeerCore;
@@ -68,7 +69,8 @@ export class ReservedNames {
     this.isOutdated = false;
 
     for (const [key, { node, seenAt }] of [...this.#reserved]) {
-      if (core.clock.nowMs() - seenAt < reservedMs && tokens.admissions.admits(node)) continue;
+      const mayHold = tokens.admissions.admits(node) && !core.servers.has(node);
+      if (core.clock.nowMs() - seenAt < reservedMs && mayHold) continue;
       this.#reserved.delete(key);
       core.turn.persist(bucket, key, null);
     }
@@ -87,11 +89,15 @@ export class ReservedNames {
 
   /** Whether this node's callers may use `node` for this name. A person's own machines always serve that person. */
   admits(node: string, named: Named): boolean {
+    if (this.#parts.core.servers.separates(node)) return false;
     return !this.#isOtherPersons(node) || this.#mayServe(node, named);
   }
 
   /** An agent with one reserved name gets no work at all, because a task or a tool call can reach any of its skills. */
   admitsAgent(agent: string, node: string): boolean {
+    const { core } = this.#parts;
+    if (core.servers.separates(node))
+      return this.#index.recordsOf(agent).some(({ body }) => isWithinReach(core, body));
     return !this.#isOtherPersons(node) || this.findTakenName(agent, node) === undefined;
   }
 
@@ -120,6 +126,8 @@ export class ReservedNames {
 
   admitsRecord(record: CapabilityRecord): boolean {
     const node = this.#nodeOf(record);
+    const { core } = this.#parts;
+    if (core.servers.separates(node)) return isWithinReach(core, { ...record, node });
     if (!this.#isOtherPersons(node)) return true;
     return (
       this.admitsAgent(record.agent, node) &&
@@ -172,6 +180,7 @@ export class ReservedNames {
   /** A record does not tell whether it is deployed, so every skill on a host of deployments counts. */
   #reserves(record: CapabilityRecord): boolean {
     const { tags = [] } = record;
+    if (this.#parts.core.servers.has(this.#nodeOf(record))) return false;
     if (tags.includes(restrictedTag) || readAudienceTags(tags).audience !== undefined) return true;
     return tags.some((tag) => tag.startsWith(skillTag)) && this.#deployHosts.includes(this.#nodeOf(record));
   }

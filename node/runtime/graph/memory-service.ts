@@ -267,7 +267,7 @@ export function createMemoryService(
   }
 
   function holders(id: SpaceId): readonly NodeId[] {
-    return id === 'commons' ? core.transport.peers() : components.holdersOf(id);
+    return id === 'commons' ? core.fullPeers() : components.holdersOf(id);
   }
 
   function isOurs(id: SpaceId): boolean {

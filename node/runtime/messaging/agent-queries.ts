@@ -20,6 +20,7 @@ import { bidFactsSchema } from '../../../protocol/selection/index.ts';
 import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
+import { isWithinReach } from '../discovery/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { listMachines, listOffers } from '../roster/index.ts';
 import type { CommonsService } from './commons-service.ts';
@@ -230,6 +231,7 @@ export function listAgents(
   const isListed = (body: CapabilityRecord) =>
     (body.audience === 'mesh' || body.audience.some((did) => did === viewer)) &&
     !isUnlisted(body) &&
+    isWithinReach(core, body) &&
     (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
   const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
@@ -245,7 +247,8 @@ export function listAgents(
     const offered = records.map(({ body }) => body).filter(isListed);
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
-    const instance = core.instances.find(agent);
+    const isServeOnly = node !== core.self && core.servers.has(node);
+    const instance = isServeOnly ? undefined : core.instances.find(agent);
     return {
       did: agent,
       name,
@@ -256,12 +259,15 @@ export function listAgents(
       }),
       node,
       isHere: node === core.self,
+      ...(isServeOnly && { isServeOnly }),
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
       capabilities: offered.map(({ text }) => text),
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),
-      ...(bidding && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
-      ...(offered.some(({ guarantees }) => guarantees?.some(isHolderLabel)) && { hasNotes: true }),
+      ...(bidding &&
+        !isServeOnly && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
+      ...(!isServeOnly &&
+        offered.some(({ guarantees }) => guarantees?.some(isHolderLabel)) && { hasNotes: true }),
       ...(offered.some(({ tags }) => tags?.includes(assistantTag)) && { isAssistant: true }),
       expiresAt,
       ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs) }),

@@ -21,8 +21,6 @@ const attachmentLabel = '@';
 const packetCharsMax = 64 * 1024;
 const introducedMax = 10_000;
 
-export const isCallPacket = (bytes: Uint8Array) => bytes[0] === batchSeparator.charCodeAt(0);
-
 export class CallLink {
   readonly #parts: Pick<MessagingComponents, 'core' | 'presence'>;
   readonly #waiting = new Map<NodeId, string>();
@@ -79,20 +77,21 @@ export class CallLink {
   }
 
   /** Yields the well-formed frames of a packet. The caller checks whether `node` may speak for `from`. */
-  *read(bytes: Uint8Array): Generator<{ from: Did; frame: CallFrame; text: string }> {
+  *read(node: NodeId, bytes: Uint8Array): Generator<{ from: Did; frame: CallFrame; text: string }> {
     for (const part of readUtf8(bytes)?.split(batchSeparator).slice(1) ?? []) {
       const at = part.indexOf(' ');
       const [label, text] = [part.slice(0, Math.max(0, at)), part.slice(at + 1)];
       const frame = label === attachmentLabel ? undefined : readFrame(text);
       if (frame !== undefined) yield { from: label as Did, frame, text };
-      else if (label !== attachmentLabel || !this.#admit(text))
+      else if (label !== attachmentLabel || !this.#admit(node, text))
         this.#parts.core.countIgnored('call', 'malformed');
     }
   }
 
-  #admit(text: string): boolean {
+  #admit(node: NodeId, text: string): boolean {
     const json = readJsonObject(text);
     const attachment = json.ok ? matchReceived(attachmentSchema, json.value) : json;
+    if (attachment.ok && attachment.value.node !== node && this.#parts.core.servers.has(node)) return false;
     return attachment.ok && this.#parts.presence.attachments.admitAll([attachment.value]);
   }
 }

@@ -14,8 +14,10 @@ import {
   type WorkerState,
 } from '../../../protocol/calls/index.ts';
 import { isEnvelopeType } from '../../../protocol/messages.ts';
+import { serveOnlyReason } from '../../../protocol/privacy/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AgentLink, type LocalAgent, sendError } from '../presence/index.ts';
+import { mayPassFrame } from '../servers/index.ts';
 import { CallLink } from './call-link.ts';
 import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
 import { type OpenCall, OpenCalls } from './open-calls.ts';
@@ -174,6 +176,9 @@ export class CallService {
     }
     if (this.#isGated || agent.link?.access?.limits !== undefined)
       return this.#answerFor(agent.did, frame, 'unsupported');
+    const node = this.#parts.presence.registry.locate(frame.to as Did)?.node;
+    if (node !== undefined && !mayPassFrame(this.#parts, frame, { from: agent.did, node, isOutgoing: true }))
+      return this.#refuseAtBoundary(agent.did, frame);
     if (frame.type === 'call' && !this.#mayServe(frame)) return this.#answerFor(agent.did, frame, 'denied');
     if (frame.type === 'call' && !this.#outgoing.add(this.#open(agent.did, frame)))
       return this.#answerFor(agent.did, frame, 'overloaded');
@@ -185,7 +190,7 @@ export class CallService {
   #mayServe({ to, skill }: FrameOf<'call'>): boolean {
     const { tokens, presence, capabilities } = this.#parts;
     const node = tokens.people.hasPersonal ? presence.registry.locate(to as Did)?.node : undefined;
-    if (node === undefined) return true;
+    if (node === undefined || this.#core.servers.separates(node)) return true;
     return (
       capabilities.names.admits(node, { kind: 'skill', name: skill }) &&
       capabilities.names.admitsAgent(to, node)
@@ -199,10 +204,21 @@ export class CallService {
   }
 
   fromNode(node: NodeId, bytes: Uint8Array): void {
-    for (const { from, frame, text } of this.#link.read(bytes)) {
-      if (this.#parts.presence.registry.locate(from)?.node === node) this.#deliver(from, frame, text);
-      else this.#core.countIgnored('call', 'not-its-agent');
+    for (const { from, frame, text } of this.#link.read(node, bytes)) {
+      if (this.#parts.presence.registry.locate(from)?.node !== node)
+        this.#core.countIgnored('call', 'not-its-agent');
+      else if (mayPassFrame(this.#parts, frame, { from, node, isOutgoing: false }))
+        this.#deliver(from, frame, text);
+      else this.#refuseAtBoundary(from, frame);
     }
+  }
+
+  #refuseAtBoundary(caller: Did, frame: CallFrame): void {
+    this.#core.countIgnored('call', 'serve-only');
+    if (frame.type !== 'call') return this.#answerFor(caller, frame, 'unsupported');
+
+    const error = { kind: 'denied', message: serveOnlyReason };
+    this.#send(frame.to as Did, { type: 'call_reply', id: frame.id, to: caller, error });
   }
 
   #send(from: Did, frame: CallFrame, text = JSON.stringify(frame)): void {

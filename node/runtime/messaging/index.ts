@@ -1,6 +1,5 @@
 /** Messaging for local agents: from the socket to the responsible service, and back. */
 export type { AgentService } from './agent-service.ts';
-export { isCallPacket } from './call-link.ts';
 export type { CallService, EndedCall } from './call-service.ts';
 export { withRecordedMessages } from './job-records.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';

@@ -2,11 +2,12 @@
 
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { SearchQuery } from '../../../discovery/query.ts';
-import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
+import type { Did, MessageId, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
+import { serveOnlyRefusal } from '../../../protocol/privacy/index.ts';
 import { whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
@@ -108,6 +109,8 @@ export class MessageRouter {
 
   #sendTo(agent: LocalAgent, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope } = message;
+    if (!receivers.some((one) => this.#mayReach(one, message)))
+      return sendError(agent, serveOnlyRefusal, envelope.id);
     if (
       (envelope.type === 'award' || envelope.type === 'handoff') &&
       !receivers.every((one) => this.#mayServe(one))
@@ -128,6 +131,11 @@ export class MessageRouter {
         this.#beside.arrivals.before(message, receiver);
       else this.#parts.experience.load.see(message.envelope, receiver);
     this.#parts.delivery.mail.submit(message, receivers);
+  }
+
+  #mayReach(receiver: Did, { text }: SealedEnvelope): boolean {
+    const node = this.#parts.presence.registry.locate(receiver)?.node as NodeId | undefined;
+    return node === undefined || this.#core.transport.guard?.mayMail(node, text) !== false;
   }
 
   #mayServe(worker: Did): boolean {

@@ -7,7 +7,7 @@ import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
-import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
+import { privacyGuarantee, serveOnlyRefusal } from '../../../protocol/privacy/index.ts';
 import {
   type Access,
   agentAccess,
@@ -38,6 +38,8 @@ export class PermissionService {
     const standing = () => this.#roleIn(agent.did, spaceOf(message));
     const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
+    if (this.#parts.core.servers.hasSelf && needsMembership(message))
+      return { ok: false, refusal: serveOnlyRefusal };
     if (
       access.limits !== undefined &&
       isEnvelopeType(message.type) &&
@@ -93,6 +95,12 @@ export class PermissionService {
       isMember: (space) => this.#parts.spaces.machine.isMember(space as SpaceId, agent),
     };
   }
+}
+
+/** Other nodes would ignore this from a server, so its own node says why. */
+function needsMembership(message: EdgeMessage | Draft): boolean {
+  const isWrite = graphWrites.has(message.type) || message.type === 'retract' || message.type === 'deposit';
+  return message.type === 'queue' || (isWrite && (spaceOf(message) ?? 'commons') === 'commons');
 }
 
 /** Returns the space that a message refers to. The value is not validated. */

@@ -121,7 +121,8 @@ export class KeeperService implements TimerOwner {
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
       mayStore: (node) => tokens.identities.mayMachine(node, 'store'),
       isNeverKeeper: init.neverKeeper === true,
-      peers: () => core.transport.peers(),
+      // Servers come last, because only the first neighbours are asked to be keepers.
+      peers: () => [...new Set([...core.fullPeers(), ...core.transport.peers()])],
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       hasWorkStore: init.workStore !== undefined,
       foldedLengthMax: init.keptEntriesLengthMax,

@@ -19,7 +19,7 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 
 /** The storage bucket of each record type. Keys are the records' SHA-256 in hex. */
-const evidenceBuckets = { outcome: outcomeBucket, play: teamRecordBucket } as const;
+export const evidenceBuckets = { outcome: outcomeBucket, play: teamRecordBucket } as const;
 export type EvidenceSource = keyof typeof evidenceBuckets;
 
 /** Validates and stores a record from another node. Duplicates are accepted. */
@@ -172,7 +172,7 @@ export class EvidenceSync implements TimerOwner {
 
   onTimer(): void {
     this.#served.clear();
-    const peers = this.#core.transport.peers();
+    const peers = this.#core.fullPeers();
     const next = peers[this.#turn++ % Math.max(1, peers.length)];
     if (next !== undefined) this.greet(next);
     this.#setTimer();

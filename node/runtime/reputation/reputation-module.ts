@@ -15,7 +15,7 @@ import type { CapabilityService } from '../discovery/index.ts';
 import type { PresenceModule, Speaker } from '../presence/index.ts';
 import { findOperatorAgent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
-import { type EvidenceSource, type EvidenceStore, EvidenceSync } from './evidence-sync.ts';
+import { type EvidenceSource, type EvidenceStore, EvidenceSync, evidenceBuckets } from './evidence-sync.ts';
 import type { AppliedRules } from './learning-rules.ts';
 import { createLearningService, type LearningService } from './learning-service.ts';
 import { LoadService } from './load-service.ts';
@@ -47,8 +47,19 @@ export class ReputationModule implements EvidenceStore {
   constructor(parts: ReputationComponents) {
     this.#parts = parts;
     this.#manifest = takeTeamManifest(parts.core);
+    if (parts.core.servers.hasSelf) this.#deleteStored();
     this.load = new LoadService(parts);
     this.evidence = new EvidenceSync(parts.core);
+  }
+
+  /** Deletes what a serve-only machine has from its time as a full member, before any service has read it. */
+  #deleteStored(): void {
+    const { store } = this.#parts.core;
+    this.#manifest = undefined;
+    for (const bucket of Object.values(evidenceBuckets))
+      store.commit(
+        store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER).map(({ key }) => ({ bucket, key, value: null })),
+      );
   }
 
   get outcomes(): OutcomeService {

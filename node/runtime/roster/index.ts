@@ -7,4 +7,5 @@
 export { listMachines } from './list-machines.ts';
 export { listOffers } from './list-offers.ts';
 export type { RosterInit } from './roster-components.ts';
+export { isSourceRecord } from './roster-entry.ts';
 export { RosterService } from './roster-service.ts';

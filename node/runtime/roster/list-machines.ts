@@ -10,6 +10,7 @@ import {
   type MachinesExplain,
   nameMachines,
 } from '../../../protocol/machines/index.ts';
+import { sourceSkill } from '../../../protocol/sources/index.ts';
 import type { RosterComponents } from './roster-components.ts';
 import { isOwnerRecord, isSourceRecord } from './roster-entry.ts';
 import type { RosterService } from './roster-service.ts';
@@ -32,12 +33,10 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
   const { core, roster, capabilities } = parts;
   const watched = roster.listWatched();
   const known = [...listIndexed(parts, viewer), ...listRostered(parts)].filter(
-    ({ node }) => !roster.hasEnded(node, watched.has(node)),
+    ({ node }) => !roster.hasEnded(node, watched.has(node)) && (node === core.self || !core.servers.hasSelf),
   );
   const byNode = Map.groupBy(known, ({ node }) => node);
-  const entryOf = (node: NodeId) => (node === core.self ? roster.own : roster.entries.get(node)?.body);
-  const nameOf = (node: NodeId) =>
-    viewer.isGuest ? undefined : (entryOf(node)?.name ?? core.nameOfNode(node));
+  const nameOf = (node: NodeId) => (viewer.isGuest ? undefined : roster.describe(node).name);
   const names = nameMachines(new Map(byNode.keys().map((node) => [node, nameOf(node)])));
 
   const items: Machine[] = [];
@@ -49,7 +48,9 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
     const sources = byNode
       .get(node)!
       .filter(
-        (source) => isInEnvironment(source, viewer) && capabilities.names.admitsAgent(source.agent, node),
+        (source) =>
+          isInEnvironment(source, viewer) &&
+          (core.servers.has(node) || capabilities.names.admitsAgent(source.agent, node)),
       )
       .map((source) => describeSource(parts, source, isUnwatched))
       .filter(viewer.maySee);
@@ -59,7 +60,7 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
     items.push({
       node,
       name: names.get(node)!,
-      labels: viewer.isGuest ? [] : (entryOf(node)?.labels ?? []),
+      labels: viewer.isGuest ? [] : roster.describe(node).labels,
       absence: sources.some(({ isOnline }) => isOnline) ? undefined : describeAbsence(roster, node),
       ...(isUnwatched && { isUnwatched }),
       sources,
@@ -122,6 +123,10 @@ function describeSource(parts: Parts, { node, ...source }: KnownSource, isUnwatc
     if (isUnwatched) return !roster.isOutOfReach(node);
     return capabilities.index.loadOf(agent, node, core.clock.nowMs()) !== undefined;
   }
+
+  // A server answers for itself, and never as a replica of another machine's source.
+  if (core.servers.has(node))
+    return { ...source, tags: [...source.tags, sourceSkill.perMachineTag], isOnline: isOnline() };
   return { ...source, identity: core.instances.find(agent)?.identity, isOnline: isOnline() };
 }
 

@@ -199,6 +199,16 @@ export class RosterService {
     return this.#made?.table.entries ?? noEntries;
   }
 
+  /** A machine's name and labels. A server has only those that an operator has allowed. */
+  describe(node: NodeId): { readonly name: string | undefined; readonly labels: readonly string[] } {
+    const { self, servers, nameOfNode } = this.#parts.core;
+    const { name = nameOfNode(node), labels = [] } =
+      (node === self ? this.own : this.entries.get(node)?.body) ?? {};
+    const grant = servers.find(node);
+    if (grant === undefined) return { name, labels };
+    return { name: grant.name, labels: labels.filter((label) => grant.labels.includes(label)) };
+  }
+
   /** The nodes whose heartbeats arrive here. */
   listWatched(): ReadonlySet<NodeId> {
     return new Set([this.#parts.core.self, ...this.#parts.capabilities.index.nodesUp()]);
@@ -230,8 +240,8 @@ export class RosterService {
     if (located.has(entry)) return;
 
     const { core, presence } = this.#parts;
-    if (!presence.attachments.admitAll(entry.sources.map(({ attachment }) => attachment)))
-      core.countIgnored('roster', 'bad-attachment');
+    const own = entry.sources.map(({ attachment }) => attachment).filter(({ node }) => node === entry.node);
+    if (!presence.attachments.admitAll(own)) core.countIgnored('roster', 'bad-attachment');
     if (entry.at <= core.clock.nowMs()) located.add(entry);
   }
 
@@ -256,10 +266,9 @@ export class RosterService {
       return false;
 
     const { name, labels } = this.own;
-    const chosen = new Map([...this.entries].map(([node, { body }]) => [node, body.name])).set(
-      core.self,
-      name,
-    );
+    const chosen = new Map(
+      [...this.entries].map(([node, { body }]) => [node, core.servers.find(node)?.name ?? body.name]),
+    ).set(core.self, name);
     return !parseSelector(selector).matches({ name: nameMachines(chosen).get(core.self)!, labels });
   }
 }

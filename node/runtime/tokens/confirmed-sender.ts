@@ -18,6 +18,8 @@ export interface NodeConfirmation {
   readonly hasPeople?: boolean;
   /** Absent in replies of releases that trust every machine. */
   readonly hasPersonalMachines?: boolean;
+  /** Absent in replies of releases that take a serve-only machine for a personal one. */
+  readonly hasServers?: boolean;
   /** The node's display name. */
   readonly name?: string | undefined;
 }
@@ -70,7 +72,7 @@ export class ConfirmedSender {
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(
     from: NodeId,
-    { call, answers, follows, name, hasOperatorLog, hasPeople, hasPersonalMachines }: JsonObject,
+    { call, answers, follows, name, hasOperatorLog, hasPeople, hasPersonalMachines, hasServers }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
@@ -84,6 +86,7 @@ export class ConfirmedSender {
       hasOperatorLog: hasOperatorLog === true,
       hasPeople: hasPeople === true,
       hasPersonalMachines: hasPersonalMachines === true,
+      hasServers: hasServers === true,
     });
     if (open.silent.size === 0) this.#finish(answers, open);
   }

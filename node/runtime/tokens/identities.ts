@@ -54,6 +54,7 @@ export class Identities {
       signer,
       node,
       machineOwner: node === undefined ? undefined : people.ownerOfPersonal(node),
+      ...(this.#isOtherServer(node) && { isServeOnly: true }),
       person: record?.name,
       groups,
       ...(mayUseHosted && { mayUseHosted }),
@@ -70,7 +71,14 @@ export class Identities {
   /** A machine as such. It has no groups, so it is cheap to make, and is not for the action `use`. */
   ofMachine(node: string): Identity {
     const machineOwner = this.#people.ownerOfPersonal(node);
-    return { agent: node, signer: node, node, machineOwner, person: machineOwner, groups: [] };
+    const machine = { agent: node, signer: node, node, machineOwner, groups: [] };
+    return this.#core.servers.has(node)
+      ? { ...machine, isServeOnly: true }
+      : { ...machine, person: machineOwner };
+  }
+
+  #isOtherServer(node: string | undefined): boolean {
+    return node !== undefined && node !== this.#core.self && this.#core.servers.has(node);
   }
 
   /** Whether a machine may do this with everybody's jobs, queues, state and deployments. */

@@ -8,7 +8,13 @@ import { matchReceived } from '../../../protocol/decode.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { guestLimitsSchema, personNamePattern, signatureField } from '../../../protocol/privacy/index.ts';
+import {
+  guestLimitsSchema,
+  personNamePattern,
+  type ServerGrant,
+  serveOnlyOwner,
+  signatureField,
+} from '../../../protocol/privacy/index.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
@@ -42,6 +48,7 @@ const domain = 'amp/1/name';
 /**
  * A personal machine is recorded as a removed name with this prefix: its key is the node, and its member is the person.
  * Release 0.6.0 refuses a record with a new field, but it verifies, stores and forwards this one, and gives it no meaning.
+ * A server's record also has `limits`, whose `tools` are its name and its allowed labels.
  */
 const personalPrefix = 'machine.';
 
@@ -81,6 +88,9 @@ export class People {
     const [person] = record.members;
     if (person === undefined) this.#personal.delete(node);
     else this.#personal.set(node, person);
+
+    const [name, ...labels] = record.limits?.tools ?? [];
+    this.#core.servers.set(node, name === undefined ? undefined : { name, labels });
   }
 
   get hasPersonal(): boolean {
@@ -95,8 +105,7 @@ export class People {
 
   /** The changes that make a node this person's personal machine, or without a person a trusted one. */
   planMachine(node: string, person: string | undefined): Checked<NameChange[]> {
-    const name = personalPrefix + toHex(this.#core.keys.hash(utf8(node))).slice(0, 32);
-    const role: NameChange = { name, kind: 'removed', keys: [{ did: node }], members: [] };
+    const role = this.#planTrusted(node);
     if (person === undefined) return accept(this.#personal.has(node) ? [role] : []);
 
     const valid = this.checkPerson(person);
@@ -110,6 +119,27 @@ export class People {
       { ...role, members: [person] },
       { name: person, kind: 'person', keys, members: [] },
     ]);
+  }
+
+  /** The change that makes a node serve-only. */
+  planServer(node: string, { name, labels }: ServerGrant): NameChange {
+    const limits = { folders: [], agents: [], tools: [name, ...labels] };
+    return { ...this.#planTrusted(node), members: [serveOnlyOwner], limits };
+  }
+
+  /** The changes after which these machines act for nobody. */
+  planDisowning(nodes: ReadonlySet<string>): NameChange[] {
+    return this.list()
+      .filter(({ keys }) => keys.some(({ did }) => nodes.has(did)))
+      .map(({ record, mesh, at, signer, sig, ...person }) => ({
+        ...person,
+        keys: person.keys.filter(({ did }) => !nodes.has(did)),
+      }));
+  }
+
+  #planTrusted(node: string): NameChange {
+    const name = personalPrefix + toHex(this.#core.keys.hash(utf8(node))).slice(0, 32);
+    return { name, kind: 'removed', keys: [{ did: node }], members: [] };
   }
 
   /** The DIDs of machines, and the names of people and groups. */

@@ -34,6 +34,8 @@ export const tokenBucket = 'tokens';
 const tokensMax = 1_000;
 /** A record has about 500 bytes, and a packet holds up to 64 KiB. */
 const recordsPerPacket = 50;
+/** A server's record has up to 2.7 KB. */
+const machinesPerPacket = 20;
 
 export interface OperatorUpdate {
   readonly operators?: readonly OperatorRecord[];
@@ -84,6 +86,7 @@ export class TokenService {
   constructor(core: PeerCore, { operators = [], nodeName }: TokenServiceInit) {
     this.#core = core;
     this.operators = new OperatorLog(core, operators);
+    core.servers.operators = this.operators;
     this.admissions = new Admissions(core, this.operators);
     this.people = new People(core, {
       isOperator: (node) => this.admissions.isOperator(node),
@@ -194,7 +197,8 @@ export class TokenService {
 
   #sendRecords(node: NodeId, kind: keyof OperatorUpdate, records: readonly object[]): void {
     // The record of a large group nearly fills a packet.
-    const count = kind === 'names' ? 1 : recordsPerPacket;
+    const namesPerPacket = (records as readonly NameRecord[]).every(isMachineRecord) ? machinesPerPacket : 1;
+    const count = kind === 'names' ? namesPerPacket : recordsPerPacket;
     for (let at = 0; at < records.length; at += count)
       this.#rollCall.send(node, { [kind]: records.slice(at, at + count) });
   }
@@ -303,6 +307,7 @@ export class TokenService {
       hasOperatorLog: true,
       hasPeople: true,
       hasPersonalMachines: true,
+      hasServers: true,
     }));
   }
 

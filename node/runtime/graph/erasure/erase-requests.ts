@@ -81,7 +81,9 @@ export class EraseRequests {
   #confirm(space: SpaceId, entity: string, isPlain: boolean, done: (report: object) => void): void {
     const { core, host } = this.#parts;
     const older = host?.listOlderNodes() ?? [];
-    const asked = (host?.listMembers() ?? core.transport.peers()).filter((node) => !older.includes(node));
+    const asked = (host?.listMembers() ?? core.transport.peers()).filter(
+      (node) => !older.includes(node) && !core.servers.has(node),
+    );
     const describe = (did: NodeId) => ({ did, name: core.nameOfNode(did) });
 
     this.#sender.call(asked, { space, entity }, (answers) => {
