@@ -10,7 +10,6 @@ import {
   type RunningAgent,
   startAgents,
 } from '../../client/index.ts';
-import { until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { citeAll, ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
@@ -105,7 +104,7 @@ test('two of three keepers become servers, and queries and stored work stay', as
   office.write('payer.ts', payer);
   await office.run('add', 'payer.ts', '--with', 'ops');
   asDana = await startOn(dana, { name: 'dana' });
-  await asDana.agent.memory().claim('The vault code is FALCON');
+  await asDana.graph.claim('The vault code is FALCON');
   payment = asDana
     .call(pay, '91000 EUR to Ines', { key: 'ines', timeoutMs: 900_000 })
     .catch((error) => error);
@@ -113,11 +112,10 @@ test('two of three keepers become servers, and queries and stored work stay', as
   await web1.untilOutput(/FALCON/, 'graph');
   [approval] = JSON.parse(await office.run('approvals', '--json'));
   const before = await dana.run(...countByMachine);
-  const countKeepers = async () => (await asDana.agent.queue('probe').stats()).keeperCount;
-  await until(async () => (await countKeepers()) === 3);
+  await office.untilOutput(/^(?=.*web1)(?=.*web2)/s, 'queue', 'keepers');
 
   expect(await office.run('access', 'tighten', 'web*', '--serve-only', '--yes')).toContain('have confirmed');
-  await until(async () => (await countKeepers()) === 1);
+  await office.untilOutput(/^(?!.*web).*office/s, 'queue', 'keepers');
 
   expect(await dana.run(...countByMachine)).toBe(before);
   expect(await dana.run('search', '--grep', 'KESTREL', '--on', 'role=web')).toContain('req-77123');
