@@ -11,4 +11,5 @@
  */
 
 export type { TestDeployInit, TestDeployment } from './test-deployment.ts';
+export type { TestFaults } from './test-faults.ts';
 export { type TestMesh, type TestMeshInit, testMesh } from './test-mesh.ts';

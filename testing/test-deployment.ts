@@ -26,6 +26,8 @@ export interface DeploymentParts {
   readonly mesh: string;
   isRunning(node: number): boolean;
   start(agent: AgentDefinition, node: number, init: StartAgentsInit): Promise<RunningAgent>;
+  /** `start` is called when a crashed machine restarts. */
+  onRestart(start: (node: number) => Promise<void>): void;
   /** Reports a promise that the test does not await. */
   step<Value>(method: string, work: Promise<Value>): Promise<Value>;
 }
@@ -71,6 +73,7 @@ export async function deployReplicas(
     await startOn([nodeOf.get(replica)!]);
   }
 
+  parts.onRestart((node) => startOn(nodes.filter((one) => one === node)));
   await startOn(nodes);
   return {
     get replicas() {

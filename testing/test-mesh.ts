@@ -11,13 +11,15 @@ import {
   hasState,
   type RunningAgent,
   type StartAgentsInit,
-  startAgents,
+  startAgentsIn,
 } from '../client/define/index.ts';
 import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approvals.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
+import { noMachine } from '../sim/machines/index.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
+import { createTestFaults, type TestFaults } from './test-faults.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
 import { runVirtually, type VirtualWorld } from './virtual-world.ts';
 
@@ -38,7 +40,7 @@ export interface TestMeshInit {
 
 type Started<Agents> = { -readonly [At in keyof Agents]: RunningAgent };
 
-export interface TestMesh {
+export interface TestMesh extends TestFaults {
   /** An agent without skills on node 0, through which the test can act. */
   readonly user: RunningAgent;
   /** Starts agents on the nodes 0, 1, 2, … in turn. Resolves when they have joined and `onStart` has begun. */
@@ -49,13 +51,6 @@ export interface TestMesh {
   ): Promise<Started<Agents>>;
   /** Starts replicas that share one identity, as `ampmesh deploy` does. */
   deploy(agent: AgentDefinition, init?: TestDeployInit): Promise<TestDeployment>;
-  /** Crashes a node. Its replicas end with it, and its other agents move to the next node. */
-  kill(node: number): Promise<void>;
-  /** Starts a killed node from its disk. */
-  restart(node: number): Promise<void>;
-  /** Lets only the nodes of the same group reach each other, as in `split([0], [1, 2])`. */
-  split(...groups: readonly (readonly number[])[]): Promise<void>;
-  heal(): Promise<void>;
   /** Waits until something needs a person's approval, answers it, and resolves with the question. */
   answer(verdict: 'approve' | 'deny'): Promise<string>;
   /** Lets virtual time pass. */
@@ -111,6 +106,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
     const value = await test(await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls));
+    for (const { index } of virtual.world.places) virtual.machines.thaw(index);
     await calls.finish();
     // The last claims and traces reach their handlers, which may fail.
     await sleep(settleMs);
@@ -121,11 +117,12 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 }
 
 async function openMesh(
-  { world, crash, abort }: VirtualWorld,
+  virtual: VirtualWorld,
   scripts: Pick<StartAgentsInit, 'llm' | 'sources'>,
   running: Map<string, RunningAgent>,
   { step, track, throwLostError }: CallTracker,
 ): Promise<TestMesh> {
+  const { world, abort, runOn } = virtual;
   const addresses = world.places.map(({ index }) => addressOfPlace(index));
   const [logs, timeline]: [string[], string[]] = [[], []];
   const keys = new Map<string, AgentKey>();
@@ -136,7 +133,10 @@ async function openMesh(
   let startedCount = 0;
   let stateKey: Promise<AgentKey> | undefined;
 
-  const hosted = new Map<RunningAgent, number>();
+  const hosted = new Map<RunningAgent, { readonly node: number; readonly single?: AgentDefinition }>();
+  /** By machine: the agents that crashed with it, apart from replicas. */
+  const crashed = new Map<number, readonly AgentDefinition[]>();
+  const replicaStarters: ((node: number) => Promise<void>)[] = [];
 
   function checkNames(agents: readonly AgentDefinition[]): void {
     const twice = [...running.values()].find(
@@ -154,13 +154,14 @@ async function openMesh(
   ) {
     if (asReplica === undefined) checkNames(agents);
     if (agents.some((one) => hasState(one ?? {}))) stateKey ??= createAgentKey();
-    const started = await startAgents(agents, {
+    const nodes = new Map(agents.map((one) => [one?.name, chooseNode()]));
+    const options: StartAgentsInit = {
       ...asReplica,
       stateKey: await stateKey,
       ...scripts,
       track,
       async connect(name) {
-        const first = chooseNode();
+        const first = Math.max(0, nodes.get(name)!);
         if (asReplica !== undefined) return { key: await createAgentKey(), nodes: [addresses[first]!] };
         keys.set(name, keys.get(name) ?? (await createAgentKey()));
         return { key: keys.get(name)!, nodes: [...addresses.slice(first), ...addresses.slice(0, first)] };
@@ -176,8 +177,13 @@ async function openMesh(
         note(name, `logs: ${line}`);
       },
       onError: (_, error) => abort(error),
-    });
-    for (const agent of started) running.set(agent.did, agent);
+    };
+    const started = await startAgentsIn((name, code) => runOn(nodes.get(name)!, code), agents, options);
+    for (const [at, agent] of started.entries()) {
+      const definition = agents[at]!;
+      running.set(agent.did, agent);
+      hosted.set(agent, { node: nodes.get(definition.name)!, ...(!asReplica && { single: definition }) });
+    }
     return started as never;
   }
 
@@ -197,21 +203,51 @@ async function openMesh(
 
     async function startReplica(version: AgentDefinition, node: number, own: StartAgentsInit) {
       const [replica]: [RunningAgent] = await start([version], () => node, own);
-      hosted.set(replica, node);
       return replica;
     }
-    return deployReplicas({ mesh: user.agent.mesh, isRunning, start: startReplica, step }, agent, nodes);
+    return deployReplicas(
+      {
+        mesh: user.agent.mesh,
+        isRunning,
+        start: startReplica,
+        step,
+        onRestart: (starter) => replicaStarters.push(starter),
+      },
+      agent,
+      nodes,
+    );
   }
 
-  function kill(node: number): void {
-    crash(placeOf(node).index);
-    for (const [replica, own] of hosted) if (own === node) replica.agent.close();
+  function endReplicas(node: number): void {
+    for (const [{ agent }, own] of hosted) if (own.node === node && !own.single) agent.close();
+  }
+
+  function endAgents(node: number): void {
+    const ended = [...hosted].filter(([{ signal }, own]) => own.node === node && !signal.aborted);
+    crashed.set(node, [...(crashed.get(node) ?? []), ...ended.flatMap(([, { single }]) => single ?? [])]);
+    for (const [{ agent, did }] of ended) {
+      running.delete(did);
+      agent.close();
+    }
+  }
+
+  async function restartAgents(node: number): Promise<void> {
+    const singles = crashed.get(node);
+    if (singles === undefined) return;
+    crashed.delete(node);
+    await Promise.all([
+      start(singles, () => node),
+      ...replicaStarters.map((startReplicas) => startReplicas(node)),
+    ]);
   }
 
   /** Changes the network, and lets the nodes notice. */
   function change(method: string, action: () => unknown): Promise<void> {
-    action();
-    return step(method, sleep(settleMs));
+    const changed = runOn(noMachine, () => Promise.all([action(), sleep(settleMs)]));
+    return step(
+      method,
+      changed.then(() => undefined),
+    );
   }
 
   async function until<Value>(check: () => Value | Promise<Value>, timeoutMs = 60_000) {
@@ -247,7 +283,7 @@ async function openMesh(
   }
 
   for (const { index } of world.places) world.boot(index);
-  const [user]: [RunningAgent] = await start([defineAgent({ name: 'test-user' })], () => 0);
+  const [user]: [RunningAgent] = await start([defineAgent({ name: 'test-user' })], () => noMachine);
   return {
     ...{ user, logs, timeline, addresses },
     until: (check, timeoutMs) => step('until', until(check, timeoutMs)),
@@ -263,18 +299,7 @@ async function openMesh(
       ),
     stateKey: () => (stateKey ??= createAgentKey()),
     deploy: (agent, init = {}) => step('deploy', deploy(agent, init)),
-    kill: (node) => change('kill', () => kill(node)),
-    restart: (node) =>
-      change('restart', () =>
-        placeOf(node).peer === undefined ? world.boot(node) : fail(`Node ${node} is running.`),
-      ),
-    split: (...groups) =>
-      change('split', () =>
-        groups.length > 1 && groups.every(Array.isArray)
-          ? world.gossip.partition(groups.map((group) => group.map((node) => placeOf(node).node)))
-          : fail('`split` takes groups of nodes, as in split([0], [1, 2]).'),
-      ),
-    heal: () => change('heal', () => world.gossip.heal()),
+    ...createTestFaults({ virtual, placeOf, change, endReplicas, endAgents, restartAgents }),
     answer: (verdict) =>
       step(
         'answer',

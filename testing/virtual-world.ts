@@ -1,12 +1,12 @@
 /** Runs a function of this process against simulated nodes, one event at a time. */
-
-/** Runs a function of this process against simulated nodes, one event at a time. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import filePromises from 'node:fs/promises';
 import timerPromises, { setImmediate as yieldToIo } from 'node:timers/promises';
 import { fail } from '../client/define/index.ts';
 import { listFeatures } from '../node/gateway/features.ts';
 import { createMeshPeer } from '../node/runtime/mesh-peer.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { type MachineFaults, noMachine } from '../sim/machines/index.ts';
 import type { ConnectionSettings } from '../sim/network/connections.ts';
 import type { LinkSettings } from '../sim/network/link-model.ts';
 import { PeerWorld, type PeerWorldInit } from '../sim/peers/peer-world.ts';
@@ -18,6 +18,10 @@ import { installOverrides, type Override } from './virtual-globals.ts';
 
 export interface VirtualWorld {
   readonly world: PeerWorld;
+  readonly machines: MachineFaults;
+  /** Runs code as a process of a machine, whose faults then stop its timers and sockets. */
+  runOn<Value>(node: number, code: () => Value): Value;
+  /** Crashes only the node. */
   crash(node: number): void;
   /** Ends the run with this error. */
   abort(error: unknown): void;
@@ -35,6 +39,7 @@ export interface VirtualWorldInit {
   readonly peers?: Pick<PeerWorldInit, 'createPeer' | 'skewsMs'>;
 }
 
+const currentMachine = new AsyncLocalStorage<number>();
 /** The test runner's own timers get a turn after this many events of the test. */
 const eventsPerTurn = 1_000;
 const fileFunctions = Object.entries(filePromises).filter(
@@ -50,6 +55,7 @@ export async function runVirtually<Value>(
     seed,
     peerCount,
     eventsMax: 100,
+    hasMachineFaults: true,
     connections: init.connections,
     ...(init.index && { index: init.index }),
     // As on the temporary node of `ampmesh agent dev`. Otherwise no claim could become a fact.
@@ -59,16 +65,20 @@ export async function runVirtually<Value>(
     ...init.peers,
     link: init.link ?? { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
   });
+  const machines = world.machines!;
+  const runOn: VirtualWorld['runOn'] = (node, code) => currentMachine.run(node, code);
   let hasCodeRun = true;
   const loop: Loop = {
-    current: 0,
+    get current() {
+      return currentMachine.getStore() ?? noMachine;
+    },
     Promise,
     adopt: (call) => call,
     settle: async (compute) => compute(),
-    after: (delayMs, callback) =>
-      world.kernel.schedule(world.nowMs + delayMs, () => {
+    after: (delayMs, callback, machine = loop.current) =>
+      machines.setAgentTimer(machine, delayMs, () => {
         hasCodeRun = true;
-        globals.inside(callback);
+        globals.inside(() => runOn(machine, callback));
       }),
   };
   const refuse = (call: string) =>
@@ -93,7 +103,9 @@ export async function runVirtually<Value>(
     network.crashed(node);
   }
   try {
-    globals.inside(() => play({ world, crash, abort: ended.reject })).then(ended.resolve, ended.reject);
+    globals
+      .inside(() => play({ world, machines, runOn, crash, abort: ended.reject }))
+      .then(ended.resolve, ended.reject);
     for (let untilMs = world.nowMs + timeLimitMs, count = 0; ; ) {
       if (hasCodeRun) await finishTurn(fileCalls, ++count % eventsPerTurn === 0);
       hasCodeRun = false;

@@ -13,7 +13,13 @@ export { aFunction, checkOptions, fail } from './options.ts';
 export { repeatIfNodeLost } from './reconnect.ts';
 export type { SkillContract } from './skill-contracts.ts';
 export type { SourceTable } from './source-data.ts';
-export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
+export {
+  hasState,
+  type RunningAgent,
+  type StartAgentsInit,
+  startAgents,
+  startAgentsIn,
+} from './start-agents.ts';
 export type {
   AgentDefinition,
   ApprovalResult,

@@ -74,6 +74,15 @@ export async function startAgents(
   definitions: readonly AgentDefinition[],
   init: StartAgentsInit = {},
 ): Promise<readonly RunningAgent[]> {
+  return startAgentsIn((_, code) => code(), definitions, init);
+}
+
+/** Like {@link startAgents}. Each agent's code runs inside `enter`, with which `testMesh` ties it to a machine. */
+export async function startAgentsIn(
+  enter: <Value>(name: string, code: () => Value) => Value,
+  definitions: readonly AgentDefinition[],
+  init: StartAgentsInit,
+): Promise<readonly RunningAgent[]> {
   const callback = aFunction.optional();
   const callbacks = [
     'llm',
@@ -103,7 +112,9 @@ export async function startAgents(
   const names = namesByWatcher.get(init.onActivity ?? init) ?? new Map<string, string>();
   namesByWatcher.set(init.onActivity ?? init, names);
   const hints = new Set<string>();
-  const settled = await Promise.allSettled(definitions.map((one) => join(one, init, names, hints)));
+  const settled = await Promise.allSettled(
+    definitions.map((one) => enter(one.name, () => join(one, init, names, hints))),
+  );
   const joined = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   const agents = joined.map(({ running }) => running);
   try {
@@ -115,7 +126,7 @@ export async function startAgents(
     await Promise.all(agents.map((one) => one.stop(0)));
     throw error;
   }
-  for (const { start } of joined) start();
+  for (const [at, { start }] of joined.entries()) enter(definitions[at]!.name, start);
   return agents;
 }
 

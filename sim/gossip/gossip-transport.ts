@@ -12,7 +12,7 @@ import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
 import type { ConnectionModel } from '../network/connections.ts';
-import type { FaultRules } from '../network/faults.ts';
+import type { PacketFaults } from '../network/faults.ts';
 import { type LinkModel, lost } from '../network/link-model.ts';
 import { PeerGraph } from '../network/peer-graph.ts';
 import { GossipNetwork } from './gossip-network.ts';
@@ -23,7 +23,7 @@ export interface GossipWorldComponents {
   readonly kernel: SimKernel;
   readonly random: RandomStream;
   readonly link: LinkModel;
-  readonly faults?: FaultRules;
+  readonly faults?: PacketFaults;
   /** Adds the cost of libp2p to `link`. */
   readonly connections?: ConnectionModel | undefined;
 }
@@ -89,6 +89,7 @@ export class GossipWorld {
   /** The payload of each message, by message number. */
   readonly #payloads: (Uint8Array | undefined)[] = [];
   #groups: Int32Array | undefined;
+  #isSevered: ((a: number, b: number) => boolean) | undefined;
   #measured:
     | { readonly index: number; readonly nowTick: number; readonly roundTrips: RoundTrips }
     | undefined;
@@ -133,6 +134,22 @@ export class GossipWorld {
       }
     });
     this.#groups = groupOf;
+    this.#hangUpUnreachable();
+  }
+
+  /** Closes the connections between these pairs of indexes, and lets all other pairs connect again. */
+  sever(isSevered: (a: number, b: number) => boolean): void {
+    this.#isSevered = isSevered;
+    this.#hangUpUnreachable();
+    for (const index of [...this.#running]) this.#redial(this.#byIndex[index]!);
+  }
+
+  /** Nodes are numbered in the order of their first `attach`. An unknown one has -1. */
+  indexOf(node: NodeId): number {
+    return this.#byNode.get(node)?.index ?? -1;
+  }
+
+  #hangUpUnreachable(): void {
     for (const index of this.#running)
       for (const edge of this.#graph.edgesOf(index))
         if (!this.#canReach(index, this.#graph.neighbourAt(edge))) this.#hangUp(edge);
@@ -329,6 +346,7 @@ export class GossipWorld {
   }
 
   #canReach(from: number, to: number): boolean {
+    if (this.#isSevered?.(from, to)) return false;
     const groups = this.#groups;
     return groups === undefined || (groups[from]! >= 0 && groups[from] === groups[to]);
   }

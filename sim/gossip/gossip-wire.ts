@@ -1,7 +1,7 @@
 /** Sends the packets of the gossipsub model over the simulated links, as scheduler events. */
 import type { RandomStream } from '../clock/random.ts';
 import type { EventScheduler } from '../clock/scheduler.ts';
-import type { FaultRules } from '../network/faults.ts';
+import type { PacketFaults } from '../network/faults.ts';
 import { type LinkModel, lost } from '../network/link-model.ts';
 import type { PeerGraph } from '../network/peer-graph.ts';
 import type { GossipCounters } from './counters.ts';
@@ -29,7 +29,7 @@ export interface GossipComponents {
   readonly graph: PeerGraph;
   readonly link: LinkModel;
   readonly random: RandomStream;
-  readonly faults?: FaultRules;
+  readonly faults?: PacketFaults;
   readonly scores?: PeerScores;
 }
 
@@ -39,7 +39,7 @@ export class GossipWire {
   readonly #graph: PeerGraph;
   readonly #link: LinkModel;
   readonly #random: RandomStream;
-  readonly #faults: FaultRules | undefined;
+  readonly #faults: PacketFaults | undefined;
   readonly #isAlive: Uint8Array;
 
   constructor(components: GossipComponents, isAlive: Uint8Array, counters: GossipCounters) {
@@ -80,7 +80,7 @@ export class GossipWire {
   }
 
   #transmitUnderFaults(
-    faults: FaultRules,
+    faults: PacketFaults,
     peer: number,
     to: number,
     dueTick: number,

@@ -34,6 +34,8 @@ export type FaultRule = { readonly fromMs?: number; readonly untilMs?: number } 
   | { readonly kind: 'rotating'; readonly islandCount: number; readonly everyMs: number }
 );
 
+export type PacketFaults = Pick<FaultRules, 'decide'>;
+
 export class FaultRules {
   readonly #rules: readonly CompiledRule[];
   readonly #fate: PacketFate = { copies: 1, delayTicks: 0 };

@@ -25,6 +25,9 @@ import { connectAgents } from './topology.ts';
 /** Follows a stepped model. Called before the first step and after each. */
 export type OnStep = (state: StepState, isLast: boolean) => void;
 
+const movedNote =
+  'Agents survived the crash of their node and moved to another one, because `churn` crashes only nodes. The fault `crash` ends a machine with its agents.';
+
 export class OwnCode {
   readonly figures: AgentFigures;
   readonly #scenario: PeersScenario;
@@ -102,7 +105,9 @@ export class OwnCode {
       const host = new ProgramHost(this.#module, world, witness);
       this.#host = host;
       const team = this.#team?.createBridge(host.loop, () => world.nowMs);
-      return (place) => host.start(place, this.#settings[place], team && { team });
+      const start = (place: number) => host.start(place, this.#settings[place], team && { team });
+      world.machines?.onChange((place, change) => change === 'restarted' && start(place));
+      return start;
     }
     this.makeEnvironment(world.kernel, () => world.isQuiet);
     return (place) => world.join(place);
@@ -189,6 +194,7 @@ export class OwnCode {
     const notes = [
       ...(result.notes ?? []),
       ...(team?.notes ?? []),
+      ...(this.#host?.hasMoved() ? [movedNote] : []),
       ...this.#listNotes(own.metrics),
       ...(this.#scheduler?.notes ?? []),
       ...(this.#rows?.notes ?? []),

@@ -18,12 +18,13 @@ import { type GossipTransport, GossipWorld } from '../gossip/gossip-transport.ts
 import type { SimGossipSettings } from '../gossip/settings.ts';
 import { type KademliaDirectory, KademliaWorld } from '../kademlia/kademlia-directory.ts';
 import { Thinker } from '../llm/index.ts';
+import { MachineFaults } from '../machines/index.ts';
 import {
   type ConnectionComponents,
   ConnectionModel,
   type ConnectionSettings,
 } from '../network/connections.ts';
-import { type FaultRule, FaultRules } from '../network/faults.ts';
+import { type FaultRule, FaultRules, type PacketFaults } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings } from '../network/link-model.ts';
 import { fourRegions, placePeers } from '../network/places.ts';
 import {
@@ -51,6 +52,8 @@ export interface PeerWorldInit {
   /** Models what libp2p costs, and nodes behind NATs. Default: connections are free, and every node can be dialed. */
   readonly connections?: ConnectionSettings | undefined;
   readonly faults?: readonly FaultRule[];
+  /** Creates {@link PeerWorld.machines}, which costs some time and memory for each node. */
+  readonly hasMachineFaults?: boolean | undefined;
   readonly gossip?: Partial<SimGossipSettings>;
   /** Connections that each node dials. Default 10, and with `connections` a real node's 24. */
   readonly dialCount?: number;
@@ -112,6 +115,7 @@ export class PeerWorld {
   /** Keys of agents that hold their own. */
   readonly agentKeys: ReturnType<typeof createSimKeys>;
   readonly faults: FaultRules | undefined;
+  readonly machines: MachineFaults | undefined;
   readonly thinker: Thinker;
   readonly figures = new Map<string, number>();
   /** While true, agents acknowledge messages but do not process or send any. */
@@ -145,10 +149,12 @@ export class PeerWorld {
     const link = this.#link(init);
     if (init.faults !== undefined && init.faults.length > 0)
       this.faults = new FaultRules(init.faults, nodesMax, random.split('faults'));
+    this.machines = init.hasMachineFaults ? new MachineFaults(this, nodesMax) : undefined;
+    const faults = this.#joinFaults();
     const connections = init.connections && this.#modelConnections(link, init.connections);
     this.connections = connections;
     this.gossip = new GossipWorld(
-      { kernel, random, link, connections, ...(this.faults === undefined ? {} : { faults: this.faults }) },
+      { kernel, random, link, connections, ...(faults && { faults }) },
       {
         nodesMax,
         dialCount: init.dialCount ?? (connections ? 24 : 10),
@@ -163,7 +169,9 @@ export class PeerWorld {
         random: random.split('kademlia'),
         link,
         connections,
-        isReachable: (from, to) => this.gossip.isReachable(from, to),
+        isReachable: (from, to) =>
+          this.gossip.isReachable(from, to) &&
+          !this.machines?.isSilent(this.gossip.indexOf(to), this.gossip.indexOf(from)),
         validateRecord: createAttachmentValidator({
           mesh: this.mesh,
           keys: this.agentKeys,
@@ -200,6 +208,7 @@ export class PeerWorld {
     place.transport = this.gossip.attach(node);
     place.directory = this.kademlia.attach(node);
     const { clock, transport, directory } = place;
+    this.machines?.attach(index, { clock, store, transport, directory });
     const create = this.#init.createPeer ?? createMeshPeer;
     const peer = create(
       {
@@ -215,6 +224,7 @@ export class PeerWorld {
       {
         mesh: this.mesh,
         nodeName: `n${index}`,
+        nameOfNode: this.machines && ((other) => `n${this.gossip.indexOf(other as NodeId)}`),
         index: this.#init.index,
         eventsMax: this.#init.eventsMax,
         rules: this.#init.rules,
@@ -240,6 +250,7 @@ export class PeerWorld {
     const place = this.places[index]!;
     if (place.peer === undefined) return;
     for (const agent of this.agents) if (agent.home === index) agent.detach();
+    if (this.machines !== undefined) this.machines.nodeOf(index).isDead = true;
     place.peer = undefined;
     place.store = undefined;
     place.transport.stop();
@@ -333,6 +344,18 @@ export class PeerWorld {
   calm(): void {
     this.isQuiet = true;
     this.faults?.end();
+  }
+
+  #joinFaults(): PacketFaults | undefined {
+    const { machines, faults } = this;
+    if (machines === undefined) return faults;
+
+    const dropped = { copies: 0, delayTicks: 0 };
+    const passed = { copies: 1, delayTicks: 0 };
+    return {
+      decide: (from, to, nowTick) =>
+        machines.isSilent(from, to) ? dropped : (faults?.decide(from, to, nowTick) ?? passed),
+    };
   }
 
   #modelConnections(link: LinkModel, settings: ConnectionSettings): ConnectionModel {

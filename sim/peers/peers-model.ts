@@ -8,6 +8,7 @@ import type { SimEventLog } from '../check/event-log.ts';
 import { InvariantChecks } from '../check/invariants.ts';
 import { forbidAmbient } from '../check/tripwire.ts';
 import { RandomStream } from '../clock/random.ts';
+import { isMachineFault, scheduleMachineFaults } from '../machines/index.ts';
 import { drawSkewsMs } from '../network/churn.ts';
 import type { RunResult, ScenarioModel } from '../scenario/model.ts';
 import { toFaultRules } from '../scenario/network-keys.ts';
@@ -143,7 +144,7 @@ function runInside(
 ): PeersRun {
   const random = RandomStream.fromSeed(seed).split('scenario');
   const ledger = new MailLedger();
-  const { peers, phases } = scenario;
+  const { peers, phases, faults = [] } = scenario;
   const witnesses: Witness[] = [ledger];
   const witness = joinWitnesses(witnesses);
   const world = new PeerWorld({
@@ -151,7 +152,12 @@ function runInside(
     peerCount: peers,
     link: scenario.network,
     connections: scenario.connections,
-    faults: toFaultRules(scenario.faults ?? [], peers, random.split('faults')),
+    faults: toFaultRules(
+      faults.filter((fault) => !isMachineFault(fault)),
+      peers,
+      random.split('faults'),
+    ),
+    hasMachineFaults: faults.some((fault) => isMachineFault(fault) || fault.kind === 'islands'),
     skewsMs: drawSkewsMs(peers, scenario.skewMs ?? 0, random.split('skew')),
     isSovereign: (scenario.movesPerSecond ?? 0) > 0,
     ...(own?.describeAgents() ?? { behaviour: helpfulAgent }),
@@ -163,6 +169,8 @@ function runInside(
     ...(init.createPeer === undefined ? {} : { createPeer: init.createPeer }),
   });
   const startMs = world.nowMs;
+  const endFaults =
+    world.machines && scheduleMachineFaults(world.kernel, world.machines, scenario, random.split('machines'));
   ledger.watch(world);
   const log = init.withLog === false ? undefined : new PeerLog(world);
   if (init.log !== undefined) ledger.follow = (words) => init.log!.add(world.nowMs, words);
@@ -181,7 +189,12 @@ function runInside(
   init.onPhaseOver?.('bootMs');
   workload.start(phases.runMs);
   const endMs = world.nowMs + phases.runMs;
-  const stopChurn = scheduleChurn(world, scenario, random.split('churn'));
+  const rebootNode = (index: number) => world.machines?.agentsOf(index)?.isDead || bootIfDown(world, index);
+  const stopChurn = scheduleChurn(
+    { kernel: world.kernel, crash: (index) => world.crash(index), boot: rebootNode },
+    scenario,
+    random.split('churn'),
+  );
   const run = { endMs };
   const readCost = world.connections && meterCost(world.connections);
   let cost = {};
@@ -202,7 +215,7 @@ function runInside(
         workload.stop();
       }
       init.onPhaseOver?.('runMs');
-      for (const place of world.places) if (place.peer === undefined) world.boot(place.index);
+      for (const { index } of world.places) rebootNode(index);
     },
   });
   const summary = summarise(world, ledger, scenario, world.nowMs - startMs - lastJoinMs);
@@ -216,14 +229,20 @@ function runInside(
     ...(isCut && { notes: [...(summary.notes ?? []), cutNote] }),
     ...log?.result(),
   };
-  if (scenario.behaviour !== undefined || isCut) calmDown(world, checks);
+  endFaults?.();
+  for (const { index } of world.places) bootIfDown(world, index);
+  if (scenario.behaviour !== undefined || isCut || faults.some(isMachineFault)) calmDown(world, checks);
   checks.finish(world.nowMs);
   init.onPhaseOver?.('settleMs');
   return { result: own?.complete(result, ledger.totals().accepted) ?? result, world, ledger };
 }
 
+function bootIfDown(world: PeerWorld, index: number): void {
+  if (world.places[index]!.peer === undefined) world.boot(index);
+}
+
 /** The faults that keep some nodes from reaching others. */
-const cuts = ['islands', 'one-way', 'rotating', 'silent'];
+const cuts = ['cut', 'islands', 'one-way', 'rotating', 'silent'];
 const cutNote = 'A partition lasted until the end of the run, so messages across it count as undelivered.';
 
 /** More than twice the longest pause between two attempts to deliver, `retryCapMs`. */

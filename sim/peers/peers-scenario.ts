@@ -15,6 +15,7 @@ import {
 } from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
 import { modelsShape, type SimModelSettings } from '../llm/index.ts';
+import { checkMachineFaults, machineFaultCases } from '../machines/index.ts';
 import type { ConnectionSettings } from '../network/connections.ts';
 import { ProgramHost } from '../programs/index.ts';
 import type { Fail, ScenarioModel } from '../scenario/model.ts';
@@ -23,9 +24,9 @@ import {
   checkFaults,
   churnField,
   type FaultEntry,
-  faultsField,
   type LinkSettings,
   networkField,
+  packetFaultCases,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
 import {
@@ -172,7 +173,13 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     type: 'map',
     keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
   }),
-  faults: faultsField,
+  faults: {
+    ...optional({
+      type: 'list',
+      of: { type: 'cases', cases: { ...machineFaultCases, ...packetFaultCases } },
+    }),
+    note: 'the faults of machines and of the network, each with an optional start and end time',
+  },
   churn: { ...churnField, note: 'nodes that crash and then restart with their stored data' },
   movesPerSecond: { ...rate, note: 'how many times per second an agent moves to another node' },
   undeliverablePerSecond: {
@@ -263,6 +270,7 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   checkFaults(settings, fail);
   const scenario = settings as PeersScenario;
   checkMode(scenario, fail);
+  checkMachineFaults(scenario, fail);
   checkTopology(scenario, fail);
   loadScenarioRules(scenario);
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);

@@ -11,6 +11,7 @@ import type { Clock, Rng } from '../../protocol/ports.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { Thinker } from '../llm/index.ts';
+import type { MachineFaults } from '../machines/index.ts';
 
 /** The fields of an agent that witnesses can read, for both behaviours and programs. */
 export type SeenAgent = Pick<SimAgent, 'index' | 'name' | 'did' | 'home' | 'attachedAtMs' | 'movedAtMs'>;
@@ -57,6 +58,7 @@ export interface AgentSurroundings {
   nameOnce(name: string): string;
   signAttachment(did: Did, proposal: Parameters<typeof attachmentBytes>[0]): string;
   readonly thinker: Thinker;
+  readonly machines?: MachineFaults | undefined;
   countFor(agent: number, figure: string, amount?: number): void;
   measureFor(agent: number, figure: string, value: number): void;
   /** The agent's neighbours that have joined the mesh so far. */
@@ -189,15 +191,23 @@ export class SimAgent {
     if (session !== this.#session) return;
     const message = JSON.parse(text) as Heard;
     this.#init.witness.heard?.(this, message, mailId);
-    const { kernel } = this.#init.world;
     // Deliver later, so that the agent never replies within the node's own event.
-    kernel.schedule(kernel.nowMs() + this.#init.readMs, () => {
+    this.#after(this.#init.readMs, () => {
       if (session !== this.#session) return;
       if (mailId !== undefined) this.#acknowledge(mailId);
       // Like the real client, acknowledge a duplicate without processing it again.
       if (mailId !== undefined && this.#isRead(String(message.from), mailId)) return;
       if (!this.#init.world.isQuiet) this.#init.behaviour.on(message, this.#createContext());
     });
+  }
+
+  /** A behaviour calls its node directly, so it runs only while that node does. */
+  #after(delayMs: number, callback: () => void): void {
+    const { kernel, machines } = this.#init.world;
+    kernel.schedule(
+      kernel.nowMs() + delayMs,
+      machines ? () => machines.nodeOf(this.home).run(callback) : callback,
+    );
   }
 
   #isRead(from: string, mailId: string): boolean {
@@ -231,7 +241,7 @@ export class SimAgent {
       after: (delayMs, word) => {
         if (!(delayMs >= 0)) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
         const session = this.#session;
-        world.kernel.schedule(world.nowMs + delayMs, () => {
+        this.#after(delayMs, () => {
           if (session === this.#session && !world.isQuiet)
             behaviour.on({ type: 'alarm', word }, this.#createContext());
         });
@@ -240,7 +250,7 @@ export class SimAgent {
         const thought = world.thinker.ask(index, model, prompt, system);
         const { request } = thought;
         const session = this.#session;
-        world.kernel.schedule(world.nowMs + thought.answerMs, () => {
+        this.#after(thought.answerMs, () => {
           if (session === this.#session && !world.isQuiet)
             behaviour.on({ type: 'thought', request, text: thought.finish().text }, this.#createContext());
         });

@@ -4,19 +4,26 @@
  */
 import type { FreshModule } from '../behaviour/index.ts';
 import type { SimKernel } from '../clock/kernel.ts';
+import type { MachineFaults } from '../machines/index.ts';
 import { PromiseRunner } from './promise-runner.ts';
 
 export class EventLoop extends PromiseRunner {
   readonly #kernel: SimKernel;
+  readonly #machines: MachineFaults | undefined;
 
-  constructor(module: FreshModule, kernel: SimKernel) {
+  constructor(module: FreshModule, kernel: SimKernel, machines?: MachineFaults) {
     super(module);
     this.#kernel = kernel;
+    this.#machines = machines;
   }
 
   /** Runs `callback` after a virtual delay. Returns a cancel function. */
   after(delayMs: number, callback: () => void, program = this.current): () => void {
-    return this.#kernel.schedule(this.#kernel.nowMs() + delayMs, () => this.run(program, callback));
+    const run = () => this.run(program, callback);
+    return (
+      this.#machines?.setAgentTimer(program, delayMs, run) ??
+      this.#kernel.schedule(this.#kernel.nowMs() + delayMs, run)
+    );
   }
 
   /** A promise of what `compute` returns or throws. */

@@ -5,6 +5,7 @@ import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
+import { livenessFeature } from '../../protocol/liveness.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -21,6 +22,8 @@ const nodeCount = 3;
 export class ProgramHost {
   /** Close the sockets of a node that has died. */
   readonly crashed: (place: number) => void;
+  /** Whether an agent has connected to another node than that of its machine. */
+  readonly hasMoved: () => boolean;
   readonly #module: FreshModule;
   readonly #world: PeerWorld;
   readonly loop: EventLoop;
@@ -29,7 +32,7 @@ export class ProgramHost {
 
   /** @throws AmpError AMP-1506, AMP-1905 and AMP-1907 for a module that cannot be loaded */
   constructor(module: FreshModule, world: PeerWorld, witness: Witness = {}) {
-    const loop = new EventLoop(module, world.kernel);
+    const loop = new EventLoop(module, world.kernel, world.machines);
     this.#module = module;
     this.#world = world;
     this.loop = loop;
@@ -38,9 +41,10 @@ export class ProgramHost {
       witness,
       loop,
       module,
-      features: [callsFeature, crowdsFeature, directJobsFeature],
+      features: [callsFeature, crowdsFeature, directJobsFeature, livenessFeature],
     });
     this.crashed = network.crashed;
+    this.hasMoved = network.hasMoved;
     const { global } = module;
     const startMs = world.nowMs;
     const timers = createTimers(loop);

@@ -31,6 +31,7 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
   const sockets = new Map<Socket, number>();
   /** Blobs by path, shared by all nodes. File transfer is not modelled. */
   const blobs = new Map<string, Uint8Array>();
+  let hasMoved = false;
 
   function findPlace(call: string, url: URL): number {
     const place = Number(/^n(\d+)\.invalid$/.exec(url.host)?.[1]);
@@ -44,11 +45,15 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
   class Socket {
     readyState = states.CONNECTING;
     readonly #program = loop.current;
+    /** The process that has opened the socket. */
+    readonly owner = world.machines?.agentsOf(this.#program);
+    readonly #place: number;
     readonly #listeners = new Map<string, ((event: object) => void)[]>();
     #session: VirtualSession | undefined;
 
     constructor(url: string) {
       const place = findPlace('WebSocket', new URL(url));
+      this.#place = place;
       this.#atNode(() => this.#open(place));
     }
 
@@ -78,9 +83,11 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
 
     #open(place: number): void {
       const { peer } = world.places[place]!;
-      if (peer === undefined || this.readyState !== states.CONNECTING) return this.end(closeCodes.lost);
+      if (peer === undefined || this.owner?.isDead || this.readyState !== states.CONNECTING)
+        return this.end(closeCodes.lost);
       this.readyState = states.OPEN;
       sockets.set(this, place);
+      hasMoved ||= world.places[this.#program]?.peer === undefined;
       this.#session = new VirtualSession({
         world,
         witness,
@@ -88,21 +95,27 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
         place,
         program: this.#program,
         features,
-        send: (data) => this.#emit('message', { data }),
+        send: (data) => this.#whenNodeRuns(() => this.#emit('message', { data })),
         close: (reason) => this.end(closeCodes.refused, reason),
       });
       this.#emit('open', {});
     }
 
     #atNode(action: () => void): void {
-      world.kernel.schedule(world.nowMs + wayMs, action);
+      world.kernel.schedule(world.nowMs + wayMs, () => this.#whenNodeRuns(action));
+    }
+
+    #whenNodeRuns(action: () => void): void {
+      const node = world.machines?.nodeOf(this.#place);
+      if (node === undefined || node.isDead) action();
+      else node.run(action);
     }
 
     #emit(type: string, event: object): void {
       const tell = (): void => {
         for (const listener of this.#listeners.get(type) ?? []) listener(event);
       };
-      loop.after(wayMs, tell, this.#program);
+      if (!this.owner?.isDead) loop.after(wayMs, tell, this.#program);
     }
   }
 
@@ -126,11 +139,15 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
     };
   }
 
+  /** Closes the sockets of a crashed node, and of agents that have crashed with it. */
+  function crashed(place: number): void {
+    for (const [socket, at] of sockets) if (at === place || socket.owner?.isDead) socket.end(closeCodes.lost);
+  }
+  world.machines?.onChange((place, change) => change === 'crashed' && crashed(place));
+
   return {
     globals: { WebSocket: Object.assign(Socket, states) as object, fetch },
-    /** Closes the sockets of a crashed node. */
-    crashed(place: number): void {
-      for (const [socket, at] of sockets) if (at === place) socket.end(closeCodes.lost);
-    },
+    crashed,
+    hasMoved: () => hasMoved,
   };
 }

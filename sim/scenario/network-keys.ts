@@ -34,23 +34,25 @@ export const networkField: Field = {
   note: 'the links between peers (default: 10 to 150 ms, no loss)',
 };
 
-const times = { fromMs: optional(number(0)), untilMs: optional(number(0)) };
+export const faultTimes = { fromMs: optional(number(0)), untilMs: optional(number(0)) };
+
+export const packetFaultCases = {
+  drop: { share: required(share), peerShare: optional(share), ...faultTimes },
+  duplicate: { share: required(share), ...faultTimes },
+  reorder: { share: required(share), delayMsMax: required(number(0)), ...faultTimes },
+  slow: { peerShare: required(share), delayMs: required(number(0)), ...faultTimes },
+  silent: { peerShare: required(share), ...faultTimes },
+  islands: { count: required(integer(2, 1000)), ...faultTimes },
+  'one-way': { peerShare: required(share), ...faultTimes },
+  rotating: { count: required(integer(2, 1000)), everyMs: required(number(1)), ...faultTimes },
+};
 
 export const faultsField: Field = {
   shape: {
     type: 'list',
     of: {
       type: 'cases',
-      cases: {
-        drop: { share: required(share), peerShare: optional(share), ...times },
-        duplicate: { share: required(share), ...times },
-        reorder: { share: required(share), delayMsMax: required(number(0)), ...times },
-        slow: { peerShare: required(share), delayMs: required(number(0)), ...times },
-        silent: { peerShare: required(share), ...times },
-        islands: { count: required(integer(2, 1000)), ...times },
-        'one-way': { peerShare: required(share), ...times },
-        rotating: { count: required(integer(2, 1000)), everyMs: required(number(1)), ...times },
-      },
+      cases: packetFaultCases,
     },
   },
   note: 'the network faults to inject, each with an optional start and end time; the seed determines the affected peers',
