@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Transport, TransportEvent } from '../../protocol/ports.ts';
+import type { LinkPolicy, Transport, TransportEvent } from '../../protocol/ports.ts';
 import type { RoundTrips } from '../../protocol/travel-time.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -70,6 +70,7 @@ interface Attached {
   readonly subscriptions: Set<number>;
   listener: ((event: TransportEvent) => void) | undefined;
   cancelRedial: (() => void) | undefined;
+  policy?: LinkPolicy | undefined;
 }
 
 export class GossipWorld {
@@ -216,12 +217,18 @@ export class GossipWorld {
     const group = this.network.cache.groupOf(message);
     const origin = this.#byIndex[group.origin[message & 15]!]!.node;
     const bytes = this.#payloads[message]!;
+    const sender = this.#byIndex[this.#graph.neighbourAt(edge)]!;
+    const topic = this.#topicNames[group.topic]!;
+    // A real sender would not have sent it.
+    if (sender.policy?.mayHear(attached.node, topic) === false)
+      return this.network.resolve(peer, message, edge, 'ignore');
+
     let isJudged = false;
     attached.listener?.({
       type: 'published',
-      topic: this.#topicNames[group.topic]!,
+      topic,
       origin,
-      from: this.#byIndex[this.#graph.neighbourAt(edge)]!.node,
+      from: sender.node,
       bytes: this.#init.tamper === undefined ? bytes : this.#init.tamper(origin, attached.node, bytes),
       verdict: (verdict) => {
         assert(!isJudged, 'a published message was given two verdicts');
@@ -281,6 +288,10 @@ export class GossipWorld {
       const draw = random.split('dial', attached.index, kernel.nowTick);
       for (const index of this.#drawOthers(attached.index, missing, draw))
         this.#connect(attached, this.#byIndex[index]!);
+    }
+    for (const node of attached.policy?.listPinned() ?? []) {
+      const other = this.#byNode.get(node);
+      if (other?.listener && this.#isDialable(attached.index, other.index)) this.#connect(attached, other);
     }
     const dueTick = kernel.nowTick + redialMs * ticksPerMs;
     attached.cancelRedial = kernel.scheduleTick(dueTick, () => this.#redial(attached));
@@ -384,8 +395,9 @@ export class PeerTransport implements GossipTransport {
     return publishBytesMax;
   }
 
-  start(listener: (event: TransportEvent) => void): void {
+  start(listener: (event: TransportEvent) => void, policy?: LinkPolicy): void {
     if (this.#isStarted) return;
+    this.#attached.policy = policy;
     assert(this.#attached.listener === undefined, `${this.self} is on the network already`);
     this.#isStarted = true;
     this.#world.start(this.#attached, listener);

@@ -395,7 +395,7 @@ export class PeerWorld {
       self: transport.self,
       bytesMax: transport.bytesMax,
       publishBytesMax: transport.publishBytesMax,
-      start: (listener) => transport.start(listener),
+      start: (listener, policy) => transport.start(listener, policy),
       publish: (topic, bytes) => transport.publish(topic, bytes),
       subscribe: (topic) => transport.subscribe(topic),
       unsubscribe: (topic) => transport.unsubscribe(topic),

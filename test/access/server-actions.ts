@@ -22,7 +22,7 @@ export async function sendEverything({ world, clerk, approval, claim }: Scene): 
     skills: [stamp.handle(() => 'CUCKOO')],
     onBallot: () => 'yes',
   });
-  const local = peer.local.get(self.did)!;
+  const local = peer.local.get((await startOn(fourth, { name: 'CUCKOO-raw' })).did)!;
   await pass(5_000);
 
   function spread(packet: Packet): void {
