@@ -23,6 +23,8 @@ export interface FolderFlags {
   readonly unmask?: string;
   readonly zone?: string;
   readonly timeFormat?: readonly string[];
+  readonly logFormat?: readonly string[];
+  readonly accept?: readonly string[];
   readonly keepLog?: string;
   readonly summary?: SummaryKind;
   readonly convert?: readonly string[];
@@ -83,6 +85,16 @@ export function addFolderFlags(command: Command): Command {
       'a further format of times in logs, such as "%d.%m.%y %Hh%M". Repeat the flag for more',
       (value: string, before: readonly string[] = []) => [...before, value],
     )
+    .option(
+      '--log-format <format>',
+      "a further format of access logs: the string of nginx's log_format or Apache's LogFormat. Repeat the flag for more",
+      (value: string, before: readonly string[] = []) => [...before, value],
+    )
+    .option(
+      '--accept <pattern>',
+      'let results be complete although these files are not fully read. Give a .gitignore pattern, or none. Repeat the flag for more',
+      (value: string, before: readonly string[] = []) => [...before, value],
+    )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
       new Option(
@@ -119,6 +131,8 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
     include: flags.include === undefined ? undefined : readInclusions(flags.include),
     unmask: readUnmasked(flags.unmask),
     ...(await readTimeFlags(flags)),
+    logFormats: flags.logFormat && (await readLogFormats(flags.logFormat)),
+    accept: flags.accept?.filter((pattern) => pattern !== 'none'),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
@@ -143,6 +157,15 @@ async function readTimeFlags({ zone, timeFormat }: FolderFlags) {
     throw new AmpError('AMP-1502', `--zone takes a name such as UTC or Europe/Berlin, not "${zone}".`);
   if (timeFormat?.every(compileTimeFormat) === false) throw new AmpError('AMP-1502', `${timeFormatAdvice}.`);
   return { zone, timeFormats: timeFormat && [...timeFormat] };
+}
+
+async function readLogFormats(given: readonly string[]): Promise<string[]> {
+  const { compileLogFormat, logFormatAdvice } = await import(
+    '../apps/sources/kinds/log/requests/compile-format.ts'
+  );
+  const formats = given.filter((format) => format !== 'none');
+  if (!formats.every(compileLogFormat)) throw new AmpError('AMP-1502', `${logFormatAdvice}.`);
+  return formats;
 }
 
 function readInclusions(given: string): Inclusion[] {

@@ -20,6 +20,10 @@ export interface SourceInput {
   readonly sharedTables?: readonly string[] | undefined;
   /** What its owner has stated about its times. */
   readonly times?: TimeSettings | undefined;
+  /** The owner's formats of access logs, in the notation of nginx or Apache. */
+  readonly logFormats?: readonly string[] | undefined;
+  /** Its owner has accepted that it is not fully read, so its gaps are only notices. */
+  readonly isAccepted?: boolean | undefined;
 }
 
 export interface FileInput<Kind extends string = string> extends SourceInput {

@@ -22,7 +22,7 @@ const standardTables = {
   lines:
     "lines(machine, source, kind, file, line, time, text): kind is 'log', 'command' or 'text'; time is UTC",
   requests:
-    'requests(the same, client, username, method, path, query, status, bytes, referer, agent): access logs',
+    'requests(the same, client, username, method, path, query, status, bytes, referer, agent): access logs; also duration, in seconds',
 };
 const shortTypes: Readonly<Record<string, string>> = { VARCHAR: '', BIGINT: ' int' };
 

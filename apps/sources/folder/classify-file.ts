@@ -26,6 +26,7 @@ export interface ClassifierInit {
   readonly converters?: object | undefined;
   readonly zone?: string | undefined;
   readonly timeFormats?: TimeSettings['formats'];
+  readonly logFormats?: readonly string[] | undefined;
 }
 
 /** `untimed` has the name of a log and no times, so it may be prose. */
@@ -52,6 +53,7 @@ export function createClassifier({
   converters = {},
   zone,
   timeFormats: formats,
+  logFormats,
 }: ClassifierInit = {}): (files: readonly Listed[]) => ClassifiedFile[] {
   const times = { ...(zone && { zone }), ...(formats && { formats }) };
   let known = new Map<string, Kind | undefined>();
@@ -69,7 +71,12 @@ export function createClassifier({
       if (kind === 'unreadable') return [];
       known.set(kind === 'database' ? path : key, kind);
       if (kind === undefined) return [];
-      return { ...listed, kind: kind === 'untimed' ? 'log' : kind, ...judge(listed, kind) };
+      return {
+        ...listed,
+        ...(logFormats && { logFormats }),
+        kind: kind === 'untimed' ? 'log' : kind,
+        ...judge(listed, kind),
+      };
     });
   };
 }

@@ -13,9 +13,9 @@ import {
 import { maskFile } from '../../host/release/mask-file.ts';
 import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { isAccessLine } from '../kinds/log/access-line.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
+import { createRequestReader } from '../kinds/log/requests/request-reader.ts';
 import { listTables, type NamedTable } from './list-tables.ts';
 import { readBefore, withLines } from './open-lines.ts';
 import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from './order.ts';
@@ -80,7 +80,7 @@ async function describeLog(name: string, files: readonly Input[], order: Describ
       if (log.sample !== '') return;
 
       const lines = sampleLines(await maskFile(input.file, text.head, order)).filter(Boolean);
-      const request = lines.find(isAccessLine);
+      const request = lines.find(createRequestReader(input).read);
       const sample = request ?? lines.find((line) => format?.read(line) !== undefined) ?? lines[0] ?? '';
       log.sample = sample.slice(0, sampleCharsMax).toWellFormed();
       log.isAccessLog = request !== undefined;

@@ -88,7 +88,7 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
 
   async function readBlock(lines: OpenLines, block: Block, key: string): Promise<readonly LineFacts[]> {
     const toTimed = (texts: readonly string[]) =>
-      addTimes(input.file, texts, lines.format, segments.at(-1)?.facts[0]);
+      addTimes(input, texts, lines.format, segments.at(-1)?.facts[0]);
     // Masking and storing cost most, so a block that is probably not wanted gets only its times read.
     const isLikely = segments.length > 0 && isWanted(segments.at(-1)!, context);
     if (!isLikely) {
@@ -134,7 +134,7 @@ async function cachePack(kind: string, inputs: readonly Input[], context: QueryC
     await withLines(input, order, async (lines) => {
       const own: TimedLines[] = [];
       for await (const block of lines.readBlocks())
-        own.push(addTimes(input.file, await lines.mask(block), lines.format, own.at(-1)?.facts));
+        own.push(addTimes(input, await lines.mask(block), lines.format, own.at(-1)?.facts));
       parts.push(...own);
     }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, leftOut)));
   }

@@ -1,13 +1,15 @@
 /** Encodes lines as rows for DuckDB's CSV reader. It copies bytes, because a string for each row costs several times as much. */
-import { accessFieldCount, findAccessFields } from '../kinds/log/access-line.ts';
+import { createRequest } from '../kinds/log/requests/fields.ts';
+import type { RequestReader } from '../kinds/log/requests/request-reader.ts';
 
 /** ASCII's unit separator. No field is quoted. */
 export const separator = 0x1f;
 const newline = 0x0a;
 /** These would end a field or a row, so they become their symbols among Unicode's Control Pictures. */
 const reserved = ['\0', '\r', '\x1f'];
-/** Three numbers and the separators. */
-const overheadBytesMax = 64;
+/** Three numbers, a duration and the separators. */
+const overheadBytesMax = 96;
+const noRequest = createRequest();
 
 export interface NumberedLines {
   readonly fileNumber: number;
@@ -15,15 +17,17 @@ export interface NumberedLines {
   readonly texts: readonly string[];
   /** Unix ms. */
   readonly times: readonly (number | undefined)[];
-  readonly mayHaveRequests: boolean;
+  /** Without it, no line is a request. */
+  readonly requests: RequestReader | undefined;
 }
 
 /** The text and the rows share a buffer, so that `copyWithin` can copy a line. */
 let shared = Buffer.alloc(0);
 
 /** `rows` is valid until the next call. */
-export function encodeLines({ fileNumber, firstLine, texts, times, mayHaveRequests }: NumberedLines) {
-  let text = texts.join('\n');
+export function encodeLines({ fileNumber, firstLine, texts, times, requests }: NumberedLines) {
+  const joined = texts.join('\n');
+  let text = joined;
   for (const mark of reserved)
     if (text.includes(mark)) text = text.replaceAll(mark, String.fromCharCode(0x2400 + mark.charCodeAt(0)));
 
@@ -33,9 +37,8 @@ export function encodeLines({ fileNumber, firstLine, texts, times, mayHaveReques
   const bytes = shared;
   bytes[bytes.write(text)] = newline;
 
-  const ranges = new Int32Array(2 * accessFieldCount);
+  const lines = text === joined ? texts : text.split('\n');
   const isAscii = textBytes === text.length;
-  let requestCount = 0;
   let start = 0;
   let to = textBytes + 1;
 
@@ -47,17 +50,24 @@ export function encodeLines({ fileNumber, firstLine, texts, times, mayHaveReques
     bytes.copyWithin(to, start, end);
     to += end - start;
 
-    const isRequest = mayHaveRequests && findAccessFields(bytes, start, end, ranges);
-    for (let field = 0; field < ranges.length; field += 2) {
+    for (const value of (requests?.read(lines[at]!) ?? noRequest).values) {
       bytes[to++] = separator;
-      if (isRequest)
-        for (let from = ranges[field]!; from < ranges[field + 1]!; from += 1) bytes[to++] = bytes[from]!;
+      to = writeText(bytes, to, value);
     }
     bytes[to++] = newline;
-    if (isRequest) requestCount += 1;
     start = end + 1;
   }
-  return { text, requestCount, rows: bytes.subarray(textBytes + 1, to) };
+  return { text, rows: bytes.subarray(textBytes + 1, to) };
+}
+
+/** Returns the next position. A loop is faster than `write` for a short text. */
+function writeText(bytes: Buffer, start: number, text: string): number {
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7f || text.length > 32) return start + bytes.write(text, start);
+    bytes[start + at] = code;
+  }
+  return start + text.length;
 }
 
 /** Writes an integer and a separator, and returns the next position. */

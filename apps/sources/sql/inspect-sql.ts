@@ -9,6 +9,10 @@ export interface SqlNames {
   readonly tables: ReadonlySet<string>;
   /** Whether the result may depend on this column. */
   usesColumn(name: string): boolean;
+  /** Whether the query names this column, and does not define it itself. */
+  asksFor(name: string): boolean;
+  /** The fields that the query reads with `num`. */
+  readonly numericFields: ReadonlySet<string>;
 }
 
 /** The others read files, settings or SQL that was not inspected. */
@@ -25,6 +29,7 @@ interface SyntaxNode {
   readonly ref_type?: string;
   readonly function_name?: string;
   readonly function?: SyntaxNode;
+  readonly children?: readonly { readonly value?: { readonly value?: unknown } }[];
   readonly column_names?: readonly string[];
   readonly using_columns?: readonly string[];
   readonly column_name_alias?: readonly string[];
@@ -36,6 +41,9 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
   const tables = new Set<string>();
   const columns = new Set<string>();
   const aliases = new Set<string>();
+  const references: string[] = [];
+  const defined = new Set<string>();
+  const numericFields = new Set<string>();
   let usesAll = false;
 
   function visit(value: unknown, outer: readonly string[]): void {
@@ -59,12 +67,25 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     if (node.schema_name !== undefined) columns.add(node.schema_name.toLowerCase());
     usesAll ||= readsUnnamedColumns(node);
 
+    const field = node.function_name === 'num' && node.children?.[1]?.value?.value;
+    if (typeof field === 'string') numericFields.add(field);
+
+    const earlierCount = references.length;
+    if (node.column_names !== undefined) references.push(node.column_names.at(-1)!.toLowerCase());
     for (const child of Object.values(node)) visit(child, own);
+    // `max(duration) AS duration` still needs the column.
+    const alias = node.alias?.toLowerCase();
+    if (alias !== undefined && !references.includes(alias, earlierCount)) defined.add(alias);
   }
 
   visit(await parse(db, sql), []);
   const usesWholeRow = [...aliases].some((alias) => columns.has(alias));
-  return { tables, usesColumn: (name) => usesAll || usesWholeRow || columns.has(name.toLowerCase()) };
+  return {
+    tables,
+    numericFields,
+    asksFor: (name) => columns.has(name) && !defined.has(name),
+    usesColumn: (name) => usesAll || usesWholeRow || columns.has(name.toLowerCase()),
+  };
 }
 
 async function parse(db: DuckDBConnection, sql: string): Promise<unknown> {

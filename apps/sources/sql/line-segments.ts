@@ -4,20 +4,28 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
-import { isAccessLine } from '../kinds/log/access-line.ts';
+import { type Input, kindOf } from '../kinds/index.ts';
+import { requestColumns } from '../kinds/log/requests/fields.ts';
+import { fieldsDirective } from '../kinds/log/requests/named-fields.ts';
+import {
+  createRequestReader,
+  type RequestCounts,
+  type RequestReader,
+} from '../kinds/log/requests/request-reader.ts';
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
 import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
 
 /** What is known about consecutive lines of one file. */
-export interface LineFacts extends TimeWindow {
+export interface LineFacts extends TimeWindow, Readonly<RequestCounts> {
   readonly file: string;
   /** The number and the time of the last line, from which the next lines continue. */
   readonly lastLine: number;
   readonly lastAt?: number | undefined;
+  /** The last `#Fields:` line so far. */
+  readonly directive?: string | undefined;
   readonly lineCount: number;
   readonly untimedCount: number;
-  readonly requestCount: number;
   readonly maskedCount: number;
   readonly assumption?: string | undefined;
 }
@@ -26,6 +34,8 @@ export interface TimedLines {
   readonly texts: readonly string[];
   readonly times: readonly (number | undefined)[];
   readonly facts: LineFacts;
+  /** Set if a line is a request. It has read nothing yet. */
+  readonly requests: RequestReader | undefined;
 }
 
 export const lineColumns = {
@@ -33,18 +43,12 @@ export const lineColumns = {
   line: 'BIGINT',
   at_ms: 'BIGINT',
   text: 'VARCHAR',
-  client: 'VARCHAR',
-  username: 'VARCHAR',
-  method: 'VARCHAR',
-  path: 'VARCHAR',
-  query: 'VARCHAR',
-  status: 'INTEGER',
-  bytes: 'BIGINT',
+  ...requestColumns,
 };
 
 /** A line without a time inherits that of the line before it. */
 export function addTimes(
-  file: string,
+  input: Input,
   texts: readonly string[],
   format: TimeFormat | undefined,
   previous: LineFacts | undefined,
@@ -62,19 +66,28 @@ export function addTimes(
     times.push(lastAt);
   }
 
+  // The counts end at the first request. Writing completes them.
+  const probe = createRequestReader(input, previous?.directive);
+  const hasRequests = kindOf(input).lines?.kind !== 'text' && texts.some(probe.read);
+
   const facts = {
-    file,
+    file: input.file,
+    directive: texts.findLast((text) => text.startsWith(fieldsDirective)) ?? previous?.directive,
     lastLine: (previous?.lastLine ?? 0) + texts.length,
     lastAt,
     ...(since <= until && { since, until }),
     lineCount: texts.length,
     untimedCount,
-    // Only writing counts them.
-    requestCount: Number(texts.some(isAccessLine)),
+    ...probe.counts,
     maskedCount: 0,
     assumption: format?.assumption,
   };
-  return { texts, times, facts };
+  return {
+    texts,
+    times,
+    facts,
+    requests: hasRequests ? createRequestReader(input, previous?.directive) : undefined,
+  };
 }
 
 /** Returns the facts of each part, with its counts. */
@@ -107,16 +120,16 @@ export async function writeSegment(
   return facts;
 }
 
-function writeRows(fd: number, fileNumber: number, { texts, times, facts }: TimedLines): LineFacts {
-  const { text, rows, requestCount } = encodeLines({
+function writeRows(fd: number, fileNumber: number, { texts, times, facts, requests }: TimedLines): LineFacts {
+  const { text, rows } = encodeLines({
     fileNumber,
     firstLine: facts.lastLine - facts.lineCount + 1,
     texts,
     times,
-    mayHaveRequests: facts.requestCount > 0,
+    requests,
   });
   writeFileSync(fd, rows);
 
   const masked = text.includes(credentialMask) ? texts.filter((one) => one.includes(credentialMask)) : [];
-  return { ...facts, requestCount, maskedCount: masked.length };
+  return { ...facts, ...requests?.counts, maskedCount: masked.length };
 }

@@ -3,17 +3,16 @@ import { countOf } from '../../../protocol/count-of.ts';
 import { hasBound, joinWindows, quoteText } from '../../../protocol/sources/index.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { isAccessLine } from '../kinds/log/access-line.ts';
 import { sampleLines } from '../kinds/log/read-log.ts';
+import { createRequestReader } from '../kinds/log/requests/request-reader.ts';
 import { withLines } from '../scan/open-lines.ts';
 import { lacksConsent, noConsent } from '../scan/order.ts';
 import { cacheLines, isWanted, type Segment } from './cache-lines.ts';
+import { reportDroppedUnits } from './dropped-units.ts';
 import { type LineFacts, lineColumns } from './line-segments.ts';
 import { type QueryContext, selectNames, selectParquet, selectWindow } from './query-context.ts';
+import { listRequestGaps } from './request-gaps.ts';
 
-const quotedField = String.raw`"((?:[^"\\]|\\.)*)"`;
-const selectHeader = (group: number) =>
-  String.raw`nullif(nullif(regexp_extract(text, '" \d{3} \S+ ${quotedField} ${quotedField}', ${group}), ''), '-')`;
 const noRows = `(SELECT '' AS kind, ${Object.entries(lineColumns).map(([name, type]) => `NULL::${type} AS "${name}"`)} LIMIT 0)`;
 const maskableColumns = ['text', 'path', 'query', 'username', 'referer', 'agent'];
 const filesNamedMax = 3;
@@ -24,6 +23,13 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const inputs = await chooseInputs(context);
   const segments = await cacheLines(inputs, context);
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
+  if (names.tables.has('requests'))
+    context.gaps.push(
+      ...listRequestGaps(
+        segments.flatMap(({ facts }) => facts),
+        context,
+      ),
+    );
   if (names.tables.has('requests') ? !hasRequests : inputs.length === 0) return false;
 
   const paths = segments.filter((one) => isWanted(one, context)).map(({ path }) => path);
@@ -35,17 +41,27 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   if (names.tables.has('lines')) await db.run(`CREATE VIEW lines AS SELECT ${columns} ${from}`);
   if (names.tables.has('requests'))
     await db.run(`CREATE VIEW requests AS SELECT ${columns}, client, username, method, path, query, status, bytes,
-      ${selectHeader(1)} AS referer, ${selectHeader(2)} AS agent ${from} AND status IS NOT NULL AND kind != 'text'`);
+      referer, agent ${(await wantsDuration(context)) ? ', duration' : ''} ${from} AND status IS NOT NULL`);
 
   context.files.push(...paths);
   reportCoverage(segments, context);
+  await reportDroppedUnits(from, context);
   return true;
+}
+
+/** The column exists only on demand, so that `SELECT *` and a query's own `duration` keep their meaning. */
+async function wantsDuration({ db, names }: QueryContext): Promise<boolean> {
+  if (!names.asksFor('duration')) return false;
+  const namesakes = await db.runAndReadAll(
+    "FROM duckdb_columns() WHERE NOT internal AND lower(column_name) = 'duration'",
+  );
+  return namesakes.currentRowCount === 0;
 }
 
 async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input[]> {
   const wantsLines = names.tables.has('lines');
   const hasRequests = (input: Input) =>
-    withLines(input, order, async ({ text }) => sampleLines(text.head).some(isAccessLine));
+    withLines(input, order, async ({ text }) => sampleLines(text.head).some(createRequestReader(input).read));
   const chosen: Input[] = [];
 
   for (const input of order.inputs) {
@@ -94,8 +110,6 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
     report('masked', used, (one) => one.maskedCount, 'with masked credentials');
   if (hasBound(order.request))
     report('assumed', all, (one) => one.untimedCount, 'without a time, left out of the window');
-  if (!names.tables.has('lines'))
-    report('assumed', used, (one) => one.lineCount - one.requestCount, 'in another format, only in lines');
 
   if (!hasBound(order.request) && !names.usesColumn('time')) return;
   for (const [assumption, own] of Map.groupBy(all, (one) => one.assumption))

@@ -1,5 +1,16 @@
 /** The functions that queries have besides DuckDB's own. */
 
+const durationPart = String.raw`(\d*\.?\d+) ?(ns|[uµμ]s|ms|sec|s|min|m|h|d) ?`;
+const size = String.raw`'(?i)^(\d*\.?\d+) ?(?:([kmgtp])(i?b?)|b|bytes)?$'`;
+
+/** A macro of a value, or of a text and the name of its field. `body` reads the value as `v`. */
+function ofValueOrField(body: string): string {
+  const apply = (value: string) => `list_transform([trim(${value})], lambda v: ${body})[1]`;
+  // `field` would end at the comma of `1,200ms`.
+  const whole = String.raw`CASE WHEN NOT regexp_matches(t, '\b' || regexp_escape(n) || '=\d+,\d') THEN field(t, n) END`;
+  return `(x) AS ${apply('x::VARCHAR')}, (t, n) AS ${apply(whole)}`;
+}
+
 /** By name. A macro may use those before it. */
 export const macros: Readonly<Record<string, string>> = {
   /** The value of `name=value`, `name="a value"` or a JSON field. A dotted name leads into nested JSON. */
@@ -17,6 +28,17 @@ export const macros: Readonly<Record<string, string>> = {
       TRY_CAST(string_split(string_split(t, ' ' || n || '=')[2], ' ')[1] AS DOUBLE)
     END,
     TRY_CAST(regexp_extract(field(t, n), '^[-+]?\d*\.?\d+(?:[eE][-+]?\d+)?') AS DOUBLE))`,
+  /** A duration such as `850µs` or `1m30s`. It is null without a unit. */
+  seconds:
+    ofValueOrField(`CASE WHEN regexp_full_match(v, '(?:${durationPart})+') THEN list_sum(list_transform(
+    regexp_extract_all(v, '${durationPart}'),
+    lambda part: regexp_extract(part, '${durationPart}', 1)::DOUBLE * CASE regexp_extract(part, '${durationPart}', 2)
+      WHEN 'ns' THEN 1 WHEN 'ms' THEN 1e6 WHEN 's' THEN 1e9 WHEN 'sec' THEN 1e9 WHEN 'm' THEN 6e10 WHEN 'min' THEN 6e10
+      WHEN 'h' THEN 36e11 WHEN 'd' THEN 864e11 ELSE 1e3 END)) / 1e9 END`),
+  /** A size. As in coreutils, `2KB` is 2,000 bytes, and both `2KiB` and `2K` are 2,048. */
+  bytes: ofValueOrField(`TRY_CAST(regexp_extract(v, ${size}, 1) AS DOUBLE) * pow(
+    CASE lower(regexp_extract(v, ${size}, 3)) WHEN 'b' THEN 1000 ELSE 1024 END,
+    instr(' kmgtp', lower(regexp_extract(v, ${size}, 2))) - 1)`),
   /** The text with `N` for each number and id, so that equal statements can be grouped. */
   pattern: String.raw`(t) AS regexp_replace(t,
     '(?i)[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\d+(?:\.\d+)+|\b(?:0x)?[a-f]*\d[\da-f]*\b|\d+', 'N', 'g')`,

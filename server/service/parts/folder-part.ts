@@ -1,4 +1,5 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
+
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -7,6 +8,10 @@ import { checkConverters } from '../../../apps/documents/host/extract/run-tool.t
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { toMaskInit } from '../../../apps/host/release/masker/fields.ts';
 import { inclusions } from '../../../apps/sources/folder/inclusions.ts';
+import {
+  compileLogFormat,
+  logFormatAdvice,
+} from '../../../apps/sources/kinds/log/requests/compile-format.ts';
 import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds/log/time-formats.ts';
 import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -36,6 +41,8 @@ const schema = z
     tables: z.array(z.string().min(1)).optional(),
     zone: z.string().refine(isTimeZone, 'It must be a zone such as UTC or Europe/Berlin').optional(),
     timeFormats: z.array(z.string().refine(compileTimeFormat, timeFormatAdvice)).optional(),
+    logFormats: z.array(z.string().refine(compileLogFormat, logFormatAdvice)).optional(),
+    accept: z.array(z.string().min(1)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
     summary: z.enum(['words', 'vectors', 'none']).optional(),
     converters: z.record(z.string(), z.string()).optional(),

@@ -1,7 +1,9 @@
 /** The two fast paths that a query runs for every line. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeLines } from '../../sql/encode-lines.ts';
+import { createRequestReader } from './requests/request-reader.ts';
 import { chooseTimeFormat } from './timestamps.ts';
 
 const writers: readonly ((iso: string) => string)[] = [
@@ -38,7 +40,7 @@ test.each([
     firstLine: 10,
     texts: [line],
     times: [1_700_000_000_007],
-    mayHaveRequests: true,
+    requests: createRequestReader({ file: 'web.log' }),
   });
-  expect(rows.toString().replaceAll('\x1f', '|')).toBe(`1|10|1700000000007|${line}|${fields}\n`);
+  expect(rows.toString().replaceAll('\x1f', '|')).toBe(`1|10|1700000000007|${line}|${fields}|||\n`);
 });

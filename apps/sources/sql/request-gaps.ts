@@ -1,0 +1,72 @@
+/** What the view `requests` lacks of a share's logs. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
+import { listNames } from '../client/describe-coverage.ts';
+import { bitOf, fields } from '../kinds/log/requests/fields.ts';
+import type { LineFacts } from './line-segments.ts';
+import type { QueryContext } from './query-context.ts';
+
+/** With fewer lines that resemble requests, a log only mentions some. */
+const similarShareMin = 0.2;
+const filesNamedMax = 6;
+
+const sum = (facts: readonly LineFacts[], count: (one: LineFacts) => number) =>
+  facts.reduce((total, one) => total + count(one), 0);
+const countUnread = (one: LineFacts) => one.missedCount + one.similarCount;
+const nameFiles = (facts: readonly LineFacts[]) =>
+  listNames(
+    facts.map(({ file }) => file),
+    filesNamedMax,
+  );
+
+export function listRequestGaps(all: readonly LineFacts[], context: QueryContext): Gap[] {
+  const { request, inputs } = context.order;
+  const { since = -Infinity, until = Infinity } = request;
+  const inWindow = all.filter((one) => (one.since ?? since) <= until && (one.until ?? until) >= since);
+  const accepted = new Set(inputs.filter(({ isAccepted }) => isAccepted).map(({ file }) => file));
+  const gaps: Gap[] = [];
+
+  const isAccessLog = (one: LineFacts) =>
+    one.missedCount > 0 || one.similarCount >= similarShareMin * (one.lineCount - one.requestCount);
+  const { lacking, tolerated } = Object.groupBy(inWindow.filter(countUnread), (one) =>
+    isAccessLog(one) && !accepted.has(one.file) ? 'lacking' : 'tolerated',
+  );
+  if (lacking !== undefined)
+    gaps.push({
+      severity: 'unread',
+      text: `${nameFiles(lacking)}: ${countOf(sum(lacking, countUnread), 'request')} in an unknown format, only in lines. Its owner can use --log-format, or --accept.`,
+    });
+
+  const withRequests = inWindow.filter((one) => one.requestCount > 0);
+  const countOthers = (one: LineFacts) =>
+    one.requestCount > 0 ? one.lineCount - one.requestCount : countUnread(one);
+  const named = new Set(lacking);
+  const mixed = [...new Set([...withRequests, ...(tolerated ?? [])])].filter(
+    (one) => countOthers(one) > 0 && !named.has(one),
+  );
+  if (mixed.length > 0)
+    gaps.push({
+      severity: 'assumed',
+      text: `${nameFiles(mixed)}: ${countOf(sum(mixed, countOthers), 'line')} in another format, only in lines.`,
+    });
+
+  const untimed = withRequests.filter((one) => one.since === undefined && !accepted.has(one.file));
+  if (hasBound(request) && untimed.length > 0)
+    gaps.push({
+      severity: 'unread',
+      text: `${nameFiles(untimed)}: its requests have no times, so no window has them. Its owner can use --time-format, or --accept.`,
+    });
+  return [...gaps, ...describeUnknownFields(withRequests, context)];
+}
+
+function describeUnknownFields(facts: readonly LineFacts[], { names }: QueryContext): Gap[] {
+  const used = fields.filter((field) =>
+    field === 'duration' ? names.asksFor(field) : names.usesColumn(field),
+  );
+  const listUnknown = (one: LineFacts) => used.filter((field) => one.unknownFields & bitOf(field));
+  const unsure = facts.filter((one) => listUnknown(one).length > 0);
+  if (unsure.length === 0) return [];
+
+  const text = `${nameFiles(unsure)}: the format does not establish ${listNames(unsure.flatMap(listUnknown), fields.length)}, so some values are null or assumed. Its owner can use --log-format.`;
+  return [{ severity: 'assumed', text }];
+}
