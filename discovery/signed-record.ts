@@ -68,9 +68,10 @@ export interface CheckContext extends ReadContext {
 /** Like {@link readSigned}, from the base64url text in which records travel inside messages. */
 export function readRecordText<Body>(
   form: RecordForm<Body>,
-  text: string,
+  text: unknown,
   { keys, memo }: ReadContext,
 ): Checked<SealedBytes<Body>> {
+  if (typeof text !== 'string') return refuse('AMP-1601', 'The record is not a text.');
   const known = memo?.recall(form.domain, text);
   if (known !== undefined) return accept(known as SealedBytes<Body>);
   const bytes = fromBase64Url(text);

@@ -90,6 +90,13 @@ export function addServiceCommands(program: Command): void {
       '--person <name>',
       "the machine is this colleague's, and neither stores nor administers other people's work",
     )
+    .option('--serve-only', 'the machine only answers from its own sources, as a web server should')
+    .option(
+      '--label <label>',
+      'with --serve-only: a label that the machine may have. You can repeat this flag',
+      collect,
+      [],
+    )
     .option('--until <when>', 'when the invitation expires: a date, or a duration such as 12h', '3d')
     .option('--uses <count>', 'number of machines that may join with it', '1')
     .option('--list', 'list the invitations that this node has issued')

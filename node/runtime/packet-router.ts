@@ -155,13 +155,13 @@ export class PacketRouter {
       case 'bundle':
         return judgeBundle(packet.parts.map((part) => this.#judge(origin, part)));
       case 'machine':
-        return this.#judgeMachine(packet.machine, packet.body as JsonObject);
+        return this.#judgeMachine(origin, packet.machine, packet.body as JsonObject);
       default:
         return 'reject';
     }
   }
 
-  #judgeMachine(machine: string, body: JsonObject): GossipVerdict {
+  #judgeMachine(origin: NodeId, machine: string, body: JsonObject): GossipVerdict {
     switch (machine as MachineName) {
       case 'outcome':
         return this.#modules.experience.outcomes.judgePublished(body);
@@ -173,6 +173,7 @@ export class PacketRouter {
       case 'capability':
         return this.#modules.capabilities.judgePublished(machine, body);
       default:
+        if (this.#core.servers.has(origin)) return 'ignore';
         // A newer node sent a packet for a state machine that this release does not have.
         this.#core.countIgnored('packet', 'unknown-machine');
         return 'accept';

@@ -4,7 +4,7 @@
  */
 
 import { searchSkill } from '../own-marks.ts';
-import { isSourceSkill } from '../sources/index.ts';
+import { isSourceSkill } from '../sources/contract.ts';
 import { type AudienceRule, isInAudience, isSamePerson, isTrustedMachine } from './audience.ts';
 import type { Identity } from './identity.ts';
 import { serveOnlyReason } from './serve-only.ts';

@@ -62,11 +62,11 @@ function pauseTransport(transport: Transport, { process, transmit }: PausePortsI
     return { ...event, verdict: () => undefined };
   }
 
-  transport.start = (listener) =>
+  transport.start = (listener, policy) =>
     start((given) => {
       const event = withoutForwarding(given);
       process.run(() => listener(event));
-    });
+    }, policy);
   transport.publish = (topic, bytes) => process.run(() => publish(topic, bytes));
   transport.send = (to, bytes) => process.run(() => transmit(to, () => process.isDead || send(to, bytes)));
 }

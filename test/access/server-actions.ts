@@ -27,8 +27,8 @@ export async function sendEverything({ world, clerk, approval, claim }: Scene): 
 
   function spread(packet: Packet): void {
     for (const { node } of world.places.slice(0, fourth)) transport.send(node, encodePacket(packet));
-    if (packet.packet === 'attachments' || random.below(8) === 0)
-      transport.publish(topics.presence, encodePacket(packet));
+
+    transport.publish(topics.presence, encodePacket(packet));
   }
 
   function inventAgentAtOffice(): void {

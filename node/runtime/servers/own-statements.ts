@@ -22,7 +22,6 @@ export function keepOwnStatements(
     form: RecordForm<Body>,
     text: unknown,
   ): string {
-    if (typeof text !== 'string') return '';
     const read = readRecordText(form, text, { keys: core.keys, memo: core.decoding.records });
     return read.ok ? read.value.body.node : '';
   }
