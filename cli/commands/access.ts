@@ -82,6 +82,15 @@ export function addAccessCommand(program: Command): void {
     .summary('let the hosted models and assistants of these people, groups or machines read private sources')
     .option('--undo', 'withdraw that')
     .action(admitHosted);
+  access
+    .command('consent [name]')
+    .summary(
+      "share the new columns, copies and formats that a share withholds. Without a name: all shares' new formats",
+    )
+    .action(async (name: string | undefined) => {
+      const { consentToFormats, consentToShares } = await import('../access/consent.ts');
+      await (name === undefined ? consentToFormats : consentToShares)(findFolders(name));
+    });
   addNodeFlags(access.command('set [name]'))
     .summary('change who may read a shared folder; it applies at once')
     .option('--with <names>', 'the people, groups and DIDs that may search the folder, separated by commas')

@@ -1,4 +1,5 @@
 /** `ampmesh add postgres://…`. */
+
 import { hash } from 'node:crypto';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
@@ -12,8 +13,10 @@ import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { reasonOf } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
+import { extendMasks } from '../../server/service/manage-parts.ts';
 import { openPart } from '../../server/service/part-kinds.ts';
 import { readPassword } from '../../server/service/parts/postgres-part.ts';
+import { recordAdded } from '../../server/service/record-consent.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { readDailyFlag } from '../access/rule-flags.ts';
@@ -96,7 +99,7 @@ export async function addPostgres(
     hosted,
     unmask,
     include,
-    mask: readNames(flags.mask),
+    mask: extendMasks(earlier?.mask, readNames(flags.mask)),
     daily: readDailyFlag(flags.daily),
   };
   const entry = {
@@ -106,7 +109,7 @@ export async function addPostgres(
   await openPart(entry);
 
   const share = openPostgresShare(
-    { server, tables, ...toMaskInit(entry), allowsQueries: true },
+    { server, tables, mask: entry.mask, ...toMaskInit(entry), allowsQueries: true },
     () => undefined,
   );
   if (flags.mask !== undefined) checkChoices(await previewShare(share, 0), { mask: flags.mask });
@@ -121,8 +124,11 @@ export async function addPostgres(
   }
 
   if (variable !== undefined) await saveVariables([variable]);
-  if (parts[name] === earlier)
+  if (parts[name] === earlier) {
+    const hasAllTables = flags.tables === undefined ? undefined : flags.tables === 'all';
+    await recordAdded(name, entry, { isNew: earlier === undefined, hasAllTables });
     changeAudienceFile(folderOfAgent(`${name}-0`), { audience, readers, allowsHosted: hosted });
+  }
   const added = await addPart(name, entry);
   note(`Shared tables: ${tables.join(', ')}.`);
   return added;

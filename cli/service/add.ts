@@ -128,7 +128,10 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude, options.include));
   const added = await addFolder(target, { daily, secrets: flags.env, force: flags.force, ...choices });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
-  if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
+  const status =
+    added.state === 'running'
+      ? await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs)
+      : undefined;
   if (added.movedFrom !== undefined && flags.json !== true)
     print(
       `${added.name} has moved from ${added.movedFrom}. It keeps its name, its audience and the corrections of unchanged passages.`,
@@ -145,6 +148,8 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
   if (included.length > 0)
     note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
+  const notice = status?.parts.find(isRead)?.notice;
+  if (notice !== undefined) note(notice);
   adviseOnTeam(added.name);
 }
 
@@ -283,6 +288,8 @@ export async function remove(name: string): Promise<void> {
   print(`Removed ${removed}.`);
   const patterns = exclusionsOf(parts[removed]);
   if (patterns.length > 0) note(`If you add it again, repeat its exclusions: ${patterns.join(', ')}`);
+  const masks = [parts[removed]?.mask ?? []].flat();
+  if (masks.length > 0) note(`If you add it again, repeat its masks: ${masks.join(',')}`);
 }
 
 /** Copies the variables that settings name as `"env:NAME"` from this shell to the service. */
@@ -318,13 +325,19 @@ function report(part: PartStatus, flags: AddFlags): void {
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
-  const { with: audience, daily } = readServiceState().parts[name] ?? {};
+  const { with: audience, daily, mask } = readServiceState().parts[name] ?? {};
   // The other kinds have stated their audience above.
   for (const line of describePartRule({
     with: kind === 'agent' || kind === 'run' ? audience : undefined,
     daily,
   }))
     print(line);
+  if (Array.isArray(mask) && mask.length > 0)
+    note(`Masked: ${mask.join(', ')}. --mask none ends these masks.`);
+  if (readAudienceFile(folderOfAgent(`${name}-0`))?.rule.admitsTeam)
+    note(
+      `Every program with this machine's token can read it too, such as a chat page. To prevent that, run: ampmesh access set "${name}" --no-team`,
+    );
   if (warning !== undefined && warning.atMs >= performance.timeOrigin) note(`Warning: ${warning.text}`);
 }
 

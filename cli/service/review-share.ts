@@ -88,7 +88,10 @@ export async function askForChoices(preview: RecordsPreview, given: ReviewFlags,
     const names = columns.map((one) => (one.isMasked ? `${one.name} (masked)` : one.name));
     note(printableLine(`Table ${name} in ${file}: ${names.join(', ')}`));
   }
-  note(...describeRest(preview), '--dry-run also shows the files and samples.');
+  note(
+    ...describeRest(preview),
+    '--dry-run also shows the files and samples. In a script, --yes skips these questions.',
+  );
 
   const audience = await askLine('Who may read it? Name people or groups, or type "all" for the whole mesh:');
   if (audience === '')
@@ -115,7 +118,10 @@ export function checkChoices({ tables }: RecordsPreview, flags: ReviewFlags): vo
   const named = tables.map((one) => ({ ...one, name: ownNameOf(one) }));
   const known = {
     tables: ['all', ...named.map(({ name }) => name)],
-    mask: named.flatMap(({ name, columns }) => columns.flatMap((one) => [one.name, `${name}.${one.name}`])),
+    mask: [
+      'none',
+      ...named.flatMap(({ name, columns }) => columns.flatMap((one) => [one.name, `${name}.${one.name}`])),
+    ],
   };
 
   for (const flag of ['tables', 'mask'] as const) {

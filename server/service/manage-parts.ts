@@ -1,4 +1,5 @@
 /** Lists, adds and removes the parts of this machine, for the command line and the web UI. */
+
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -25,6 +26,7 @@ import { moveExclusions } from './move-exclusions.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
 import { findNamedSecrets, hasOwnSecrets, listSecrets } from './part-secrets.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
+import { recordAdded } from './record-consent.ts';
 import {
   askService,
   awaitService,
@@ -188,12 +190,24 @@ export async function addFolder(
     (known ?? moved) === undefined,
   );
   if (options.tables?.join() === 'all') entry.tables = undefined;
+  entry.mask = extendMasks(parts[chosen]?.mask, options.mask);
+  await openPart(JSON.parse(JSON.stringify({ ...entry, secrets: undefined })));
+  await recordAdded(chosen, entry, { isNew: parts[chosen] === undefined });
   if (moved === undefined) return addPart(chosen, entry);
   return {
     ...(await savePart(entry, () => moved)),
     movedFrom: String(parts[moved]!.folder),
     ...(unmatched.length > 0 && { unmatchedExclusions: unmatched }),
   };
+}
+
+/** Masks add up. An empty list ends the earlier ones, and so does `none` before further names. */
+export function extendMasks(earlier: unknown, given: readonly string[] | undefined): string[] | undefined {
+  const kept = earlier as string[] | undefined;
+  if (given === undefined) return kept;
+  return given.length === 0 || given[0] === 'none'
+    ? given.slice(1)
+    : [...new Set([...(kept ?? []), ...given])];
 }
 
 /** A new share includes what it has. */

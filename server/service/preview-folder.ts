@@ -8,7 +8,14 @@ import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
 import { readAudienceFile } from '../../apps/host/release/stored-rule.ts';
 import type { Withheld } from '../../apps/host/release/withheld.ts';
 import type { RecordsPreview } from '../../apps/sources/serve/preview-share.ts';
-import { type addFolder, chooseInclusions, isSameTarget, readTarget, toPartName } from './manage-parts.ts';
+import {
+  type addFolder,
+  chooseInclusions,
+  extendMasks,
+  isSameTarget,
+  readTarget,
+  toPartName,
+} from './manage-parts.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
 import { hasService } from './service-client.ts';
 import { readServiceState } from './service-file.ts';
@@ -41,6 +48,7 @@ export async function planShare(path: string, { alsoExclude = [], ...options }: 
   return {
     ...settings,
     exclude,
+    mask: extendMasks(earlier?.mask, options.mask),
     tables: settings.tables?.join() === 'all' ? undefined : settings.tables,
     with: options.with ?? (earlier ? stored : (findEnclosingRule(folder) ?? stored))?.audience,
     include:

@@ -34,6 +34,10 @@ export interface PassageEmbedder {
 }
 
 export interface InPlaceFiles {
+  /** Leaves out the files that wait for their owner's consent. */
+  screen(listing: Listing): Promise<Listing>;
+  /** Whether an edit has made one of the other files wait since. */
+  isWaiting(file: string): Promise<boolean>;
   /** Returns the files that the index should read. */
   divide(listing: Listing): readonly ListedFile[];
   listNames(): readonly string[];
@@ -194,7 +198,7 @@ export class FolderIndex {
     const { folders, unread, withheld } = listing;
     const { records } = this.#init;
     const recordsBefore = records?.listNames().join('\n');
-    const files = records?.divide(listing) ?? listing.files;
+    const files = records?.divide(await records.screen(listing)) ?? listing.files;
     const hasSameRecords = recordsBefore === records?.listNames().join('\n');
     // A change of the registry shows in the folder of all agents.
     const isWatched = this.#watch([
@@ -247,6 +251,7 @@ export class FolderIndex {
       if (this.#stopped.signal.aborted) return false;
       // A file that has vanished, perhaps with its drive, is left to the next scan.
       if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
+      if (await records?.isWaiting(listed.file)) return false;
       index.put(listed.file, stampOf(listed), extracted, listed);
       if (!isUpgrade(listed)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);

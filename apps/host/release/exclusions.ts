@@ -1,10 +1,16 @@
 /** The exclusions of one share. What a pattern has matched stays excluded after a rename, until the pattern is removed. */
+
 import { isAbsolute, relative, sep } from 'node:path';
 import { type Exclusions, identifyPlace } from './registry.ts';
+import { toCurrentLog } from './rotations.ts';
 import { compilePatterns } from './withheld.ts';
 
 /** Beyond this number, further files are excluded only by their current names. */
 const matchedFilesMax = 20_000;
+
+/** What rotation, compression and backups append to a name that has an extension. */
+const appended =
+  /(?<=[^/]\.[^/]+)(?:[._-]\d[\d_T-]*|\.(?:gz|xz|zst|bz2|lz4|zip|tgz|tar|old|bak|orig|save|tmp)|~)$/i;
 
 export type OpenExclusions = ReturnType<typeof openExclusions>;
 
@@ -20,13 +26,14 @@ export function openExclusions({ folder, patterns, matched: stored }: Exclusions
   }
 
   return {
-    /** Whether a pattern matches this real path now. */
+    /** Whether a pattern matches this real path now, or the log of which it is a rotation. */
     matches(path: string, isFolder: boolean): boolean {
       const inside = patterns.length === 0 ? undefined : nameInside(folder, path);
       if (!inside) return false;
 
       const name = isFolder ? `${inside}/` : inside;
-      if (!rules.ignores(name)) return false;
+      const { ignored, unignored } = rules.test(name);
+      if (!ignored) return !isFolder && !unignored && listOriginals(name).some((one) => rules.ignores(one));
       remember(identifyPlace(path), name);
       return true;
     },
@@ -49,6 +56,12 @@ export function openExclusions({ folder, patterns, matched: stored }: Exclusions
 
     toStored: (): Exclusions => ({ folder, patterns, matched: Object.fromEntries(matched) }),
   };
+}
+
+function listOriginals(name: string): string[] {
+  const shorter = name.replace(appended, '');
+  const current = toCurrentLog(name).replaceAll(sep, '/');
+  return shorter === name ? [current] : [current, shorter, ...listOriginals(shorter)];
 }
 
 /** The path relative to `folder` with `/` between folders, `''` for the folder itself, and `undefined` outside it. */

@@ -2,6 +2,7 @@
 
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
+import { openConsentFile } from '../../sources/consent/consent-file.ts';
 import { openPostgresShare, type PostgresInit } from '../../sources/kinds/postgres/postgres-share.ts';
 import { serveShare } from '../../sources/serve/serve-share.ts';
 
@@ -16,7 +17,8 @@ export function createPostgresKind(name: string, init: PostgresKindInit): AgentK
     capabilities: [],
     fatalCodes: ['AMP-1212'],
     serve(seat) {
-      const share = openPostgresShare(init, (notice) => seat.onHealth?.({ notice }));
+      const consent = openConsentFile(seat.folder);
+      const share = openPostgresShare({ ...init, consent }, (notice) => seat.onHealth?.({ notice }));
       return serveShare(seat, share, init.rule, init.daily);
     },
   };

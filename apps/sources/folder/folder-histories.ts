@@ -7,7 +7,9 @@ import type { Listing } from '../../documents/host/list-folder.ts';
 import {
   type FolderHistoryInit,
   type HistoryRequest,
+  hasWholeHistory,
   historyName,
+  laterHistory,
   openFolderHistory,
 } from '../kinds/git/folder-history.ts';
 import type { GitInput } from '../kinds/git/git-input.ts';
@@ -44,6 +46,7 @@ export function openFolderHistories(
       histories = new Map(prefixes.map((prefix) => [prefix, histories.get(prefix) ?? open(prefix)]));
     },
     listNames: () => [...histories.keys()].map((prefix) => prefix + historyName),
+    listWaiting: () => (histories.size > 0 && !hasWholeHistory(init) ? [laterHistory] : []),
     async read(request: HistoryRequest, isWanted: (file: string) => boolean): Promise<GitInput[]> {
       const deadlineAtMs = Date.now() + listingShare * (request.deadlineAtMs - Date.now());
       const pending = [...histories].filter(([prefix]) => isWanted(prefix + historyName)).entries();

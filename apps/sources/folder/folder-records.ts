@@ -1,4 +1,5 @@
 /** The logs, tables, databases and git history of one shared folder. */
+
 import { hash, randomBytes } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { basename, extname } from 'node:path';
@@ -20,11 +21,21 @@ import { watchMasked } from '../../documents/host/describe-masked.ts';
 import type { ListedFile, Listing } from '../../documents/host/list-folder.ts';
 import { maskCredentials } from '../../host/release/credentials.ts';
 import { hasLogName } from '../../host/release/rotations.ts';
+import { toWaitingGaps } from '../consent/describe-waiting.ts';
+import { type FolderConsentInit, listWaitingNames, openFolderConsent } from '../consent/folder-consent.ts';
+import type { ReadableFile } from '../consent/formats.ts';
+import { restrictFiles } from '../consent/restrict-listing.ts';
 import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
 import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
-import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
+import {
+  type ClassifiedFile,
+  type ClassifierInit,
+  createClassifier,
+  listReadable,
+  sidecar,
+} from './classify-file.ts';
 import { openFolderHistories } from './folder-histories.ts';
 import { type FolderInputsInit, findUnread, openFolderInputs } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
@@ -36,9 +47,11 @@ export type FolderRecords = ReturnType<typeof openFolderRecords>;
 export function openFolderRecords(
   init: Omit<FolderHistoryInit, 'wantsDeleted'> &
     ClassifierInit &
+    FolderConsentInit &
     Pick<FolderInputsInit, 'converters' | 'isFile'> & {
       readonly onMasked?: () => void;
-      readonly tables?: readonly string[] | undefined;
+      /** Gets all that waits for consent, whenever that is judged. */
+      readonly onWaiting?: (names: readonly string[]) => void;
     },
   include: readonly Inclusion[],
   exitInit: ExitInit = { cursorKey: randomBytes(32) },
@@ -51,12 +64,17 @@ export function openFolderRecords(
       one.kind === 'database' && init.tables ? { ...one, sharedTables: init.tables } : one,
     );
   const current = openFolderInputs({ ...init, include, classify });
+  const consent = openFolderConsent(init);
   const exit = openExit(
     {
       unmask,
       allowsQueries: include.includes('queries'),
-      listInputs: (request, scope) =>
-        isSourceRequest(request) ? listRecords(request, scope) : listAll(request, scope),
+      async listInputs(request, scope) {
+        const listing = await (isSourceRequest(request)
+          ? listRecords(request, scope)
+          : listAll(request, scope));
+        return restrictFiles(listing, request, scope.path, consent.review);
+      },
     },
     exitInit,
   );
@@ -66,6 +84,8 @@ export function openFolderRecords(
   let inPlace: ReadonlySet<string> = new Set();
   let listGaps: ReturnType<typeof findUnread> = () => [];
   let stamps = new Map<string, string>();
+  let screened: ReadonlyMap<string, ReadableFile> = new Map();
+  let waiting: readonly string[] = [];
 
   const isInPlace = (path: string) => inPlace.has(path) || inPlace.has(path.replace(sidecar, ''));
 
@@ -78,6 +98,21 @@ export function openFolderRecords(
     const isAnyRemoved = [...before.keys()].some((file) => !stamps.has(file));
     if (unchanged.length < before.size)
       exit.keepCached(isAnyRemoved ? unchanged : [...unchanged, ...histories.listNames()]);
+  }
+
+  /** Returns the listing without the files that wait for consent. Each request judges its own inputs again. */
+  async function screen(listing: Listing): Promise<Listing> {
+    const isIncluded = ({ needs }: ReadableFile) =>
+      needs === undefined || include.includes(needs as Inclusion);
+    const readable = listReadable(listing.files, classify(listing.files)).filter(isIncluded);
+    const review = await consent.update(readable);
+    screened = new Map(readable.map((one) => [one.file, one]));
+    init.onWaiting?.([...listWaitingNames(review), ...histories.listWaiting()]);
+
+    waiting = review.waitingFiles.map(({ file }) => file);
+    const paths = new Set(review.waitingFiles.map(({ path }) => path));
+    const isWaiting = (path: string) => paths.has(path) || paths.has(path.replace(sidecar, ''));
+    return { ...listing, files: listing.files.filter(({ path }) => !isWaiting(path)) };
   }
 
   /** Takes the files that the share may serve, and returns those that the index should read. */
@@ -136,13 +171,24 @@ export function openFolderRecords(
       .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
 
     const inputs = [...chosen, ...history];
-    return { inputs: inputs as Input[], gaps: listGaps(path) };
+    const withheld = toWaitingGaps(waiting.filter((file) => matchesFilter({ file }, { path })));
+    return { inputs: inputs as Input[], gaps: [...listGaps(path), ...withheld] };
   }
 
   async function answer(request: SourceRequest, scope?: RecordScope): Promise<SourceReply> {
     const reply = await exit.records(request, scope);
     for (const { file, text } of reply.records) masked.inspect(file!, text);
     return reply;
+  }
+
+  async function isWaiting(file: string): Promise<boolean> {
+    const input = screened.get(file);
+    return input !== undefined && (await consent.review([input])).waitingFiles.length > 0;
+  }
+
+  /** For a read beside the exit. @throws Error if an edit has made the file wait since the last listing */
+  async function checkConsent(file: string): Promise<void> {
+    if (await isWaiting(file)) throw new Error("it has changed, and waits for its owner's consent");
   }
 
   async function readLines(log: ClassifiedFile, { line, lastLine, offset = 0 }: ReadRequest, limit: number) {
@@ -152,6 +198,7 @@ export function openFolderRecords(
       inputs: [log],
       deadlineAtMs: Date.now() + scanMs,
     });
+    await checkConsent(log.file);
     if (records.length === 0) throw new Error(gaps[0]?.text ?? 'nothing matches. The log has fewer lines');
 
     const passages = records.map(async (record) => {
@@ -172,6 +219,9 @@ export function openFolderRecords(
   const listLogs = () => files.filter(({ kind, isIndexed }) => kind === 'log' && !isIndexed);
 
   return {
+    screen,
+    isWaiting,
+    checkConsent,
     divide,
     isInPlace,
     answer,
@@ -181,7 +231,7 @@ export function openFolderRecords(
       histories.close();
       return exit.close();
     },
-    hasRecords: () => files.length > 0 || histories.listNames().length > 0,
+    hasRecords: () => files.length + waiting.length > 0 || histories.listNames().length > 0,
     listNames: () => files.map(({ file }) => file),
     findInput: (file: string) => current.list(file).inputs.find((one) => one.file === file),
     listMasked: masked.listFiles,

@@ -1,4 +1,5 @@
 /** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
+
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
@@ -32,6 +33,9 @@ import { isDamage } from '../../documents/host/search/database.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { rememberPlace } from '../../host/release/registry.ts';
 import { hasLogName } from '../../host/release/rotations.ts';
+import { openConsentFile } from '../consent/consent-file.ts';
+import { adviseOnWaiting } from '../consent/describe-waiting.ts';
+import { inferFormats } from '../consent/formats.ts';
 import { readExitInit } from '../serve/open-exit.ts';
 import { type FolderRecords, openFolderRecords } from './folder-records.ts';
 import type { Inclusion } from './inclusions.ts';
@@ -62,6 +66,10 @@ export interface Knowledge {
   readonly include?: readonly Inclusion[] | undefined;
   /** Fields that are not masked, although their names suggest credentials: `name` or `table.column`. */
   readonly unmask?: readonly string[] | undefined;
+  /** Columns that the owner has chosen to mask. `unmask` has them too, as `toMaskInit` writes them. */
+  readonly mask?: readonly string[] | undefined;
+  /** A host's profile has added the share. */
+  readonly isFromProfile?: boolean | undefined;
   /** The only tables of its SQLite databases that are shared. @default all */
   readonly tables?: readonly string[] | undefined;
   /** The zone of times that name none. @default the machine's */
@@ -108,10 +116,12 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
   const sent = trackSentFiles(store);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
+  const consent = openConsentFile(seat.folder);
+  consent.create(inferFormats(knowledge));
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
   if (recovery === undefined && isPrivate() && index.size === 0) makeErasing(index.db);
   const inputs = openFolderRecords(
-    { ...knowledge, agentFolder: seat.folder, onProblem: warn, onMasked: onChange },
+    { ...knowledge, agentFolder: seat.folder, onProblem: warn, onMasked: onChange, consent, onWaiting },
     knowledge.include ?? [],
     readExitInit(seat),
   );
@@ -124,6 +134,16 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   let isStopped = false;
   let leftOutBefore = '';
   let isErasureDue = false;
+  let advice: string | undefined;
+
+  function onWaiting(names: readonly string[]): void {
+    const notice = adviseOnWaiting(names, consent.command);
+    if (notice === advice) return;
+    advice = notice;
+    seat.onHealth?.({ notice });
+    if (notice !== undefined) (seat.onHealth ? note : warn)(notice);
+    if (folderIndex.hasRead) onChange();
+  }
 
   async function announce(): Promise<void> {
     // An announcement replaces the record from which the audience is recovered.
@@ -300,8 +320,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
 }
 
 /** An agent file's folder searches its logs as documents, and still answers queries. */
-function indexAll({ forgetChanged }: FolderRecords): InPlaceFiles {
+function indexAll({ forgetChanged, screen, isWaiting }: FolderRecords): InPlaceFiles {
   return {
+    screen,
+    isWaiting,
     divide(listing) {
       forgetChanged(listing);
       return listing.files;

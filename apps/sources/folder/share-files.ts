@@ -57,6 +57,7 @@ export function shareFiles(
   async function download(request: DownloadRequest): Promise<FileChunk> {
     if (hasCredentials(request.file)) throw new Error(onlyPassages);
     const chunk = await readChunk(folder, request);
+    await records?.checkConsent(request.file);
     if (!listAll().has(request.file) || (await isUnchecked(request.file))) await checkLog(chunk);
     return chunk;
   }
@@ -84,7 +85,9 @@ export function shareFiles(
       if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
       const path = join(folder, request.file);
       const needsMask = hasCredentials(request.file) || (await isUnchecked(request.file));
-      return queryFile(path, { ...request, mask: needsMask ? { unmask } : undefined });
+      const result = queryFile(path, { ...request, mask: needsMask ? { unmask } : undefined });
+      // An error may quote a cell too.
+      return result.finally(() => records?.checkConsent(request.file));
     },
     download: share === 'files' ? download : undefined,
   };

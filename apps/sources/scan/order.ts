@@ -8,6 +8,8 @@ export interface Order<Request> extends MaskInit {
   readonly inputs: readonly Input[];
   /** What the share could not list. */
   readonly gaps?: readonly Gap[] | undefined;
+  /** The columns that are masked until their owner consents, as `table.column`. */
+  readonly waitingColumns?: readonly string[] | undefined;
   /** The owner has consented to queries. */
   readonly allowsQueries?: boolean | undefined;
   /** Unix ms. What is unread by then is named in the coverage. */

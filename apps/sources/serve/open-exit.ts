@@ -2,6 +2,7 @@
  * The one way out of a source: every request of every kind is evaluated, masked and limited here. The caller has applied
  * the audience and the budget, and writes the access log.
  */
+
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,6 +17,7 @@ import {
 import { matchesFilter, type RecordScope } from '../../documents/client/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
+import { toMaskInit } from '../../host/release/masker/fields.ts';
 import type { Input } from '../kinds/index.ts';
 import { openCursor } from '../scan/follow-cursor.ts';
 import { openScanner, type Scanner } from '../scan/open-scanner.ts';
@@ -31,6 +33,14 @@ export interface Listing {
   readonly gaps?: readonly Gap[];
   /** Whether a log has been rotated since. */
   hasChanged?(): boolean;
+  /** Further columns to mask in this request, as `table.column`. */
+  readonly mask?: readonly string[];
+  /** Those among them that wait for their owner's consent. */
+  readonly waitingColumns?: readonly string[];
+  /** The tables that a query names, and that are not among the inputs. */
+  readonly tableGaps?: readonly Gap[];
+  /** False if the columns of an input have changed since, so that a mask may have missed. */
+  isStillAllowed?(): Promise<boolean>;
 }
 
 export type ShareScope = RecordScope & { readonly deadlineAtMs: number };
@@ -89,16 +99,31 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
 
   async function list<Request extends SourceRequest | OperationRequest>(request: Request, scope: ShareScope) {
     const { path, deadlineAtMs } = scope;
-    const { inputs: all, gaps, hasChanged } = await share.listInputs(request, scope);
+    const { inputs: all, gaps, mask, waitingColumns, ...checks } = await share.listInputs(request, scope);
     const inputs = all.filter((input) => matchesFilter(input, { path }));
-    const order: Order<Request> = { request, inputs, gaps, unmask, allowsQueries, deadlineAtMs };
-    return { order, hasChanged };
+    const order: Order<Request> = {
+      request,
+      inputs,
+      gaps,
+      ...toMaskInit({ unmask, mask }),
+      waitingColumns,
+      allowsQueries,
+      deadlineAtMs,
+    };
+    return { order, ...checks };
   }
 
   async function records(request: SourceRequest, given: RecordScope = {}): Promise<SourceReply> {
     const scope = { deadlineAtMs: Date.now() + scanMs, ...given };
     const own = await share.collect?.(request, given, scanner);
-    return releaseRecords(request, own ?? (await scanner.scan((await list(request, scope)).order)), share);
+    if (own !== undefined) return releaseRecords(request, own, share);
+
+    for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
+      const { order, isStillAllowed } = await list(request, scope);
+      const found = await scanner.scan(order);
+      if ((await isStillAllowed?.()) !== false) return releaseRecords(request, found, share);
+    }
+    throw new Error('its columns kept changing while they were read');
   }
 
   function run({ request, ...order }: Order<OperationRequest>, signal: AbortSignal): Promise<OperationReply> {
@@ -115,8 +140,10 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
     const request = lastAt ? { ...given, since: lastAt } : given;
 
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
-      const { order, hasChanged } = await list(request, scope);
+      const { order, hasChanged, isStillAllowed, tableGaps = [] } = await list(request, scope);
       const reply = await run(order, signal);
+      if ((await isStillAllowed?.()) === false) continue;
+      reply.coverage.gaps.unshift(...tableGaps);
       if (hasChanged?.() !== true) return reply;
     }
     throw new Error('its logs kept rotating while they were read');

@@ -1,4 +1,5 @@
 /** Masks the rows of a table of any kind, and stores them with their types. */
+
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -10,6 +11,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
 import { maskRows } from '../../host/release/mask-rows.ts';
+import { toWaitingGaps } from '../consent/describe-waiting.ts';
 import type { NamedTable } from '../scan/list-tables.ts';
 import type { OpenTable, TableGap } from '../source.ts';
 import { selectCsv, toCsv } from './database.ts';
@@ -42,7 +44,7 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   let cache = table.version === undefined ? context.temporary : context.cache;
   const skipped = names.usesColumn(table.costlyColumn ?? '') ? undefined : table.costlyColumn;
   // The key lacks the version, so that new rows replace the old ones.
-  const key = createKey(input.file, table.name, table.part?.position, skipped);
+  const key = createKey(input.file, table.name, table.part?.position, order.unmask?.join(), skipped);
   let facts = cache.readFacts<TableFacts & { version?: string | undefined }>(key);
 
   if (facts === undefined || facts.version !== table.version || !cache.has(key)) {
@@ -63,7 +65,11 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
     rmSync(copy);
   }
 
-  const masked = facts.maskedColumns.filter(names.usesColumn);
+  const { waiting = [], masked = [] } = Object.groupBy(
+    facts.maskedColumns.filter(names.usesColumn),
+    (column) => (order.waitingColumns?.includes(`${table.name}.${column}`) ? 'waiting' : 'masked'),
+  );
+  gaps.push(...toWaitingGaps(waiting.map((column) => `${name}.${column}`)));
   for (const { severity, text, columns } of facts.gaps)
     if (columns?.some(names.usesColumn) ?? true) gaps.push({ severity, text: `${name}: ${text}` });
   for (const { text, columns } of facts.gaps)

@@ -41,6 +41,7 @@ export const postgresPart: PartKind<z.infer<typeof schema>> = {
     const kind = createPostgresKind(name, {
       server: { url: settings.postgres, password: await readPassword(settings.password) },
       tables: settings.tables,
+      mask: settings.mask,
       ...toMaskInit(settings),
       allowsQueries: settings.include?.includes('queries') ?? false,
       daily: settings.daily,

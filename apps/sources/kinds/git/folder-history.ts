@@ -3,23 +3,29 @@ import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Gap, hasWhole } from '../../../../protocol/sources/index.ts';
-import type { MaskInit } from '../../../host/release/credentials.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
+import { toWaitingGaps } from '../../consent/describe-waiting.ts';
+import type { FolderConsentInit } from '../../consent/folder-consent.ts';
+import { formatLevels } from '../../consent/formats.ts';
+import { hasChoices } from '../../consent/judge-tables.ts';
+import { isOrdinaryFile } from '../../consent/read-shape.ts';
 import { withLinesMax } from './describe-commit.ts';
 import type { GitInput } from './git-input.ts';
 import { narrowCommits } from './narrow-commits.ts';
 import { readArrivals } from './read-arrivals.ts';
 import { type Commit, commitsMax, type Head, readHead, readHistory, readTags } from './read-history.ts';
-import { judgePaths, listPaths, selectShared, type Verdict } from './select-shared.ts';
+import { judgePaths, listPaths, selectFirstFormat, selectShared, type Verdict } from './select-shared.ts';
 import { createWordIndex } from './word-index.ts';
 
 export const historyName = 'git history';
+/** Release 0.7.0 did not read these. */
+export const laterHistory = 'merges, old commits and renamed files in git history';
 /** One lookup reads new diffs for this share of its time, so that it still has time to answer. */
 const indexingShare = 0.6;
 /** The lookups of one question share the verdicts on all paths. A new listing of the folder ends them at once. */
 const verdictAgeMsMax = 3_000;
 
-export interface FolderHistoryInit extends SendingShare, MaskInit {
+export interface FolderHistoryInit extends SendingShare, FolderConsentInit {
   readonly folder: string;
   readonly wantsDeleted: boolean;
   readonly onProblem: (problem: string) => void;
@@ -43,7 +49,12 @@ interface Selection {
   readonly listed: ReadonlySet<string>;
   readonly rules: string;
   readonly shared: ReturnType<typeof selectShared>;
+  readonly isWaiting: boolean;
   readonly judgedAtMs: number;
+}
+
+export function hasWholeHistory({ consent }: FolderConsentInit): boolean {
+  return consent === undefined || consent.read().formats >= formatLevels.wholeHistory;
 }
 
 /** `prefix` is empty, or the repository's path in the folder with a final `/`. */
@@ -85,6 +96,8 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
       if (listed.has(prefix + file)) return 'shared';
       const rule = exit.checkRelativePath(prefix + file)?.rule;
       if (rule !== undefined) return rule === 'hidden' ? 'hidden' : 'withheld';
+      // No mask is known to fit a table that has been deleted or renamed.
+      if (hasChoices(init) && !isOrdinaryFile(file)) return 'withheld';
       // A file that is there is one that the share does not serve.
       return existsSync(join(folder, file)) ? 'withheld' : 'deleted';
     };
@@ -99,10 +112,18 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     if (earlier?.listed === listed && performance.now() - earlier.judgedAtMs < verdictAgeMsMax)
       return earlier;
 
-    const leftOut = judgePaths(history.paths, createJudge(listed), init.wantsDeleted);
-    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries]));
-    const shared = earlier?.rules === rules ? earlier.shared : selectShared(history.commits, leftOut);
-    selected = { commits: history.commits, listed, rules, shared, judgedAtMs: performance.now() };
+    const isWhole = hasWholeHistory(init);
+    const judge = createJudge(listed);
+    const paths = isWhole ? history.paths : new Map(history.paths.keys().map((file) => [file, undefined]));
+    const leftOut = judgePaths(paths, judge, init.wantsDeleted);
+    const commits = isWhole ? history.commits : selectFirstFormat(history.commits);
+    const isWaiting =
+      commits.length < history.commits.length ||
+      (!isWhole && leftOut.keys().some((file) => history.paths.get(file)));
+
+    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries, isWhole]));
+    const shared = earlier?.rules === rules ? earlier.shared : selectShared(commits, leftOut);
+    selected = { commits: history.commits, listed, rules, shared, isWaiting, judgedAtMs: performance.now() };
     return selected;
   }
 
@@ -124,8 +145,9 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     if (history === undefined)
       return { ...empty, gaps: [], problem: 'its commits are still being listed. Ask again' };
 
-    const { paths, moves, gaps } = history;
-    const { rules, shared } = select(history, head, listed);
+    const { paths, moves } = history;
+    const { rules, shared, isWaiting } = select(history, head, listed);
+    const gaps = [...history.gaps, ...toWaitingGaps(isWaiting ? [laterHistory] : [])];
     const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
     if (sql !== undefined) return { ...input, tags: await readTags(repository) };
     if (words !== undefined)

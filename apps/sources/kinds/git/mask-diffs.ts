@@ -1,11 +1,14 @@
 /** A diff lacks the context by which a key or a column is recognised. So its lines come from the masked versions. */
+
 import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
-import { maskFile } from '../../../host/release/mask-file.ts';
+import { maskFile, tableOfFile } from '../../../host/release/mask-file.ts';
+import { normalizeField } from '../../../host/release/masker/fields.ts';
 import { readBlobs } from './read-blobs.ts';
 import type { ChangedLine, Diff } from './read-diffs.ts';
 import type { Repository } from './run-git.ts';
 
 const batchMax = { lines: 50_000, chars: 8 * 2 ** 20 } as const;
+const headerCharsMax = 16_384;
 const cleanMax = 50_000;
 /** The versions in which this thread has found no credential. */
 const clean = new Set<string>();
@@ -49,7 +52,8 @@ async function maskBatch(
   )) {
     const [key, { file, uses }] = pending.next().value!;
     // A version that cannot be read is masked as a whole.
-    const masked = text === undefined ? '' : await maskFile(file, text, init);
+    const masked =
+      text === undefined || lacksMaskedColumn(file, text, init) ? '' : await maskFile(file, text, init);
     if (masked === text) {
       if (clean.size >= cleanMax) clean.clear();
       clean.add(key);
@@ -62,4 +66,17 @@ async function maskBatch(
       if (line.text !== '') line.text = Buffer.from(lines[line.number - 1] || credentialMask).toString();
   }
   return diffs;
+}
+
+/** Such a version of a table may have the column under another name. */
+function lacksMaskedColumn(file: string, text: string, { unmask = [] }: MaskInit): boolean {
+  const prefix = `!${tableOfFile(file)}.`;
+  const masks = /\.[ct]sv$/i.test(file) ? unmask.filter((one) => one.startsWith(prefix)) : [];
+  if (masks.length === 0) return false;
+
+  const cells = text
+    .slice(0, headerCharsMax)
+    .split(/[\t\r\n,;|]/)
+    .map(normalizeField);
+  return masks.some((one) => !cells.includes(normalizeField(one.slice(prefix.length))));
 }

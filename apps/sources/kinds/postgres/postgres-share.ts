@@ -1,32 +1,33 @@
 /** A PostgreSQL database as a share. It holds no connection between requests. */
 import { reasonOf } from '../../../../client/internal.ts';
-import type { MaskInit } from '../../../host/release/credentials.ts';
-import type { Share } from '../../serve/open-exit.ts';
-import { type Relation, readCatalogue } from './read-catalogue.ts';
-import type { Server } from './session.ts';
+import { adviseOnWaiting } from '../../consent/describe-waiting.ts';
+import { qualify } from '../../consent/judge-tables.ts';
+import { openPostgresConsent, type PostgresConsentInit } from '../../consent/postgres-consent.ts';
+import { restrictColumns } from '../../consent/restrict-listing.ts';
+import type { Listing, Share } from '../../serve/open-exit.ts';
 
-export interface PostgresInit extends MaskInit {
-  readonly server: Server;
-  readonly tables: readonly string[];
+export interface PostgresInit extends PostgresConsentInit {
   readonly allowsQueries: boolean;
 }
 
 export const databaseNameOf = (url: string) =>
   decodeURIComponent(new URL(url).pathname.slice(1)) || 'postgres';
 
-/** `onResult` gets the reason of each failure, and `undefined` after each success. */
+/** `onResult` gets the reason of each failure. After a success, it gets what waits for consent, if anything does. */
 export function openPostgresShare(
-  { server, tables, unmask, allowsQueries }: PostgresInit,
+  init: PostgresInit,
   onResult: (problem: string | undefined) => void,
 ): Share {
+  const { server, tables, unmask, allowsQueries, consent } = init;
   const file = databaseNameOf(server.url);
-  let pending: Promise<Relation[]> | undefined;
+  const review = openPostgresConsent(init);
+  let pending: ReturnType<typeof review> | undefined;
 
-  async function listRelations(deadlineAtMs: number): Promise<Relation[]> {
+  async function listRelations(deadlineAtMs: number) {
     try {
-      const relations = await readCatalogue(server, deadlineAtMs, tables);
-      onResult(undefined);
-      return relations;
+      const reviewed = await review(deadlineAtMs);
+      onResult(consent && adviseOnWaiting(reviewed.waitingColumns.map(qualify), consent.command));
+      return reviewed;
     } catch (error) {
       onResult(reasonOf(Object(error).cause ?? error));
       throw new Error(Object(error).message);
@@ -48,14 +49,15 @@ export function openPostgresShare(
 
       // Requests that arrive together share one connection.
       pending ??= listRelations(deadlineAtMs);
-      const relations = await pending;
+      const { relations, ...columns } = await pending;
       const lost = tables.filter((name) => isNamed(name) && !relations.some((one) => one.name === name));
       const text = `it cannot read ${lost.join(', ')} any more`;
       if (lost.length > 0 && request.kind === 'query') throw new Error(text);
-      return {
+      const listing: Listing = {
         inputs: [{ kind: 'postgres', file, server, relations }],
         gaps: lost.length === 0 ? [] : [{ severity: 'unread', text: `${file}: ${text}.` }],
       };
+      return restrictColumns(listing, request, columns);
     },
   };
 }

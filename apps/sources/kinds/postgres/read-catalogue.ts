@@ -1,6 +1,6 @@
 /** The tables and views that a PostgreSQL user may read, with their columns and indexes. */
 import { quoteName, type TimeWindow } from '../../../../protocol/sources/index.ts';
-import { openSession, type Server } from './session.ts';
+import { openSession, type Server, type Session } from './session.ts';
 
 export interface RelationColumn {
   readonly name: string;
@@ -53,7 +53,11 @@ export async function readCatalogue(
   names?: readonly string[],
 ): Promise<Relation[]> {
   const session = await openSession(server, deadlineAtMs);
-  const rows = await session.select(catalogue, [names]).finally(session.close);
+  return selectCatalogue(session, names).finally(session.close);
+}
+
+export async function selectCatalogue(session: Session, names?: readonly string[]): Promise<Relation[]> {
+  const rows = await session.select(catalogue, [names]);
   return rows.map(([json]) => JSON.parse(json!)).filter(({ columns }) => columns !== null);
 }
 

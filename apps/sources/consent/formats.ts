@@ -1,0 +1,54 @@
+/** An upgrade never widens a share: a format that a release has learnt to read waits for the owner's consent. */
+import { existsSync } from 'node:fs';
+import { basename } from 'node:path';
+import { withoutRotation } from '../../host/release/rotations.ts';
+
+/** Each is the minor version of a release. The formats of `first` need only their inclusions. */
+export const formatLevels = { first: 7, wholeHistory: 8, current: 9 } as const;
+
+export interface ReadableFile {
+  readonly file: string;
+  readonly path: string;
+  /** Absent for a document. */
+  readonly kind?: string | undefined;
+  readonly needs?: string | undefined;
+}
+
+/** Release 0.7.0 looked for a log only under these names. */
+const firstLogName = /[._-]log$|^[^.]*$|\.(?:out|err|jsonl|ndjson|txt|[ct]sv)$/i;
+
+/** A new reader adds a row. The newest come first. */
+const formats: readonly { readonly level: number; matches(file: ReadableFile): boolean }[] = [
+  { level: 9, matches: ({ file }) => /\.parquet$|~$/i.test(file) },
+  { level: 9, matches: ({ file, kind }) => kind !== undefined && /\.(?:zip|tgz|tar(?:\.\w+)?)$/i.test(file) },
+  {
+    level: 9,
+    matches: ({ path }) => isBesideOriginal(path, /\.(?:bak|orig|save|tmp)$|(?<![._-]log)\.old$/i),
+  },
+  { level: 8, matches: ({ path }) => isBesideOriginal(path, /\.old$/i) },
+  { level: 8, matches: ({ file, kind }) => kind !== undefined && /\.(?:xz|zst|bz2|lz4)$/i.test(file) },
+  {
+    level: 8,
+    matches: ({ file, needs }) =>
+      needs === 'logs' &&
+      (/\.(?:old|bak)\b/i.test(file) || !firstLogName.test(withoutRotation(basename(file)))),
+  },
+];
+
+/** Without its original, a backup has always been an ordinary file. */
+function isBesideOriginal(path: string, ending: RegExp): boolean {
+  return ending.test(path) && existsSync(path.replace(ending, ''));
+}
+
+export function isNewFormat(file: ReadableFile, consented: number): boolean {
+  return formats.some(({ level, matches }) => level > consented && matches(file));
+}
+
+/** Release 0.8.0 stored no consent. Only a setting that it introduced shows that a share was added with it. */
+export function inferFormats(settings: { readonly include?: readonly string[] | undefined }): number {
+  const fields = ['isFile', 'unmask', 'tables', 'zone', 'timeFormats', 'isFromProfile'];
+  const hasNewSetting =
+    Object.entries(settings).some(([field, value]) => value && fields.includes(field)) ||
+    settings.include?.some((one) => ['queries', 'journal', 'links', 'repositories'].includes(one));
+  return hasNewSetting ? formatLevels.wholeHistory : formatLevels.first;
+}
