@@ -49,7 +49,8 @@ async function inspectShare(entry: PartEntry, consent: Consent) {
   if (entry.postgres !== undefined) return inspectDatabase(entry, consent);
 
   const { openFolderConsent } = await import('../../apps/sources/consent/folder-consent.ts');
-  const { createClassifier, listReadable } = await import('../../apps/sources/folder/classify-file.ts');
+  const { listReadable } = await import('../../apps/sources/folder/list-readable.ts');
+  const { createClassifier } = await import('../../apps/sources/folder/classify-file.ts');
   const { files } = listFolder(resolveStatePath(settings.folder), undefined, settings);
   const readable = listReadable(files, createClassifier(settings)(files));
   return { choices: settings, shapes: await openFolderConsent(settings).listShapes(readable) };

@@ -29,16 +29,11 @@ import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
 import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
-import {
-  type ClassifiedFile,
-  type ClassifierInit,
-  createClassifier,
-  listReadable,
-  sidecar,
-} from './classify-file.ts';
+import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
 import { openFolderHistories } from './folder-histories.ts';
 import { type FolderInputsInit, findUnread, openFolderInputs } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
+import { listReadable } from './list-readable.ts';
 
 const passageChars = { usual: 1_000, max: 7_900 } as const;
 
