@@ -63,6 +63,8 @@ export const gateFiles = [
   'test/permissions/threats.test.ts',
   'test/privacy/equality.system.test.ts',
   'test/privacy/leaks.system.test.ts',
+  'test/sources/consent.system.test.ts',
+  'test/sources/upgrade-consent.system.test.ts',
   'test/sources/credentials.system.test.ts',
 
   // Stored formats.

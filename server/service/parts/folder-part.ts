@@ -1,6 +1,6 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
 
-import { globSync, rmSync } from 'node:fs';
+import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
@@ -14,6 +14,7 @@ import {
 } from '../../../apps/sources/kinds/log/requests/compile-format.ts';
 import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds/log/time-formats.ts';
 import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
+import { homeFolder } from '../../../node/local/home-folder.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
@@ -67,6 +68,7 @@ export const folderPart: PartKind<FolderSettings> = {
       ...toMaskInit(settings),
       folder: resolveStatePath(folder),
       share,
+      isFromProfile: isFromProfile(context.name),
       converters: checkConverters(Object.entries(converters)),
     });
     await context.runAgents(kind, { meshName: folderNameInMesh(owner ?? context.owner, context.name) });
@@ -75,6 +77,13 @@ export const folderPart: PartKind<FolderSettings> = {
   cleanUp(name) {
     const folder = folderOfAgent(`${name}-0`);
     for (const file of globSync('documents-*.db*', { cwd: folder })) rmSync(join(folder, file));
+    rmSync(join(folder, 'consent.json'), { force: true });
     rmSync(join(folder, 'query-cache'), { recursive: true, force: true });
   },
 };
+
+function isFromProfile(name: string): boolean {
+  return globSync('profile-*.json', { cwd: homeFolder('service') }).some((file) =>
+    Object.hasOwn(JSON.parse(readFileSync(homeFolder('service', file), 'utf8')).parts, name),
+  );
+}
