@@ -413,13 +413,18 @@ async function startOn(
       noteHeartbeat: (id) => peer.keeping.made?.noteHeartbeat(id) === true,
       audiences,
       listCallApprovals: () => listCallApprovals(peer),
-      answerApproval: (id, { verdict, option, reason }, by) =>
-        answerAnyApproval(peer, id, {
-          verdict,
-          by,
-          ...(option === undefined ? {} : { option }),
-          ...(reason === undefined ? {} : { reason }),
-        }),
+      answerApproval: (id, { verdict, option, reason }, by, access) =>
+        answerAnyApproval(
+          peer,
+          id,
+          {
+            verdict,
+            by,
+            ...(option === undefined ? {} : { option }),
+            ...(reason === undefined ? {} : { reason }),
+          },
+          access,
+        ),
       dial: async (address) => transport.dial(address),
       tokens: createTokenAdmin(peer.tokens, mesh, people),
       offices: { mesh, people, invitations, quotas, accessControl, spaces: createSpaceAdmin(peer, mesh) },

@@ -381,6 +381,10 @@ export const errorTable = {
     name: 'too-much-waits',
     todo: 'Too many approval requests are pending. Try again after a person has answered some (`ampmesh approvals list`).',
   },
+  'AMP-1862': {
+    name: 'not-an-approver',
+    todo: 'Answer with the token of one of them, or on the personal machine of one.',
+  },
   'AMP-1901': {
     name: 'too-many-live-messages',
     todo: 'Publish less often, or shorten `seenTtlMs`, the time for which peers remember a message.',

@@ -4,6 +4,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { describeTaskState, QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { readPastId, type StepNote } from '../../protocol/calls/index.ts';
+import { nameApprover } from '../../protocol/decisions/index.ts';
 import { parseJsonObject } from '../../protocol/json.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';
 import type { CallShown, QueueStats, StepShown, TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -145,10 +146,17 @@ function toEntry(record: Noted): FlowEntry | [] {
   if (kind === 'undo') return { ...head, type: 'undone', problem: error };
   if (error !== undefined) return { ...head, type: 'step', state: 'failed', reason: error };
 
-  const { verdict, option, reason, by = '' } = Object(readResult(record));
+  const { verdict, option, reason, by = '', approver } = Object(readResult(record));
   if (kind !== 'approval' || verdict === undefined)
     return { ...head, type: 'step', state: 'done', output: describeResult(record) };
-  return { ...head, type: 'decided', isApproved: verdict === 'approve', text: option ?? reason ?? '', by };
+  const who = approver ? { by: approver.node, name: nameApprover({ by, approver }) } : { by };
+  return {
+    ...head,
+    type: 'decided',
+    isApproved: verdict === 'approve',
+    text: option ?? reason ?? '',
+    ...who,
+  };
 }
 
 /** A long result is cut, and then stays a text. */
@@ -167,6 +175,7 @@ function describeResult(record: Noted): string {
     return [fields.name, outputText(fields.value ?? '')].filter(Boolean).join(': ');
   if (kind !== 'approval') return outputText(fields.result ?? '');
 
-  const verdict = `${fields.verdict === 'approve' ? 'approved' : 'denied'}${fields.by ? ` by ${fields.by}` : ''}`;
+  const by = nameApprover(fields);
+  const verdict = `${fields.verdict === 'approve' ? 'approved' : 'denied'}${by && ` by ${by}`}`;
   return [verdict, fields.option, fields.reason].filter(Boolean).join(': ');
 }

@@ -59,9 +59,20 @@ export function addAccessCommand(program: Command): void {
     .action(test);
   withOperatorFlags(access.command('tighten [machine]'))
     .summary(
-      "make a colleague's machine personal, after a preview (default: every machine that has a person)",
+      "make a colleague's machine personal, or servers serve-only, after a preview (default: every machine that has a person)",
     )
     .option('--person <name>', 'whose machine it is')
+    .addOption(
+      new Option(
+        '--serve-only',
+        'let machines such as web01, "web*" or role=db only answer from their own sources',
+      ).conflicts(['person', 'undo', 'secrets']),
+    )
+    .option(
+      '--label <label>',
+      'with --serve-only: a label that they may have (default: their current ones). You can repeat this flag',
+      (label: string, before: readonly string[] = []) => [...before, label],
+    )
     .addOption(new Option('--undo', 'make the machine trusted again').conflicts('person'))
     .addOption(
       new Option('--secrets', 'change no machine; only give each part here its own secrets').conflicts([

@@ -5,6 +5,7 @@
  * queued the question. A node grants that name to operator tokens alone.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { type Approver, approverMark } from '../../protocol/decisions/index.ts';
 import { type Agent, makeId } from '../connection/index.ts';
 
 /** A person's answer to a question. */
@@ -12,6 +13,8 @@ export interface PersonAnswer {
   readonly verdict: 'approve' | 'deny';
   readonly option?: string;
   readonly reason?: string;
+  /** Set at least if the question names its approvers. */
+  readonly approver?: Approver;
 }
 
 /** An `approve` message, reduced to its sender and its answer. */
@@ -58,8 +61,12 @@ export function openApprovals(agent: Agent, store: ReplyStore = new Map()): Appr
     const { of: id, verdict, option, reason } = message;
     const replies = store.get(id);
     if (replies === undefined || replies.length >= unverifiedRepliesMax) return;
+    const approver = message.ext?.[approverMark] as Approver | undefined;
     const details = { ...(option !== undefined && { option }), ...(reason !== undefined && { reason }) };
-    store.set(id, [...replies, { id, from: message.from as Did, verdict, ...details }]);
+    store.set(id, [
+      ...replies,
+      { id, from: message.from as Did, verdict, ...details, ...(approver && { approver }) },
+    ]);
   });
 
   async function findAuthenticReply(

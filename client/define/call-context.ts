@@ -12,6 +12,8 @@ export interface CallContext {
   readonly place: Pick<Place, 'freeDuring'>;
   /** The keys, as `state/key`, that this handler and those that wait for it hold. */
   readonly held?: readonly string[] | undefined;
+  /** Those of the handler's skill. */
+  readonly approvers?: readonly string[] | undefined;
   /** Set in a call with a key. */
   readonly journal?: Journal | undefined;
   /** The step whose function is running. */

@@ -171,12 +171,13 @@ export function createSelf(
     fetch: async (...given) => fetchAsStep(requireJournal('fetch', readContext(context)), ...given),
     async approval(question, options = {}) {
       checkOptions('approval', { question, ...options }, approvalShape);
+      const { journal, step, place, approvers } = readContext(context) ?? {};
       const asked = {
         question,
+        approvers,
         options: options.options && [...options.options],
         timeoutMs: options.timeoutMs,
       };
-      const { journal, step, place } = readContext(context) ?? {};
       journal?.idle.release();
       const { verdict, option, reason } = await (journal
         ? askDurably(journal, step, asked, { place })

@@ -85,11 +85,13 @@ export function createSkillRunner(
       question:
         `May an LLM (${oneLine(name, 64)}, ${person}) call ${self.name}/${skill.name} with ${oneLine(shown, 200)}?`.toWellFormed(),
       opinions: { action: skill.name, arguments: shown, askedBy: from },
+      ...(skill.approvers && { approvers: skill.approvers }),
     };
     // The person must see all of the input, and a suspended call stores only so much.
     const maySuspend = JSON.stringify(asked).length <= storedQuestionLengthMax;
 
-    if (maySuspend && step?.approval !== undefined && (await mayCallerAsk(from))) {
+    // A caller could only claim that one of the approvers has agreed.
+    if (maySuspend && !skill.approvers && step?.approval !== undefined && (await mayCallerAsk(from))) {
       if (step.approval === 'given') return;
       throw new ReportedError(needsApproval, 'a person must approve it', asked);
     }
@@ -180,6 +182,7 @@ export function createSkillRunner(
       tracestate,
       place: { freeDuring },
       held: keyed?.held,
+      approvers: skill.approvers,
       journal: keyed?.journal,
       isOver: false,
     };

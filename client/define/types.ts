@@ -25,6 +25,8 @@ export interface HandlerInit {
   readonly queue?: number;
   /** The people, groups and DIDs that may call. @default everybody but guests */
   readonly audience?: readonly string[];
+  /** The only people, groups and DIDs of machines that may answer its approvals. @default every operator */
+  readonly approvers?: readonly string[];
   /**
    * What happens if an LLM chooses the call: a person at the worker's node must approve it, it runs, or the skill is hidden.
    * `named` is `approve`, and also keeps every request that does not name the skill from running it, such as a question.

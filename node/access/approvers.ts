@@ -1,4 +1,6 @@
 /** A request for approval quotes its call, so it has the audience of the agent or skill that asks. */
+
+import { isListedApprover } from '../../protocol/decisions/index.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { isInAudience, readAudienceTags, readEpoch } from '../../protocol/privacy/index.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
@@ -6,10 +8,11 @@ import { listCallApprovals } from '../runtime/all-approvals.ts';
 import type { PendingApproval } from '../runtime/decisions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
-/** An operator may always decide. */
+/** An operator sees every request. Whether it may answer one that names its approvers is decided where that is stored. */
 export function mayApprove(peer: MeshPeer, access: Access, approval: PendingApproval): boolean {
   if (hasRight(access, 'operate')) return true;
   const who = peer.tokens.identities.ofAccess(access);
+  if (isListedApprover(who, approval.opinions)) return true;
   return listAudiences(peer, approval).every((audience) => isInAudience({ audience }, who));
 }
 

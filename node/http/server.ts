@@ -94,7 +94,12 @@ export interface HttpComponents {
   /** Resends a dead letter. Returns `undefined` if the id is unknown. */
   readonly resend: (id: string) => Checked<unknown> | undefined;
   /** Records a person's answer to a pending approval. */
-  readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Promise<Checked<unknown>>;
+  readonly answerApproval: (
+    id: string,
+    answer: ApprovalRequest,
+    by: string,
+    access: Access,
+  ) => Promise<Checked<unknown>>;
   readonly listCallApprovals: () => Promise<Checked<readonly unknown[]>>;
   /** Returns whether the id belongs to a connected worker. */
   readonly noteHeartbeat: (id: string) => boolean;
@@ -201,7 +206,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;
       const allowed = await components.offices.accessControl.checkApprover(access, id);
       if (!allowed.ok) return void response.status(404).json({ error: allowed.refusal });
-      const answered = read.ok ? await components.answerApproval(id, read.value, by) : read;
+      const answered = read.ok ? await components.answerApproval(id, read.value, by, access) : read;
       if (answered.ok) response.json(answered.value);
       else
         response.status(answered.refusal.code === 'AMP-1859' ? 404 : 400).json({ error: answered.refusal });

@@ -3,6 +3,7 @@ import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
 import { serveOnlyRefusal } from '../../protocol/privacy/index.ts';
 import type { CallApproval } from '../../protocol/queue/task-record.ts';
+import type { Access } from '../permissions/index.ts';
 import type { PendingApproval } from './decisions/index.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
@@ -27,22 +28,35 @@ export async function answerAnyApproval(
   peer: MeshPeer,
   id: string,
   answer: Pick<ApprovalAnswer, 'verdict' | 'option' | 'reason' | 'by'>,
+  access?: Access,
 ): Promise<Checked<PendingApproval>> {
   const isOwn = peer.approvals.list().some((one) => one.id === id);
   if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: serveOnlyRefusal };
 
-  const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer });
-  if (reply === undefined || reply.refusal?.code === 'AMP-1005') return peer.approvals.answer(id, answer);
+  const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer }, access);
+  if (reply === undefined || reply.refusal?.code === 'AMP-1005')
+    return peer.approvals.answer(id, answer, peer.tokens.identities.ofAccess(access));
   if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };
 
   const approval = reply.items?.[0] as PendingApproval & Pick<CallApproval, 'call'>;
   // The question and the key stay in the call's history, which `queue erase` reaches.
-  peer.events.note({ kind: 'approval-given', id, ...answer, call: approval.call });
+  peer.events.note({
+    kind: 'approval-given',
+    id,
+    ...answer,
+    approver: approval.answer?.approver,
+    call: approval.call,
+  });
   return accept(approval);
 }
 
 /** Asks nothing in a mesh that has no queues, because that would make its nodes choose keepers. */
-function askKeepers({ keeping, approvals, servers }: MeshPeer, verb: 'approvals' | 'approve', terms: object) {
+function askKeepers(
+  { keeping, approvals, servers }: MeshPeer,
+  verb: 'approvals' | 'approve',
+  terms: object,
+  access?: Access,
+) {
   if (keeping.made?.machine.group === undefined || servers.hasSelf) return undefined;
-  return keeping.made.askAsOperator(approvals.findOperator(), verb, terms);
+  return keeping.made.askAsOperator(approvals.findOperator(), verb, terms, access);
 }

@@ -1,6 +1,16 @@
 /** How an approval request ended, as nodes store it and as the web UI and the command line name it. */
 import type { Approval } from './records.ts';
 
+/** Who has answered, as the keepers or the requester's node have verified it. */
+export interface Approver {
+  /** The DID of the machine, and its name. */
+  readonly node: string;
+  readonly machine?: string;
+  readonly person?: string;
+  /** The request names its approvers, and this is one of them. */
+  readonly isListed?: true;
+}
+
 export interface ApprovalAnswer {
   /** A withdrawn request has `deny`, so that readers that do not know `isWithdrawn` never take it for approved. */
   readonly verdict: 'approve' | 'deny';
@@ -8,6 +18,8 @@ export interface ApprovalAnswer {
   readonly reason?: string;
   /** Who answered: the name entered in the web UI, followed by the token's name. */
   readonly by?: string;
+  /** Absent in answers that a release before 0.9.0 has recorded. */
+  readonly approver?: Approver;
   readonly at: number;
   /** For a decision: the signed approval, which can be verified offline. */
   readonly approval?: Approval;
@@ -20,8 +32,19 @@ export interface ApprovalAnswer {
 /** The start of the `reason` of a withdrawn request. */
 export const withdrawnPrefix = 'withdrawn: ';
 
+/** Such as "dana on laptop". The answering node has chosen `by`, so that never stands in a verified name's place. */
+export function nameApprover({ by = '', approver }: Pick<ApprovalAnswer, 'by' | 'approver'>): string {
+  if (approver === undefined) return by;
+
+  const { person, node, machine = `…${node.slice(-8)}` } = approver;
+  const verified = person === undefined ? `machine ${machine}` : `${person} on ${machine}`;
+  return ['', 'operator', person].includes(by) ? verified : `${verified}, as ${by}`;
+}
+
 /** Returns the outcome of a request, a suffix that says who answered, and the option or reason. */
-export function describeAnswer({ verdict, by, option, reason, isWithdrawn, isReported }: ApprovalAnswer) {
+export function describeAnswer(answer: ApprovalAnswer) {
+  const { verdict, option, reason, isWithdrawn, isReported } = answer;
+  const by = nameApprover(answer);
   if (isWithdrawn)
     return { outcome: 'Withdrawn', who: '', why: reason?.replace(withdrawnPrefix, '') ?? '' } as const;
   return {

@@ -7,7 +7,15 @@
  * machine.step({ type: 'ballot-received', atMs, ballot });
  * ```
  */
-export { type ApprovalAnswer, summariseAnswer, withdrawnPrefix } from './approval-answer.ts';
+
+export {
+  type ApprovalAnswer,
+  type Approver,
+  nameApprover,
+  summariseAnswer,
+  withdrawnPrefix,
+} from './approval-answer.ts';
+export { admitApprover, approverMark, approversMark, isListedApprover, readApprovers } from './approvers.ts';
 export { type BallotEffect, type BallotInput, BallotMachine, ballotBucket } from './ballot-machine.ts';
 export {
   type BallotTopic,

@@ -100,6 +100,8 @@ class Context:
     on_wait: Callable[[int], object] | None = None
     """Gets 1 when the handler begins to wait for other work, and -1 afterwards."""
     tracestate: str | None = None
+    approvers: tuple[str, ...] = ()
+    """Those of the handler's skill."""
     limiter: Limiter | None = None
     held_since: float | None = None
     held: float = 0

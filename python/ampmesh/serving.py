@@ -23,7 +23,7 @@ from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
-from .waits import NEEDS_APPROVAL, ask_at_node, ask_durably, describe_denial
+from .waits import NEEDS_APPROVAL, ask_at_node, ask_durably, describe_denial, with_approvers
 from .wire import (
     AUDIENCE_TAG,
     CALLS_TAG,
@@ -70,6 +70,7 @@ class SkillHandler:
         rule = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
         self.must_be_named: bool = rule == "named"
         self.llm: str = "approve" if self.must_be_named else rule
+        self.approvers: tuple[str, ...] = tuple(self.options.get("approvers", ()))
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
         self.version = os.environ.get("AMPMESH_AGENT_VERSION", "")[:64] or None
@@ -127,7 +128,7 @@ class SkillHandler:
             with waiting(request.on_wait):
                 await self._await_approval(request, task.caller)
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
-        context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate)
+        context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate, self.approvers)
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
             if task.key is not None and (journal := read_journal()):
                 journal.began.set_result(None)
@@ -142,10 +143,12 @@ class SkillHandler:
         who = f"{caller.name}, {caller.person or f'…{caller.did[-8:]}'}"
         question = " ".join(f"May an LLM ({who}) call {connection.name}/{name} with {shown[:200]}?".split())
         asked = {"question": question, "opinions": {"action": name, "arguments": shown, "askedBy": caller.did}}
+        asked = with_approvers(asked, self.approvers)
         may_suspend = len(json.dumps(asked)) <= APPROVALS_CHARS_MAX
 
         offer = request.head.get("step", {}).get("approval")
-        if offer and may_suspend and await _may_caller_ask(request):
+        # A caller could only claim that one of the approvers has agreed.
+        if offer and may_suspend and not self.approvers and await _may_caller_ask(request):
             if offer == "given":
                 return
             raise Reported(NEEDS_APPROVAL, "a person must approve it", asked)

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, overload
 
 from .connection import Connection
 from .journal import Journal, Step, StepRequest, read_journal, running_step
-from .limiter import freeing_place
+from .limiter import freeing_place, read_context
 from .running import call
 from .step_errors import Classes, rebuild_error
 from .texts import from_text, to_text, without_none
 from .typed import check_options, misuse
-from .waits import ask_at_node, ask_durably, sleep_durably
+from .waits import ask_at_node, ask_durably, sleep_durably, with_approvers
 from .wire import AmpError
 
 if TYPE_CHECKING:
@@ -129,6 +129,8 @@ class Steps:
 
         timeout_ms = timeout and math.ceil(1000 * timeout)
         asked = without_none({"question": question, "options": listed, "timeoutMs": timeout_ms})
+        if context := read_context():
+            asked = with_approvers(asked, context.approvers)
         if journal := read_journal():
             journal.idle.expects_replay = True
             answer = await ask_durably(journal, asked, [question, listed, None])

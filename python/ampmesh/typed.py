@@ -64,6 +64,8 @@ class HandlerOptions(TypedDict, total=False):
     """Calls that may wait. Further ones are refused, and so are those that would miss their deadline."""
     audience: Sequence[str]
     """The people, groups and DIDs that may call."""
+    approvers: Sequence[str]
+    """The only people, groups and DIDs of machines that may answer its approvals."""
     llm: Literal["approve", "allow", "hide", "named"]
     """What happens if an LLM chooses the call. The default is "allow" for a read-only skill, else "approve".
 
@@ -100,6 +102,7 @@ def check_options(where: str, given: Any, known: Any) -> None:
             "concurrency": lambda one: type(one) is int and one >= 1,
             "queue": lambda one: type(one) is int and one >= 0,
             "audience": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
+            "approvers": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
             "llm": lambda one: one in ("approve", "allow", "hide", "named"),
             "replay": lambda one: one in ("strict", "warn"),
             "undo": callable,

@@ -25,6 +25,23 @@ START_CHARS_MAX = 4096
 # The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question.
 NEEDS_APPROVAL = "amp/needs-approval"
 UNANSWERED = {"verdict": "deny", "reason": "nobody answered in time"}
+UNVERIFIED = {
+    "verdict": "deny",
+    "reason": "it was not checked against the skill's approvers, which needs release 0.9.0 on the node and the keepers",
+}
+# See protocol/decisions/approvers.ts.
+APPROVERS_MARK = "amp/approvers"
+APPROVER_MARK = "amp/approver"
+
+
+def with_approvers(asked: Message, approvers: tuple[str, ...]) -> Message:
+    return {**asked, "opinions": {**asked.get("opinions", {}), APPROVERS_MARK: [*approvers]}} if approvers else asked
+
+
+def _require_approver(asked: Message, answer: Message) -> Message:
+    approver = answer.get("approver") or answer.get("ext", {}).get(APPROVER_MARK, {})
+    needs_one = APPROVERS_MARK in asked.get("opinions", {}) and answer["verdict"] == "approve"
+    return UNVERIFIED if needs_one and not approver.get("isListed") else answer
 
 
 def describe_denial(answer: Message) -> str:
@@ -57,7 +74,7 @@ async def ask_durably(journal: Journal, asked: Message, subject: Any, is_for_too
 
     async def ask_freeing(step: Step) -> Any:
         async with freeing_place():
-            return await ask(step)
+            return _require_approver(asked, await ask(step))
 
     async def ask(step: Step) -> Any:
         id = derive_id(step.id, "answer")
@@ -90,9 +107,10 @@ async def ask_at_node(connection: Connection, asked: Message) -> Message:
     """Asks in the approval queue of the agent's node, and waits in memory."""
     asking = ask_person(connection, asked["question"], asked.get("opinions", {}), asked.get("options"))
     try:
-        return await asyncio.wait_for(asking, asked["timeoutMs"] / 1000 if "timeoutMs" in asked else None)
+        answer = await asyncio.wait_for(asking, asked["timeoutMs"] / 1000 if "timeoutMs" in asked else None)
     except asyncio.TimeoutError:
         return UNANSWERED
+    return _require_approver(asked, answer)
 
 
 async def _sleep_until(journal: Journal, until_at: float, *ends: asyncio.Future[Any]) -> None:

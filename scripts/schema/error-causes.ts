@@ -160,6 +160,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1859': 'No pending approval request has this id, or the id is ambiguous.',
   'AMP-1860': 'The action needs a person’s approval, but no person approved the action.',
   'AMP-1861': 'The agent, token or node has reached its limit of pending approval requests.',
+  'AMP-1862': 'The skill names its `approvers`, and the answer came from somebody else.',
   'AMP-1901':
     'Too many gossip messages are in the simulated network at the same time. The simulator cannot track them all.',
   'AMP-1902': 'The scenario file of a simulation has an error.',

@@ -31,6 +31,13 @@ const pay = defineSkill({
   state: { name: 'salaries', initial: { paid: [] } },
 });
 const payslip = defineSkill({ name: 'payslip', description: 'Prints a payslip' });
+const refund = defineSkill({
+  name: 'refund',
+  description: 'Refunds a fee',
+  state: { name: 'refunds' },
+  approvers: ['ops'],
+});
+const waive = defineSkill({ name: 'waive', description: 'Waives a fee', approvers: ['ops'] });
 const payer = `import { defineAgent, defineSkill } from 'ampmesh/client';
 export const payer = defineAgent({ name: 'payer', skills: [
   defineSkill(${JSON.stringify(pay)}).handle(async (text, self, work) => {
@@ -40,6 +47,8 @@ export const payer = defineAgent({ name: 'payer', skills: [
     return isApproved ? 'Paid.' : 'Declined.';
   }),
   defineSkill(${JSON.stringify(payslip)}).handle(() => 'from office'),
+  ...${JSON.stringify([refund, waive])}.map((one) =>
+    defineSkill(one).handle(async (text, self) => String((await self.approval(text)).isApproved))),
 ] });`;
 const countByMachine = [
   'query',
@@ -136,6 +145,33 @@ test('a server neither approves, reads nor deletes stored work', async () => {
 
   await office.run('approvals', 'approve', approval.id);
   expect(await payment).toBe('Paid.');
+});
+
+test('an approval names its machine', async () => {
+  expect(await office.run('why', approval.call)).toContain('approved by machine office');
+});
+
+test('only a skill’s approvers answer, also on a personal machine', async () => {
+  const refunded = asDana.call(refund, '12 EUR', { key: 'ines' });
+  const [{ id, call }] = JSON.parse(await dana.untilOutput(/12 EUR/, 'approvals', '--json'));
+
+  expect((await office.try('approvals', 'approve', id)).said).toContain('AMP-1862');
+  await dana.run('approvals', 'approve', id);
+  expect(await refunded).toBe('true');
+  expect(await office.run('why', call)).toContain('approved by dana on laptop');
+});
+
+test('without a key, an approver answers at the worker’s node with a personal token', async () => {
+  const token = await office.run('token', 'create', '--name', 'desk', '--person', 'dana', '--may', 'approve');
+  const waived = asDana.call(waive, '7 EUR', { timeoutMs: 120_000 });
+  const [{ id }] = JSON.parse(await office.untilOutput(/7 EUR/, 'approvals', '--json'));
+
+  expect((await office.try('approvals', 'approve', id)).said).toContain('AMP-1862');
+  const { answer } = JSON.parse(
+    await office.run('approvals', 'approve', id, '--token', token.trim(), '--json'),
+  );
+  expect(answer.approver).toMatchObject({ person: 'dana', machine: 'office' });
+  expect(await waived).toBe('true');
 });
 
 test('its operator queries its own sources, and no others', async () => {

@@ -127,7 +127,7 @@ describe.each(await listStores())('in %s', (kind) => {
       'failed: no remedy',
     );
     expect((await runCommand(mesh.nodes[2]!, 'why', id)).text).toMatch(
-      /Restart\?\W+done\W+shop v4\W+approved by operator\W+step\W+drain\W+undone/,
+      /Restart\?\W+done\W+shop v4\W+approved by machine \S+\W+step\W+drain\W+undone/,
     );
     expect((await run('why', id)).text).toContain('A retry keeps the answers');
     expect((await run('queue', 'tasks', orders, '--state', 'failed')).text).toContain('Add --operator');

@@ -1,5 +1,6 @@
 /** Sleeps and approvals that survive their worker. */
 
+import { approversMark } from '../../../protocol/decisions/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, sleep, waitFor } from '../../connection/index.ts';
@@ -10,7 +11,7 @@ import { fail } from '../options.ts';
 import type { Journal } from './journal.ts';
 import type { Step } from './journal-types.ts';
 
-export type Question = Omit<AskedApproval, 'id'>;
+export type Question = Omit<AskedApproval, 'id'> & { readonly approvers?: readonly string[] | undefined };
 
 /** The start of a shorter sleep is not recorded, and its duration may differ between attempts. */
 const recordedMsMin = 1_000;
@@ -22,6 +23,11 @@ const changesMax = 3;
 const startLengthMax = 4_096;
 
 const unanswered: PersonAnswer = { verdict: 'deny', reason: 'nobody answered in time' };
+const unverified: PersonAnswer = {
+  verdict: 'deny',
+  reason:
+    'it was not checked against the skill’s approvers, which needs release 0.9.0 on the node and the keepers',
+};
 
 /** The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question. */
 export const needsApproval = 'amp/needs-approval';
@@ -79,7 +85,9 @@ export function askDurably(
     input: subject,
     note: { kind: 'approval', name: asked.question },
   };
-  return journal.run(request, (step) => place?.freeDuring(() => ask(step)) ?? ask(step));
+  return journal.run(request, async (step) =>
+    requireApprover(asked, await (place?.freeDuring(() => ask(step)) ?? ask(step))),
+  );
 
   async function ask(step: Step): Promise<PersonAnswer> {
     const id = deriveId(step.id, 'answer');
@@ -95,7 +103,7 @@ export function askDurably(
     if (!journal.writer.isDurable) return askAtNode(journal.init.agent, asked, signal);
 
     const timeoutMs = asked.timeoutMs && Math.min(asked.timeoutMs, queueLimits.delayMsMax);
-    journal.wait(step, { untilAt, approval: { ...asked, id, timeoutMs }, isForTool });
+    journal.wait(step, { untilAt, approval: { ...toStored(asked), id, timeoutMs }, isForTool });
     if (isForTool && journal.idle.mayHold) {
       const given = await waitFor<string | undefined>({ signal }, (resolve, reject) => {
         journal.idle.awaitAnswer(id).then(resolve, reject);
@@ -111,18 +119,29 @@ export function askDurably(
 
 /** Asks in the approval queue of the agent's node, and waits in memory. */
 export async function askAtNode(agent: Agent, asked: Question, signal: AbortSignal): Promise<PersonAnswer> {
-  const { question, options, opinions, timeoutMs: deadlineMs } = asked;
+  const { question, options, opinions, timeoutMs: deadlineMs } = toStored(asked);
   const details = {
     ...(options && { options }),
     ...(opinions && { opinions }),
     ...(deadlineMs && { deadlineMs }),
   };
 
-  return askPerson(agent, { question, signal, ...details }).catch((error: unknown) => {
+  const answer = await askPerson(agent, { question, signal, ...details }).catch((error: unknown) => {
     if (deadlineMs && !signal.aborted && error instanceof AmpError && error.code === 'AMP-1505')
       return unanswered;
     throw error;
   });
+  return requireApprover(asked, answer);
+}
+
+function toStored({ approvers, ...asked }: Question): Omit<AskedApproval, 'id'> {
+  return approvers ? { ...asked, opinions: { ...asked.opinions, [approversMark]: [...approvers] } } : asked;
+}
+
+function requireApprover({ approvers }: Question, answer: PersonAnswer): PersonAnswer {
+  return approvers && answer.verdict === 'approve' && answer.approver?.isListed !== true
+    ? unverified
+    : answer;
 }
 
 /** Returns when the first attempt reached this wait. */

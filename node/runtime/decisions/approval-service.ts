@@ -4,6 +4,8 @@ import type { Did, MessageId } from '../../../protocol/brand.ts';
 import {
   type Approval,
   type ApprovalAnswer,
+  admitApprover,
+  approverMark,
   type DecisionRecord,
   decisionDomains,
   type Escalation,
@@ -13,6 +15,7 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { answeredMark } from '../../../protocol/own-marks.ts';
+import type { Identity } from '../../../protocol/privacy/index.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
@@ -89,7 +92,11 @@ export interface ApprovalService {
   /** Newest first. */
   list(): readonly PendingApproval[];
   /** Records a person's answer and sends the requesting agent a signed `approve` message. */
-  answer(id: string, answer: Omit<ApprovalAnswer, 'at' | 'approval'>): Checked<PendingApproval>;
+  answer(
+    id: string,
+    answer: Omit<ApprovalAnswer, 'at' | 'approval' | 'approver'>,
+    who?: Identity,
+  ): Checked<PendingApproval>;
 }
 
 export function createApprovalService(
@@ -216,11 +223,19 @@ export function createApprovalService(
     });
   }
 
-  function answer(id: string, given: Parameters<ApprovalService['answer']>[1]): Checked<PendingApproval> {
+  function answer(
+    id: string,
+    given: Parameters<ApprovalService['answer']>[1],
+    who: Identity = { agent: core.self, signer: core.self, node: core.self, groups: [] },
+  ): Checked<PendingApproval> {
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
     if (one.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${one.answer.reason}.`, 'id');
     if (one.answer !== undefined) return refuse('AMP-1859', `${id} was answered already.`, 'id');
+    const admitted = admitApprover({ ...who, machine: core.nameOfNode(core.self) }, one.opinions);
+    if (!admitted.ok) return admitted;
+
+    const approver = admitted.value;
     const { verdict, option, reason } = given;
     if (option !== undefined && !one.options.includes(option))
       return refuse('AMP-1855', `The options are ${one.options.join(', ')}.`, 'option');
@@ -231,7 +246,7 @@ export function createApprovalService(
     const approval = option === undefined ? undefined : signApproval(one, operator, { option, reason, at });
     const answered: PendingApproval = {
       ...one,
-      answer: { ...given, at, ...(approval === undefined ? {} : { approval }) },
+      answer: { ...given, approver, at, ...(approval === undefined ? {} : { approval }) },
     };
     keep(answered);
     speaker.post(operator, {
@@ -239,12 +254,13 @@ export function createApprovalService(
       id: createMessageId(at, core.rng),
       to: one.from,
       of: id as MessageId,
+      ...(approver.isListed && { ext: { [approverMark]: approver } }),
       verdict,
       ...(option === undefined ? {} : { option }),
       ...(reason === undefined ? {} : { reason }),
       ...(approval === undefined ? {} : { context: { approval: approval as Record<string, unknown> } }),
     } as Draft);
-    core.note({ kind: 'approval-given', id, verdict, option, reason, by: given.by });
+    core.note({ kind: 'approval-given', id, verdict, option, reason, by: given.by, approver });
     const asker = local.get(one.from);
     if (one.held !== undefined && asker !== undefined) {
       const envelope = JSON.parse(one.held) as SealedEnvelope['envelope'];

@@ -115,6 +115,7 @@ export function createCallReader(
       partAudience: caller.partAudience,
       identify: () => ({
         ...identities.resolve(agent, caller.signer, home),
+        machine: core.nameOfNode(home),
         actsForOthers: caller.actsForOthers,
       }),
       ticket,

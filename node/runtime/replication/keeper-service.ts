@@ -26,6 +26,7 @@ import {
   type WorkStoreKind,
   writeKeeperPacket,
 } from '../../../protocol/raft/index.ts';
+import type { Access } from '../../permissions/index.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { type AgentLink, type LocalAgent, sendError } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
@@ -194,15 +195,23 @@ export class KeeperService implements TimerOwner {
     });
   }
 
-  /** Sends a request about all queues in the name of this node's operator. */
-  askAsOperator({ attachment }: LocalAgent, verb: QueueVerb, terms: object): Promise<RelayAnswer> {
+  /** Sends a request about all queues in the name of this node's operator, for the holder of `access`. */
+  askAsOperator(
+    { attachment }: LocalAgent,
+    verb: QueueVerb,
+    terms: object,
+    access?: Access,
+  ): Promise<RelayAnswer> {
+    const credential = access?.openKey ? this.#tokens.identities.sign(attachment.agent, access) : true;
     const message = {
       type: 'queue',
       request: verb,
       do: verb,
       with: JSON.parse(JSON.stringify(terms)),
     } as const;
-    return new Promise((resolve) => this.#submit({ role: 'operator', attachment }, message, resolve));
+    return new Promise((resolve) =>
+      this.#submit({ role: 'operator', attachment, credential }, message, resolve),
+    );
   }
 
   /** @see KeyedLeases.noteHeartbeat */

@@ -1,5 +1,6 @@
 /** Lists and answers the approvals that calls wait for. They are stored with their calls, so every node can do both. */
 import { compareText } from '../../bytes.ts';
+import { admitApprover, isListedApprover, readApprovers } from '../../decisions/index.ts';
 import { accept, type Checked, refuse } from '../../errors.ts';
 import { AnswerPage, type QueueAnswer, type QueueCall } from '../queue-call.ts';
 import type { QueueWith } from '../requests.ts';
@@ -25,13 +26,17 @@ export function listApprovals(
 export function answerApproval(
   books: readonly KeyedQueue[],
   call: QueueCall,
-  { id, ...answer }: QueueWith<'approve'>,
+  { id, ...given }: QueueWith<'approve'>,
   atMs: number,
 ): Checked<QueueAnswer> {
   const found = findApprovals(books, call, atMs).find(({ approval }) => approval.id === id);
   if (found === undefined) return refuse('AMP-1859', `No open approval request has the id ${id}.`, 'id');
 
   const { book, task, approval } = found;
+  const approver = admitApprover(call.identify(), approval.opinions);
+  if (!approver.ok) return approver;
+
+  const answer = { ...given, approver: approver.value };
   if (answer.option !== undefined && !approval.options.includes(answer.option))
     return refuse('AMP-1855', `The options are ${approval.options.join(', ')}.`, 'option');
 
@@ -43,9 +48,9 @@ function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: num
   for (const book of books)
     for (const task of book.blocked) {
       const wait = task.wait!;
-      if (!mayDecide(call, wait)) continue;
-
       for (const { timeoutMs = Infinity, options = [], ...asked } of wait.approvals) {
+        if (!mayDecide(call, wait) && !isNamed(call, asked.opinions)) continue;
+
         const why = `the key "${task.key}" of ${book.name} waits`;
         const approval: CallApproval = {
           ...asked,
@@ -63,4 +68,13 @@ function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: num
 /** The worker's node always decides. Trusted machines also decide for each other, but not for a personal machine. */
 function mayDecide(call: QueueCall, { node, isPersonal }: TaskWait): boolean {
   return call.node === node ? call.isNodeOperator === true : call.role === 'operator' && !isPersonal;
+}
+
+/** A skill's approvers also decide on their personal machines. An agent's token never does. */
+function isNamed(call: QueueCall, opinions: unknown): boolean {
+  return (
+    call.isNodeOperator === true &&
+    readApprovers(opinions) !== undefined &&
+    isListedApprover(call.identify(), opinions)
+  );
 }
