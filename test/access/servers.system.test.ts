@@ -118,7 +118,7 @@ test('two of three keepers become servers, and queries and stored work stay', as
     .call(pay, '91000 EUR to Ines', { key: 'ines', timeoutMs: 900_000 })
     .catch((error) => error);
   await web1.untilOutput(/91000/, 'approvals');
-  await web1.untilOutput(/FALCON/, 'graph');
+  await web1.untilOutput(/FALCON/, 'graph', 'query', '--space', 'commons');
   [approval] = JSON.parse(await office.run('approvals', '--json'));
   const before = await dana.run(...countByMachine);
   await office.untilOutput(/^(?=.*web1)(?=.*web2)/s, 'queue', 'keepers');
@@ -128,7 +128,7 @@ test('two of three keepers become servers, and queries and stored work stay', as
 
   expect(await dana.run(...countByMachine)).toBe(before);
   expect(await dana.run('search', '--grep', 'KESTREL', '--on', 'role=web')).toContain('req-77123');
-  expect((await web1.try('graph')).out).not.toContain('FALCON');
+  expect((await web1.try('graph', 'query', '--space', 'commons')).out).not.toContain('FALCON');
 });
 
 test('a server neither approves, reads nor deletes stored work', async () => {
@@ -228,5 +228,5 @@ test('an invited server gets neither another machine’s name nor other labels',
 test('--undo makes it a full member again', async () => {
   await office.run('access', 'tighten', 'web1', '--undo', '--yes');
   await web1.untilOutput(/HERON/, 'query', 'SELECT text FROM lines');
-  await web1.untilOutput(/FALCON/, 'graph');
+  await web1.untilOutput(/FALCON/, 'graph', 'query', '--space', 'commons');
 });
