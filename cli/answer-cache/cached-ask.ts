@@ -17,6 +17,7 @@ import {
   type SimilarAnswer,
 } from '../../client/index.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { isWorkDone } from '../../protocol/job/verdict.ts';
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 import { keepForFeedback } from './own-feedback.ts';
@@ -94,8 +95,7 @@ export async function noteAsked(
     answers.save(bucket, 'last', JSON.stringify({ ...JSON.parse(text), person: await readPerson(agent) }));
     keepForFeedback(init, result);
     const { research, outcome } = result.view.team ?? {};
-    const isGap =
-      composeAnswer(result).outcome !== 'answered' && (research ?? outcome?.isNotFound) !== undefined;
+    const isGap = !isWorkDone(composeAnswer(result)) && (research ?? outcome?.isNotFound) !== undefined;
     updateOwnGaps(agent.mesh, asked.basis!.question, isGap);
   } catch (problem) {
     init.onProblem?.(`cannot save the job for \`ampmesh rate\` and \`correct\`: ${String(problem)}`);

@@ -12,6 +12,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
     space: result.space,
     end: result.end,
     outcome: answer.outcome,
+    lacks: answer.lacks,
     durationMs: result.durationMs,
     answer: answer.text,
     /** For a voted answer: the estimated probability that it is right, or `null` with too little evidence. */

@@ -1,7 +1,7 @@
 /** Prints a job's answer and how it ended, and gives its exit code. */
-import { passagesPart } from '../../apps/documents/client/index.ts';
+import { isPassagesOnly } from '../../apps/jobs/answer/index.ts';
 import { describeMissing } from '../../client/connection/index.ts';
-import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
+import { describeLacks, judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { exitCodes } from '../exit.ts';
 import type { AskOutcome } from '../run-ask.ts';
@@ -29,19 +29,12 @@ export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): num
   return exitCodes[verdicts[endOf(outcome)].exit];
 }
 
-export function isPassagesOnly({ parts }: AskOutcome['answer']): boolean {
-  return (
-    parts.length > 0 && parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart))
-  );
-}
-
 export const isRemembered = (result: AskOutcome['result']): boolean => 'remembered' in result;
 
-/** The first line below an answer. It says "Complete" only if every source has answered. */
+/** The first line below an answer. It says "Complete" only if the answer lacks nothing. */
 function describeVerdict({ result, answer, lost }: Pick<AskOutcome, 'result' | 'answer' | 'lost'>): string {
   const end = endOf({ result, lost });
-  const lacksSources = (result.view.team?.checked?.unanswered.length ?? 0) > 0;
-  const words = end === 'complete' && lacksSources ? 'Answered without some sources' : verdicts[end].words;
+  const words = (end === 'complete' && describeLacks(answer)) || verdicts[end].words;
   const opening = `${words} after ${(result.durationMs / 1_000).toFixed(1)} s`;
   if (answer.parts.length === 0) return `${opening}; nobody contributed.`;
 

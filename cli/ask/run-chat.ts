@@ -1,4 +1,5 @@
 /** Reads questions and commands line by line, and shows each answer while it is written. The node keeps the conversation. */
+
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -10,6 +11,7 @@ import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView, request } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type AskOptions, parseVote } from '../../protocol/job/ask-options.ts';
+import { describePartial, isWorkDone } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { Chat, ChatHead, ChatTurn } from '../../server/web-api/browser/chat-types.ts';
 import type { ChatAct } from '../../server/web-api/chat/chats.ts';
@@ -237,13 +239,13 @@ async function uploadFile(node: NodeAccess, path: string): Promise<Files[number]
 
 function showTurn(turn: ChatTurn, isJson: boolean): void {
   const { state, answer, draft, error } = turn;
-  if (!process.stdin.isTTY && (answer?.outcome ?? state) !== 'answered') process.exitCode = exitCodes.failure;
+  if (!process.stdin.isTTY && !(answer && isWorkDone(answer))) process.exitCode = exitCodes.failure;
   if (isJson) return print(json(turn));
   if (answer ?? draft) print('', block(showMarkdown(answer?.text ?? draft!, process.stdout)), '');
   const ending = {
     answered: [],
     done: [],
-    partial: answer?.needsInput ? [] : ['Partly answered.', ...(answer?.open ?? [])],
+    partial: answer && !answer.needsInput ? [`${describePartial(answer)}.`, ...answer.open] : [],
     'not-found': ['No shared document answers this.'],
     stopped: ['Stopped. The text is unfinished and unchecked.'],
     failed: error === undefined ? ['An agent or its LLM failed.', ...(answer?.open ?? [])] : [error],

@@ -37,6 +37,8 @@ class Answer:
     """`not-found`: the shared documents do not hold the answer. `failed`: an agent or its LLM failed."""
     confidence: float | None = None
     """For a voted answer: the estimated probability that it is right, or `None` with too little evidence."""
+    lacks: tuple[str, ...] = ()
+    """What the sources left open: `unanswered`, `unread` or `weak-match`."""
 
 
 async def ask(
@@ -99,4 +101,6 @@ def _read_answer(node: Node, task: Message, code: str) -> Answer:
     authors = [one.get("name", one["did"]) for one in facts.get("authors", [])]
     outcome = facts.get("outcome", "answered" if is_complete else "partial")
     confidence = facts.get("confidence")
-    return Answer(content, as_text(content), authors, files, is_complete, facts.get("open", []), outcome, confidence)
+    open_parts = facts.get("open", [])
+    lacks = tuple(facts.get("lacks", []))
+    return Answer(content, as_text(content), authors, files, is_complete, open_parts, outcome, confidence, lacks)

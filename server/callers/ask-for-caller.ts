@@ -40,6 +40,7 @@ export interface CallerAnswer {
   readonly end: JobResult['end'];
   /** Earlier releases did not store it. */
   readonly outcome?: JobAnswer['outcome'];
+  readonly lacks?: JobAnswer['lacks'];
   /** The LLM replied in full but from no shared document, as to a greeting. Nothing else is missing. */
   readonly isUnsourced?: boolean;
   /** For a voted answer: the estimated probability that it is right, or `null` with too little evidence. */
@@ -93,7 +94,7 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
 }
 
 function answerOf(result: RecalledResult): CallerAnswer {
-  const { text, open, parts, outcome } = composeAnswer(result);
+  const { text, open, parts, outcome, lacks } = composeAnswer(result);
   const authors = new Map(parts.map(({ by, contribution }) => [contribution.author, by]));
   const files = result.contributions.flatMap(({ attachments, author }) =>
     attachments.map((file) => [`${file.sha256} ${file.name}`, { ...file, from: author }] as const),
@@ -109,6 +110,7 @@ function answerOf(result: RecalledResult): CallerAnswer {
   return {
     end: result.end,
     outcome,
+    lacks,
     ...(isUnsourced && { isUnsourced }),
     sources,
     ...(verdict && { confidence: verdict.confidence ?? null }),

@@ -2,8 +2,10 @@
  * Formats mesh data for an LLM. Untrusted text is always fenced; only fixed wording, ids, DIDs and numbers appear
  * outside fences.
  */
+
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import { type ForeignText, fenceText, oneLine } from '../../protocol/fence.ts';
+import { describeLacks } from '../../protocol/job/verdict.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
@@ -122,6 +124,7 @@ export async function describeJob(
   return [
     answer.cachedAt === undefined ? head : `${head} Cached since ${new Date(answer.cachedAt).toISOString()}.`,
     ...(answer.outcome === undefined ? [] : [`Outcome: ${answer.outcome}.`]),
+    ...(answer.lacks?.length ? [`${describeLacks(answer)} (lacks: ${answer.lacks.join(', ')}).`] : []),
     text === ''
       ? 'The job produced no answer.'
       : fencePage(

@@ -36,6 +36,7 @@ export function openChatReply(
         const choices = [{ index: 0, message, logprobs: null, finish_reason: finishReasonOf(answer) }];
         const extensions = {
           outcome: answer.outcome,
+          lacks: answer.lacks,
           confidence: answer.confidence,
           sources: answer.sources?.map(toSource),
         };
@@ -76,7 +77,11 @@ export function openChatReply(
       // Open WebUI shows each such event as a source, which the citations open.
       for (const data of answer.sources?.map(toSource) ?? [])
         sendDelta({}, null, { event: { type: 'source', data } });
-      sendDelta({}, finishReasonOf(answer), { outcome: answer.outcome, confidence: answer.confidence });
+      sendDelta({}, finishReasonOf(answer), {
+        outcome: answer.outcome,
+        lacks: answer.lacks,
+        confidence: answer.confidence,
+      });
       if (request.stream_options?.include_usage === true) send({ choices: [], usage: usageOf(answer) });
       response.end('data: [DONE]\n\n');
     },

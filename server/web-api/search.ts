@@ -6,10 +6,10 @@ import {
   citePassage,
   describeGaps,
   describePassage,
+  describeUnsearched,
   downloadDocument,
   findLinks,
   listDocuments,
-  notFound,
   querySchema,
   queryTable,
   readDocument,
@@ -55,7 +55,7 @@ export function showSearch(result: SearchResult) {
   }));
   // An answer needs a higher score if an owner is missing, but a passage that is shown as a match was found.
   const isFound = passages.some(({ isWeak }) => !isWeak);
-  return { ...result, passages, notes: describeGaps(result).filter((note) => !isFound || note !== notFound) };
+  return { ...result, passages, notes: isFound ? describeUnsearched(result) : describeGaps(result) };
 }
 
 export async function filesAs({ person }: PageViewer, request: z.infer<typeof filesSchema>) {

@@ -1,4 +1,5 @@
 /** Each interface that asks the mesh, used as its clients use it, behind one function. */
+
 import { join } from 'node:path';
 import {
   askOrRecall,
@@ -8,6 +9,7 @@ import {
   createMemoryStore,
 } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { AnswerVerdict } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { ChatTurn } from '../../server/web-api/browser/chat-types.ts';
 import { until } from '../harness/nodes.ts';
@@ -27,6 +29,8 @@ export interface Question {
 export interface Outcome {
   readonly end: 'answered' | 'nobody-offered' | 'cancelled' | 'failed';
   readonly text: string;
+  /** What the interface reports about an answer. */
+  readonly verdict?: Partial<AnswerVerdict> | undefined;
 }
 
 export const python = '/usr/bin/python3';
@@ -39,7 +43,7 @@ async def main():
     asyncio.get_running_loop().add_signal_handler(signal.SIGINT, asking.cancel)
     try:
         answer = await asking
-        return {"end": "answered" if answer.is_complete else "failed", "text": answer.text}
+        return {"end": "answered" if answer.is_complete else "failed", "text": answer.text, "verdict": {"outcome": answer.outcome, "lacks": answer.lacks}}
     except AmpError as error:
         return {"end": "nobody-offered" if error.code == "AMP-1406" else "failed", "text": str(error)}
     except asyncio.CancelledError:
@@ -90,7 +94,11 @@ export const interfaces = {
     const { code, printed } = await runProgram(world, question, command);
     if (code === 130) return cancelled;
     const { answer, error } = printed;
-    return { end: code === 0 ? 'answered' : endOfCode(error?.code), text: answer ?? error.message };
+    return {
+      end: code === 0 ? 'answered' : endOfCode(error?.code),
+      text: answer ?? error.message,
+      verdict: printed,
+    };
   },
 
   async chat(world, question) {
@@ -105,6 +113,7 @@ export const interfaces = {
     return {
       end: answer?.outcome === 'answered' ? 'answered' : endOfCode(errorCode),
       text: answer?.text ?? error,
+      verdict: answer,
     };
   },
 
@@ -117,11 +126,18 @@ export const interfaces = {
     };
     const signal = signalOf(question);
     try {
-      const { choices, error } = await call(world, question, '/v1/chat/completions', request, signal);
+      const { choices, error, ...verdict } = await call(
+        world,
+        question,
+        '/v1/chat/completions',
+        request,
+        signal,
+      );
       if (error !== undefined) return { end: endOfCode(error.code), text: error.message };
       return {
         end: choices[0].finish_reason === 'stop' ? 'answered' : 'failed',
         text: choices[0].message.content,
+        verdict,
       };
     } catch (error) {
       if (signal.aborted) return cancelled;
@@ -145,6 +161,10 @@ export const interfaces = {
     return {
       end: text.includes('Outcome: answered') ? 'answered' : endOfCode(/AMP-\d+/.exec(text)?.[0]),
       text,
+      verdict: {
+        outcome: /^Outcome: (.*)\.$/m.exec(text)?.[1],
+        lacks: /\(lacks: (.*)\)/.exec(text)?.[1]?.split(', ') ?? [],
+      } as Outcome['verdict'],
     };
   },
 
@@ -165,7 +185,8 @@ export const interfaces = {
     });
     const { state, message: status } = task.status;
     if (state === 'TASK_STATE_CANCELED') return cancelled;
-    if (state === 'TASK_STATE_COMPLETED') return { end: 'answered', text: task.artifacts[0].parts[0].text };
+    if (state === 'TASK_STATE_COMPLETED')
+      return { end: 'answered', text: task.artifacts[0].parts[0].text, verdict: task.artifacts[0].metadata };
     return { end: state === 'TASK_STATE_REJECTED' ? 'nobody-offered' : 'failed', text: status.parts[0].text };
   },
 
@@ -177,7 +198,8 @@ export const interfaces = {
     try {
       const result = await askOrRecall(agent, { query, vote, answers, signal: signalOf(question) });
       if (result.end === 'asker') return cancelled;
-      return { end: result.end === 'complete' ? 'answered' : 'failed', text: composeAnswer(result).text };
+      const verdict = composeAnswer(result);
+      return { end: result.end === 'complete' ? 'answered' : 'failed', text: verdict.text, verdict };
     } catch (error) {
       if (!(error instanceof AmpError)) throw error;
       return { end: endOfCode(error.code), text: error.message };

@@ -29,8 +29,21 @@ export function hasRelevantPassage({
   return passages.some(({ score }) => score >= scoreMin);
 }
 
+/** Documents were searched, and none matches well. */
+export function isUnmatched(result: SearchResult): boolean {
+  const { owners, asked, passages, unanswered, answersOnly, unmatchedFilter = {} } = result;
+  if (owners + unanswered.length === 0 || Object.keys(unmatchedFilter).length > 0) return false;
+  if (passages.length === 0 && unanswered.length >= Math.max(1, asked)) return false;
+  return !hasRelevantPassage(result) && answersOnly.every(({ score }) => score < relevantScoreMin);
+}
+
 /** Returns one sentence for each limitation of a search result, such as an owner that did not reply. */
 export function describeGaps(result: SearchResult): readonly string[] {
+  return [...describeUnsearched(result), ...(isUnmatched(result) ? [notFound] : [])];
+}
+
+/** The same, without the verdict on the matches. */
+export function describeUnsearched(result: SearchResult): readonly string[] {
   const { owners, unanswered, answersOnly, unmatchedFilter } = result;
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
@@ -38,13 +51,11 @@ export function describeGaps(result: SearchResult): readonly string[] {
   const filters = Object.entries(unmatchedFilter ?? {}).map(
     ([key, value]) => `${key} "${oneLine(value, 100)}"`,
   );
-  const isUnsearched = result.passages.length === 0 && unanswered.length >= Math.max(1, result.asked);
   return [
     ...(filters.length > 0
       ? [`No file matches the filter ${filters.join(' and ')}, so nothing was searched.`]
       : []),
     ...describeLimits(result),
-    ...(filters.length + withheld.length > 0 || isUnsearched || hasRelevantPassage(result) ? [] : [notFound]),
     ...withheld.map(
       ({ name }) =>
         `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,

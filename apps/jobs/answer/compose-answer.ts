@@ -7,7 +7,9 @@ import type { Did } from '../../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../../protocol/job/job-view.ts';
 import type { Turn } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
+import { type AnswerVerdict, judgeAnswer } from '../../../protocol/job/verdict.ts';
 import { isPrivateJob, privateOwnersOf } from '../../../protocol/privacy/index.ts';
+import { passagesPart } from '../../documents/client/index.ts';
 import { readableText, readableTitle } from './readable.ts';
 import { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
 import { describeGrounds, describeUnusedPassages } from './team-report.ts';
@@ -45,20 +47,13 @@ export interface AnswerPart {
   readonly isInAnswer: boolean;
 }
 
-export interface JobAnswer {
-  /**
-   * `partial`: something in `open` is missing. `not-found`: nobody answered, or the documents do not hold the answer.
-   * `failed`: there is no answer, because an agent or its LLM failed.
-   */
-  readonly outcome: 'answered' | 'partial' | 'not-found' | 'failed';
+export interface JobAnswer extends AnswerVerdict {
   /** Markdown. Empty if no agent contributed. */
   readonly text: string;
   /** The start of `text`, without the sources and notes that code adds. */
   readonly body: string;
   /** Every final contribution, the most relevant first. */
   readonly parts: readonly AnswerPart[];
-  /** One line for each part that is missing, unreviewed, disputed or outdated, and for each agent that failed. */
-  readonly open: readonly string[];
 }
 
 export interface ComposeInit {
@@ -113,16 +108,20 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   const footer =
     written === undefined ? describeUnusedPassages(team, body) : describeGrounds(team, init.certificateLink);
   const text = [body, ...footer].filter((one) => one !== '').join('\n\n');
-  const open = listOpen(result);
-  const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;
-  const hasFailed = parts.length === 0 && result.unmet.some(({ reason }) => reason !== undefined);
-  return {
-    outcome: hasFailed ? 'failed' : isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered',
-    text,
-    body,
-    parts,
-    open,
-  };
+  const verdict = judgeAnswer({
+    open: listOpen(result),
+    hasFailed: parts.length === 0 && result.unmet.some(({ reason }) => reason !== undefined),
+    isNotFound: parts.length === 0 || team?.outcome?.isNotFound === true,
+    isEvidenceOnly: isPassagesOnly({ parts }),
+    checked: team?.checked,
+  });
+  return { ...verdict, text, body, parts };
+}
+
+export function isPassagesOnly({ parts }: Pick<JobAnswer, 'parts'>): boolean {
+  return (
+    parts.length > 0 && parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart))
+  );
 }
 
 /** The turns so far, this job's included: pass them as `conversation` to continue. */

@@ -5,6 +5,7 @@ export {
   composeAnswer,
   continueConversation,
   findDeliverable,
+  isPassagesOnly,
   type JobAnswer,
   type JobFacts,
   listTurns,

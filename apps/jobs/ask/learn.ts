@@ -2,6 +2,7 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
+import { isWorkDone } from '../../../protocol/job/verdict.ts';
 import { keepFinding } from '../../documents/client/index.ts';
 import { composeAnswer } from '../answer/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
@@ -13,7 +14,7 @@ export async function learnFrom(
   result: JobResult,
 ): Promise<void> {
   if (init.isPrivate === true || result.view.team?.outcome?.isVerified !== true) return;
-  if (composeAnswer(result).outcome !== 'answered') return;
+  if (!isWorkDone(composeAnswer(result))) return;
   const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
   if (isGuest) return;
   await keepFinding(agent, result.view).catch((problem: unknown) => init.onProblem?.(problem));

@@ -4,14 +4,14 @@ import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import {
-  describeGaps,
   describeHeldBack,
   describeLimits,
   describeNotices,
+  describeUnsearched,
   hasRelevantPassage,
+  isUnmatched,
   listPrivateOwners,
   type Naming,
-  notFound,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
@@ -45,7 +45,7 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   const passages = all.filter(
     (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
   );
-  const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
+  const best = found.find((one) => one.passages.length > 0) ?? found[0];
   const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
   const searches = found.flatMap((one) => one.search ?? []);
 
@@ -64,10 +64,8 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   );
   return {
     passages,
-    notes: [
-      ...notes.filter((note) => note !== notFound || facts.every(({ isAside }) => isAside)),
-      ...failures,
-    ],
+    notes: [...(best?.notes ?? []), ...failures],
+    isUnmatched: best?.isUnmatched === true && facts.every(({ isAside }) => isAside),
     privateOwners,
     privateScores,
     research,
@@ -106,7 +104,7 @@ async function findPassages(
   // Owners that share answers only are asked as members. A request with files is about those files.
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
-  const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeGaps)(result) : [];
+  const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeUnsearched)(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
   for (const line of describeHeldBack(result)) init.onActivity?.(line);
   const namings: Naming[] = [];
@@ -123,6 +121,7 @@ async function findPassages(
   return {
     passages: withNamings(markAsides(used, text), namings),
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
+    isUnmatched: isAboutDocuments && isUnmatched(result),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
     search: { text, result, used, references, scope, isGuest, only },

@@ -62,7 +62,7 @@ export interface RelatedSource {
   readonly relation: 'newer' | 'corrected' | 'correction';
 }
 
-export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'text' | 'body' | 'open'> {
+export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'lacks' | 'text' | 'body' | 'open'> {
   /** The paragraphs of Markdown that code adds below the sources. */
   readonly notes: readonly string[];
   /** The answer is a question to the user. */

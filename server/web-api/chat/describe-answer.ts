@@ -32,7 +32,7 @@ export function describeAnswer(
 ): KeptAnswer {
   const { view, contributions } = facts;
   const answer = composeAnswer(facts);
-  const { outcome, text, body, open } = answer;
+  const { outcome, lacks, text, body, open } = answer;
   const { conflicts = [], vote } = reportTeam(view) ?? {};
   const sources = view.team?.outcome?.sources ?? passages;
   const footer = text.slice(body.length).split('\n\n');
@@ -45,7 +45,7 @@ export function describeAnswer(
   );
   const { privateOwners } = listTurns(view, text).at(-1)!;
   return {
-    ...{ outcome, text, open, sources, conflicts, files },
+    ...{ outcome, lacks, text, open, sources, conflicts, files },
     body: body || text,
     related,
     notes: body === '' ? [] : footer.filter((one) => one !== '' && !isShownApart(one)),

@@ -1,8 +1,10 @@
 /** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
+
 import { type ComponentChildren, h } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { listCitations, withdrawnNotice } from '../../../apps/documents/client/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { describePartial } from '../../../protocol/job/verdict.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import type { ChatAnswer, ChatTurn } from '../../../server/web-api/browser/chat-types.ts';
 import type { ChatAct } from '../../../server/web-api/chat/chats.ts';
@@ -335,7 +337,7 @@ function AnswerView({
       notice(
         'warning',
         'warning',
-        strong(outcome === 'failed' ? 'An agent or its LLM failed' : 'Partly answered'),
+        strong(outcome === 'failed' ? 'An agent or its LLM failed' : describePartial(answer)),
         ul(
           '',
           open.map((line) => li('', line)),

@@ -25,6 +25,8 @@ import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
 export interface Retrieved {
   readonly passages: readonly Evidence[];
   readonly notes: readonly string[];
+  /** Documents were searched, and neither they nor other sources match well. */
+  readonly isUnmatched?: boolean;
   /** The private folders behind the passages, and those with a relevant answer. They make the job private. */
   readonly privateOwners?: readonly PrivateOwner[];
   /** How well each owner that shares only answers matches. A private owner's bid does not say. */
@@ -193,11 +195,13 @@ export function isOutsideFolders({ agent, provides }: JobOffer, { folders, unsel
 function writeBrief(
   init: AskInit,
   { bids, voting }: Pick<TeamBrief, 'bids' | 'voting'>,
-  { passages, notes, research, followed, checked }: Retrieved,
+  { passages, notes, isUnmatched, research, followed, checked }: Retrieved,
 ): TeamBrief {
   const { conversation, isByzantine, each, options, isTrial, budget = {} } = init;
+  // Leads of all releases recognise this sentence.
+  const searchNotes = isUnmatched ? [...notes, notFound] : [...notes];
   const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
-    notes.includes(notFound) && isSearchable === true && knowledge < partialSearchScoreMin;
+    isUnmatched && isSearchable === true && knowledge < partialSearchScoreMin;
   const isUnlisted = (init.isUnlisted ?? init.isPrivate) === true || (init.only !== undefined && !isTrial);
   const isFrugal =
     (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
@@ -205,7 +209,7 @@ function writeBrief(
     bids: bids.map((bid) => (isNearMiss(bid) ? { ...bid, knowledge: 0 } : bid)),
     ...(conversation && { conversation: conversation.slice(-200) }),
     ...(passages.length > 0 && { passages: [...passages] }),
-    ...(notes.length > 0 && { searchNotes: [...notes] }),
+    ...(searchNotes.length > 0 && { searchNotes }),
     ...(research && { research }),
     ...(followed?.facts.length && { facts: [...followed.facts] }),
     ...(checked && { checked }),

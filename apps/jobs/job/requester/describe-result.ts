@@ -10,9 +10,19 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 
-/** A request that selects machines needs all of them. Any other must not fail whenever a colleague's laptop is off. */
-export function judgeSelection({ on }: AskInit, space: Space, end: JobResult['end']): JobResult['end'] {
-  return on === undefined ? end : judgeEnd(end, { unanswered: space.view().team?.checked?.unanswered });
+/** Call it before the end is stored. `troubles` are those of the LLMs that should have led the job. */
+export function judgeJob(
+  { on }: AskInit,
+  space: Space,
+  { end, offers, troubles }: Pick<JobResult, 'end' | 'troubles'> & Pick<Bidding, 'offers'>,
+): JobResult['end'] {
+  const { files, team } = space.view();
+  return judgeEnd(end, {
+    unread: listUnread(files, [...offers.values()]),
+    troubles,
+    // A request that selects machines needs all of them. Any other must not fail whenever a colleague's laptop is off.
+    unanswered: on === undefined ? [] : team?.checked?.unanswered,
+  });
 }
 
 export function describeResult(

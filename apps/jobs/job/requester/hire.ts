@@ -18,6 +18,7 @@ import { utf8 } from '../../../../protocol/bytes.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
 import { createHeartbeat } from '../member/heartbeat.ts';
 import { errorTextOf } from '../retry.ts';
@@ -117,8 +118,11 @@ export function isDeclined({ reason }: JobResult['unmet'][number]): boolean {
 }
 
 /** Removes the unmet parts of agents that declined as out of scope, if other agents have answered. */
-export function withoutDeclined(result: JobResult): JobResult {
-  if (result.contributions.length === 0 || !result.unmet.some(isDeclined)) return result;
+export function withoutDeclined<Over extends Pick<JobResult, 'end' | 'unmet' | 'openConcerns'>>(
+  result: Over,
+  space: Space,
+): Over {
+  if (listCurrent(space.view()).length === 0 || !result.unmet.some(isDeclined)) return result;
   const unmet = result.unmet.filter((part) => !isDeclined(part));
   const isWhole = result.end === 'incomplete' && unmet.length + result.openConcerns.length === 0;
   return { ...result, unmet, end: isWhole ? 'complete' : result.end };

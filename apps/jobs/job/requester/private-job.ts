@@ -27,7 +27,7 @@ import { admitReaders, candidatesMax, passagesPart } from '../../../documents/cl
 import { adviseOnRecords, describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
-import { describeResult, judgeSelection } from './describe-result.ts';
+import { describeResult, judgeJob } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
 import { admitToQuestion } from './question-audience.ts';
 import type { Run } from './run.ts';
@@ -39,12 +39,22 @@ export interface PassagesOnly {
   readonly facts: readonly PooledFact[];
   readonly checked: Retrieved['checked'];
   readonly notes: Retrieved['notes'];
+  readonly isUnmatched?: boolean | undefined;
   readonly owners: readonly PrivateOwner[];
   /** Why each LLM agent that bid was left out. */
   readonly reasons: readonly string[];
   /** The command that would admit one of them. */
   readonly remedy?: string | undefined;
 }
+
+/** A search of documents alone does not say which words its matches lack. */
+const weakMatch = {
+  answered: [],
+  unanswered: [],
+  notices: [],
+  dropped: [],
+  shortfall: { words: [], isUnknown: false },
+};
 
 interface JobFacts {
   readonly id: string;
@@ -68,14 +78,22 @@ export async function chooseReaders(
   const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassageOffer);
   if (!needsPassages && inherited.length === 0) return open;
 
-  const { passages, notes, privateOwners = [], privateScores, followed, checked } = await job.retrieve();
+  const {
+    passages,
+    notes,
+    isUnmatched,
+    privateOwners = [],
+    privateScores,
+    followed,
+    checked,
+  } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
   if (owners.length > jobLabelMax)
     throw new AmpError(
       'AMP-1502',
       `This conversation has read ${owners.length} private sources, and a job can use ${jobLabelMax}. Start a new one, or use query.`,
     );
-  const found = { passages, notes, owners, checked, facts: followed?.facts ?? [] };
+  const found = { passages, notes, isUnmatched, owners, checked, facts: followed?.facts ?? [] };
   const hasEvidence =
     found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
   if (
@@ -251,10 +269,21 @@ export async function postEvidence(
 export async function answerWithPassages(
   agent: Agent,
   init: AskInit,
-  { passages: direct, facts: pooled, checked, notes, owners, reasons, remedy }: PassagesOnly,
+  {
+    passages: direct,
+    facts: pooled,
+    checked: searched,
+    isUnmatched,
+    notes,
+    owners,
+    reasons,
+    remedy,
+  }: PassagesOnly,
   { id, startedAtMs, show }: Pick<Run, 'id' | 'startedAtMs' | 'show'>,
+  troubles: readonly string[],
 ): Promise<JobResult> {
   const passages = [...pooled, ...direct];
+  const checked = isUnmatched ? { ...weakMatch, ...searched } : searched;
 
   const reason = [
     owners.length > 0 && owners.every(isAudienceLabel)
@@ -283,11 +312,16 @@ export async function answerWithPassages(
         .map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&')),
     ].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
-    const end = judgeSelection(init, space, reasons.length === 0 ? 'complete' : 'incomplete');
+    const offers = new Map();
+    const end = judgeJob(init, space, {
+      end: reasons.length === 0 ? 'complete' : 'incomplete',
+      offers,
+      troubles,
+    });
     await space.dissolve(end);
     const unmet = reasons.length === 0 ? [] : [{ ...teamAnswer, why: 'missing', reason } as const];
     const names = new Map([[agent.did, passages[0]!.by]]);
-    const facts = { id, startedAtMs, unmet, openConcerns: [], outdated: [], offers: new Map(), names };
+    const facts = { id, startedAtMs, unmet, openConcerns: [], outdated: [], offers, names, troubles };
     return { ...describeResult(space, { ...facts, end }), isCacheable: false };
   } finally {
     space.forget();

@@ -16,7 +16,7 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { createMemorySpace, type MemorySpace } from '../memory-space.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import type { Team } from './choose-team.ts';
-import { describeResult, judgeSelection } from './describe-result.ts';
+import { describeResult, judgeJob } from './describe-result.ts';
 import { createDirectTeam, type MemberEnd } from './direct-team.ts';
 import { findWatcher } from './invite-watcher.ts';
 import type { JobRecord } from './job-record.ts';
@@ -146,7 +146,7 @@ export async function runDirect(
   }
   const { offers, names } = machine.bidding;
   const spent = budget.spent();
-  const end = judgeSelection(init, space, ended.over.end);
+  const end = judgeJob(init, space, { end: ended.over.end, offers, troubles: [] });
   await space.dissolve(end);
   record.noteOffers(team.offers.filter(({ isGathered }) => isGathered));
   record.noteSpent(spent, names);

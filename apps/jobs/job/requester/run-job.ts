@@ -15,7 +15,6 @@ import {
   type RequesterInit,
   RequesterMachine,
 } from '../../../../protocol/job/requester.ts';
-import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
@@ -28,7 +27,7 @@ import {
   isPassageOffer,
   type Team,
 } from './choose-team.ts';
-import { describeResult, judgeSelection } from './describe-result.ts';
+import { describeResult, judgeJob } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
 import { createDraftReader, followDraft } from './follow-draft.ts';
@@ -151,29 +150,23 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
       return void (await reportEnd('moved'));
     }
     if ('passages' in team) {
-      const result = await answerWithPassages(agent, init, team, run);
+      const result = await answerWithPassages(agent, init, team, run, troubles);
       isEndOwed = false;
-      return withTroubles(result, troubles);
+      return result;
     }
     // The request shows the members' nodes which job the space belongs to.
     const unaware = team.offers.filter(({ isGathered }) => isGathered).map((offer) => offer.agent);
     if (unaware.length > 0) await sendRequest(agent, { ...init, only: unaware }, { id, detached });
     const space = resumed?.space ?? (await openSpace(agent, init, { ...run, team, inherited }));
     isEndOwed = false;
-    const result = await superviseTeam(run, team, space);
-    return team.brief === undefined && needsLead(team.offers, init) ? withTroubles(result, troubles) : result;
+    // Bare passages are not the answer that the shared model would have written.
+    const lacksLead = team.brief === undefined && needsLead(team.offers, init);
+    return await superviseTeam(run, team, space, lacksLead ? troubles : []);
   } finally {
     driver.stop();
     init.signal?.removeEventListener('abort', onAbort);
     await reportEnd(init.signal?.aborted === true ? 'asker' : 'no-team');
   }
-}
-
-/** Bare passages are not the answer that the shared model would have written. */
-function withTroubles(result: JobResult, troubles: readonly string[]): JobResult {
-  if (troubles.length === 0) return result;
-  const end = judgeEnd(result.end, { troubles });
-  return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
 }
 
 /** Chooses a team, and runs the job directly if it can. Returns the team if that needs a space. */
@@ -259,7 +252,12 @@ function startRun(
 }
 
 /** Pays for the members' calls, hires plain agents and admits latecomers, until the job is over. */
-async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobResult> {
+async function superviseTeam(
+  run: Run,
+  team: Team,
+  space: Space,
+  troubles: readonly string[],
+): Promise<JobResult> {
   const { agent, init, hooks, id, machine, driver, budget, onProblem } = run;
   const { offers, names } = machine.bidding;
   const considered = [...team.offers, ...team.passedOver].map((offer) => offer.agent);
@@ -330,19 +328,20 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
       const { followed, checked } = await hooks.retrieve();
       await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
     }
-    const end = judgeSelection(init, space, ended.over.end);
+    const work = withoutDeclined(ended.over, space);
+    const end = judgeJob(init, space, { end: work.end, offers, troubles });
     // The result stands even if the members cannot be notified: they leave once the requester is gone.
     await Promise.allSettled([space.dissolve(end), hooks.onDissolving?.()]);
     space.forget();
     const result = describeResult(space, {
       ...run,
-      ...ended.over,
+      ...work,
       end,
-      troubles: ended.troubles,
+      troubles: [...ended.troubles, ...troubles],
       offers,
       names,
     });
-    return { ...withoutDeclined(result), spent: budget.spent() };
+    return { ...result, spent: budget.spent() };
   } finally {
     over.abort(new Error('the job is over'));
     for (const end of endings) end();

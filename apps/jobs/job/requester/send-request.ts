@@ -95,7 +95,7 @@ export function broadcastRest(init: AskInit) {
 export async function nobodyOffered(
   { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
-  { passages: [match], notes: searchNotes, checked }: Retrieved,
+  { passages: [match], notes: searchNotes, isUnmatched, checked }: Retrieved,
 ): Promise<AmpError> {
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
@@ -105,8 +105,7 @@ export async function nobodyOffered(
     .catch(() => ({ items: [] }));
   const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
-  const hasOwners =
-    searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
+  const hasOwners = isUnmatched && (await findOwners(agent, query).catch(() => [])).length > 0;
   const shortfall = describeShortfall(checked);
   const searched = [
     ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
@@ -116,7 +115,7 @@ export async function nobodyOffered(
         ]
       : []),
     ...new Set([
-      ...searchNotes.filter((note) => note !== notFound),
+      ...searchNotes,
       ...describeChecked(checked && { ...checked, notices: checked.gaps ?? checked.notices }),
     ]),
     ...adviseOnRecords(checked),
