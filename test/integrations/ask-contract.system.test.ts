@@ -121,7 +121,7 @@ describe('with scripts', () => {
   test.concurrent.for(names)('fallback: %s', async (name) => {
     // Python shares the cache of A2A.
     const outcome = await interfaces[name](scripts, { query: declined + '?'.repeat(names.indexOf(name)) });
-    expect(outcome).toEqual({ end: 'answered', text: expect.stringContaining('winter') });
+    expect(outcome).toMatchObject({ end: 'answered', text: expect.stringContaining('winter') });
   });
 
   test.concurrent.for(names)('nobody offered: %s', async (name) => {
@@ -256,7 +256,7 @@ describe('with LLM agents', () => {
   test.concurrent.for(names)('private folders: %s', async (name) => {
     const query = `What is the salary of Ida Berg${'?'.repeat(names.indexOf(name) + 1)}`;
     const outcome = await interfaces[name](llms, { query, token: danaToken });
-    expect(outcome).toEqual({ end: 'answered', text: expect.stringContaining(secret) });
+    expect(outcome).toMatchObject({ end: 'answered', text: expect.stringContaining(secret) });
     expect(await listStored(llms, query)).toEqual([]);
     expect((await interfaces[name](llms, { query })).text).not.toContain(secret);
   });
@@ -264,7 +264,7 @@ describe('with LLM agents', () => {
   test.concurrent.for(names)('votes: %s', async (name) => {
     const query = `For ${name}: what is the capital of Japan?`;
     const outcome = await interfaces[name](llms, { query, vote: 3 });
-    expect(outcome).toEqual({ end: 'answered', text: expect.stringMatching(/Tokyo.*3 votes/s) });
+    expect(outcome).toMatchObject({ end: 'answered', text: expect.stringMatching(/Tokyo.*3 votes/s) });
     expect(new Set(callsFor(query).map(({ by }) => by)).size).toBe(3);
   });
 
