@@ -21,6 +21,8 @@ export interface Position {
   readonly countAt?: number | undefined;
   /** Lines before this time are skipped. */
   readonly since?: number | undefined;
+  /** Another file had all its lines. It may be a copy in progress. */
+  readonly isCopy?: boolean | undefined;
   /** More lines may have been written to it, so losing it is a gap. */
   readonly isActive?: boolean | undefined;
 }

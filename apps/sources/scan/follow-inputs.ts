@@ -13,7 +13,7 @@ import { withoutRotation } from '../../host/release/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { clip } from './clip.ts';
 import { openCursor, type Position, sealCursor } from './follow-cursor.ts';
-import { type Batch, followLog } from './follow-log.ts';
+import { type Batch, followLogs } from './follow-log.ts';
 import { type OpenLines, withLines } from './open-lines.ts';
 import { lacksConsent, noConsent, type Order } from './order.ts';
 
@@ -57,18 +57,13 @@ export async function followInputs(order: FollowOrder): Promise<OperationReply<'
     report: (gap) => void gaps.push(gap),
   };
 
-  const logs = Map.groupBy(order.inputs.filter(hasLog), ({ file }) => withoutRotation(file));
-  const earlier = Map.groupBy(known ?? [], ({ log }) => log);
-  // The logs take turns at being first, so that a flood in one does not starve the others.
-  const [first, ...others] = new Set([...earlier.keys(), ...logs.keys()]);
-  const positions: Position[] = [];
-  for (const log of first === undefined ? [] : [...others, first]) {
-    const inputs = logs.get(log) ?? [];
-    const own = earlier.get(log) ?? [];
-    const output = inputs.find(({ path }) => path === undefined);
-    const next = output
-      ? await withLines(output, order, (lines) => followOutput(output, lines, own[0], batch, order))
-      : await followLog(log, inputs, own, batch);
+  const { files = [], outputs = [] } = Object.groupBy(order.inputs.filter(hasLog), ({ path }) =>
+    path === undefined ? 'outputs' : 'files',
+  );
+  const positions = await followLogs(files, known?.filter(({ inode }) => inode !== undefined) ?? [], batch);
+  for (const output of outputs) {
+    const own = known?.find(({ log }) => log === withoutRotation(output.file));
+    const next = await withLines(output, order, (lines) => followOutput(output, lines, own, batch, order));
     positions.push(...(next ?? []));
   }
 

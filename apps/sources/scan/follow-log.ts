@@ -1,13 +1,12 @@
-/** Reads what was written to one log since a follower's positions, through any rotation. */
+/** Reads what was written to a share's logs since a follower's positions, through any rotation. */
 
-import { lstatSync } from 'node:fs';
-import { crc32 } from 'node:zlib';
 import type { Gap, SourceRecord } from '../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
-import { packedName } from '../../host/release/rotations.ts';
+import { packedName, withoutRotation } from '../../host/release/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
 import type { Position } from './follow-cursor.ts';
+import { type LogFile, locatePositions, statLog, tailBytes, toHead, toTail } from './locate-positions.ts';
 import { type OpenLines, readBefore, withLines } from './open-lines.ts';
 import { describeUnread } from './order.ts';
 
@@ -20,110 +19,88 @@ export interface Batch extends MaskInit {
   report(gap: Gap): void;
 }
 
-interface LogFile {
-  readonly input: Input;
-  readonly inode: number;
-  readonly stamp: string;
-  readonly modifiedAtMs: number;
-}
-
-const headChars = 1_024;
-const tailBytes = 256;
-/** A rotated file that was written this recently may be a copy in progress. */
-const settleMs = 5_000;
 const newline = 10;
-
-const toHead = (text: string, length = Math.min(headChars, text.lastIndexOf('\n') + 1)) =>
-  [length, crc32(text.slice(0, length))] as const;
-const toTail = (bytes: Buffer) => crc32(bytes.subarray(-tailBytes));
-
-/** Returns the new positions. */
-export async function followLog(
-  log: string,
-  inputs: readonly Input[],
-  known: readonly Position[],
-  batch: Batch,
-) {
-  const files = inputs.flatMap(statFile).sort(byAge);
-  const unclaimed = new Set(known);
-  const starts = new Map<LogFile, Position | undefined>();
-  let hasFailed = false;
-  function fail({ input }: LogFile, error: unknown): undefined {
-    hasFailed = true;
-    batch.report(describeUnread(input.file, error));
-  }
-
-  // The original comes before a copy of it.
-  const isKnown = (file: LogFile) => Number(known.some(({ inode }) => inode === file.inode));
-  for (const file of files.toSorted((a, b) => isKnown(b) - isKnown(a)))
-    try {
-      const found = await recognise(file, known, batch);
-      const position = found.positions.find((one) => unclaimed.has(one));
-      const isCopy = file.input.file !== log && found.mayBeCopy;
-      if (position !== undefined) unclaimed.delete(position);
-      if (position !== undefined || !isCopy) starts.set(file, position);
-    } catch (error) {
-      fail(file, error);
-    }
-
-  const positions: Position[] = [];
-  for (const file of files.filter((one) => starts.has(one))) {
-    const start = starts.get(file);
-    const isUnchanged = start?.stamp === file.stamp;
-    const read = (lines: OpenLines) => readOn(log, file, lines, start, batch);
-    const next = isUnchanged
-      ? start
-      : await withLines(file.input, batch, read).catch((error) => fail(file, error));
-    if ((next ?? start) !== undefined) positions.push((next ?? start)!);
-  }
-
-  const newest = positions.findLast(({ offset }) => offset !== 0) ?? positions.at(-1);
-  const marked = positions.map((one) => ({ ...one, isActive: one === newest || one.stamp === undefined }));
-  // The file that failed may be one of those that are missed.
-  if (hasFailed) return [...marked, ...unclaimed];
-  if ([...unclaimed].some(({ isActive }) => isActive))
-    batch.report({ severity: 'cut', text: `${log} was truncated or deleted, so lines may be missing.` });
-  return marked;
-}
-
-function statFile(input: Input): LogFile[] {
-  const info = lstatSync(input.path!, { throwIfNoEntry: false });
-  if (info === undefined) return [];
-  return [
-    { input, inode: info.ino, stamp: `${info.ino} ${info.size} ${info.mtimeMs}`, modifiedAtMs: info.mtimeMs },
-  ];
-}
+const settleMs = 60_000;
+const byNumber = new Intl.Collator('en', { numeric: true });
 
 /** The oldest first. Numbered rotations count backwards. */
 const byAge = (a: LogFile, b: LogFile) =>
-  a.modifiedAtMs - b.modifiedAtMs || b.input.file.localeCompare(a.input.file, 'en', { numeric: true });
+  a.modifiedAtMs - b.modifiedAtMs || byNumber.compare(b.input.file, a.input.file);
 
-/** The positions that lie in this file. */
-async function recognise(file: LogFile, known: readonly Position[], init: MaskInit) {
-  const unchanged = known.filter(({ stamp }) => stamp === file.stamp);
-  if (unchanged.length > 0 || known.length === 0)
-    return { positions: unchanged, mayBeCopy: unchanged.length > 0 };
+/** A file stays a part of its log, whatever it is renamed to. */
+const logOf = ({ start, copyOf, input }: LogFile): string =>
+  copyOf ? logOf(copyOf) : (start?.log ?? withoutRotation(input.file));
 
-  const head = (await withLines(file.input, init, async ({ text }) => text.head)) ?? '';
-  const alike = known.filter((one) => one.offset !== 0 && toHead(head, one.head[0])[1] === one.head[1]);
+/** Returns the new positions. */
+export async function followLogs(
+  inputs: readonly Input[],
+  known: readonly Position[],
+  batch: Batch,
+): Promise<Position[]> {
+  // Hard links are one file.
+  const byStamp = Map.groupBy(inputs.flatMap(statLog), ({ stamp }) => stamp);
+  const files = [...byStamp.values()].map(([first]) => first!);
+  const lost = batch.start === 'end' ? [] : await locatePositions(files, known);
+
+  const logs = Map.groupBy(files, logOf);
+  // The logs take turns at being first, so that a flood in one does not starve the others.
+  const names = [...new Set([...known.map(({ log }) => log), ...logs.keys()])];
   const positions: Position[] = [];
-  for (const one of alike) {
-    const readTail = async ({ text }: OpenLines) => toTail(await readBefore(text, one.offset));
-    const isSame =
-      one.offset < 0
-        ? packedName.test(file.input.file)
-        : (await withLines(file.input, init, readTail)) === one.tail;
-    if (isSame) positions.push(one);
+  for (const log of [...names.slice(1), ...names.slice(0, 1)])
+    positions.push(...(await followLog(log, logs.get(log)?.sort(byAge) ?? [], batch)));
+
+  const failed = files.filter(({ error }) => error !== undefined);
+  for (const { input, error } of failed) batch.report(describeUnread(input.file, error));
+
+  // A file that is still being compressed may have a lost position.
+  const isAnyUnsettled = failed.some(({ modifiedAtMs }) => Date.now() - modifiedAtMs < settleMs);
+  const failedLogs = new Set(failed.map(logOf));
+  for (const one of lost) {
+    if (isAnyUnsettled || failedLogs.has(one.log)) positions.push(one);
+    else if (one.isActive)
+      batch.report({
+        severity: 'cut',
+        text: `${one.log} was truncated or deleted, so lines may be missing.`,
+      });
+  }
+  return positions;
+}
+
+async function followLog(log: string, files: readonly LogFile[], batch: Batch): Promise<Position[]> {
+  const reached = new Map<LogFile, Position>();
+
+  async function advance(file: LogFile, read: (lines: OpenLines) => Promise<Position>): Promise<void> {
+    if (file.start !== undefined) reached.set(file, file.start);
+    if (file.error !== undefined || file.start?.stamp === file.stamp) return;
+    try {
+      reached.set(file, (await withLines(file.input, batch, read))!);
+    } catch (error) {
+      file.error = error;
+    }
   }
 
-  const isOwn = (one: Position) => Number(one.inode === file.inode);
-  const mayBeCopy = positions.length > 0 || (alike.length > 0 && Date.now() - file.modifiedAtMs < settleMs);
-  // Nothing was read from these yet, so they have no last bytes to compare.
-  const unread = known.filter(
-    (one) =>
-      one.offset === 0 && (one.head[0] > 0 ? toHead(head, one.head[0])[1] === one.head[1] : isOwn(one)),
+  const { originals = [], copies = [] } = Object.groupBy(files, ({ copyOf }) =>
+    copyOf ? 'copies' : 'originals',
   );
-  return { positions: mayBeCopy ? positions.sort((a, b) => isOwn(b) - isOwn(a)) : unread, mayBeCopy };
+  for (const file of originals) await advance(file, (lines) => readOn(log, file, lines, file.start, batch));
+  for (const file of copies) await advance(file, (lines) => skipCopy(file, lines, reached.get(file.copyOf!)));
+
+  const positions = [...reached.values()];
+  const newest = positions.findLast(({ offset, isCopy }) => offset !== 0 && !isCopy) ?? positions.at(-1);
+  return positions.map((one) => ({
+    ...one,
+    isActive: !one.isCopy && (one === newest || one.stamp === undefined),
+  }));
+}
+
+/** A copy is read as far as its original is, in case it outlives that. */
+async function skipCopy(file: LogFile, lines: OpenLines, original: Position | undefined): Promise<Position> {
+  const identity = { log: logOf(file), inode: file.inode, head: toHead(lines.text.head), isCopy: true };
+  const { offset = 0, tail = 0, since } = original ?? {};
+  const end = await findEnd(lines);
+  return offset < 0 || end.offset <= offset
+    ? { ...identity, ...end, stamp: file.stamp }
+    : { ...identity, offset, tail, since };
 }
 
 async function readOn(
@@ -137,10 +114,10 @@ async function readOn(
   const identity = { log, inode, head: toHead(lines.text.head) };
   const since = typeof batch.start === 'number' ? batch.start : start?.since;
   const isOld = start === undefined && since !== undefined && file.modifiedAtMs < since;
-  if (batch.start === 'end' || isOld || start?.offset === -1)
-    return { ...identity, stamp, ...(await findEnd(input, lines)) };
-
   const isFinished = packedName.test(input.file);
+  if (batch.start === 'end' || isOld || start?.offset === -1)
+    return { ...identity, stamp, ...(isFinished ? { offset: -1, tail: 0 } : await findEnd(lines)) };
+
   let { offset = 0, tail = 0, at } = start ?? {};
   if (batch.isFull()) return { ...identity, offset, tail, at, since };
 
@@ -169,9 +146,7 @@ async function readOn(
 }
 
 /** The position after the last whole line. */
-async function findEnd({ file }: Input, { text, format, readBlocks }: OpenLines) {
-  if (packedName.test(file)) return { offset: -1, tail: 0 };
-
+async function findEnd({ text, format, readBlocks }: OpenLines) {
   const last = text.canSeek ? await readBefore(text, text.bytes) : Buffer.alloc(0);
   const whole = last.subarray(0, last.lastIndexOf(newline) + 1);
   if (whole.length >= tailBytes) {

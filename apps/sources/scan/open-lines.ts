@@ -42,12 +42,20 @@ export async function withLines<Result>(
   if (text === undefined) return undefined;
 
   try {
-    const format = lines!.kind === 'text' ? undefined : chooseLogFormat(text, input);
-    const isContainer = format !== undefined && isContainerLog(text.head);
-    // Lines without times may be a table, whose header says which cells are secret.
-    const header = format === undefined ? text.head.slice(0, text.head.indexOf('\n') + 1) : '';
+    // Choosing costs more than opening, and a comparison of files needs no format.
+    let chosen: { readonly format: TimeFormat | undefined } | undefined;
+    function chooseFormat(): TimeFormat | undefined {
+      chosen ??= { format: lines!.kind === 'text' ? undefined : chooseLogFormat(text!, input) };
+      return chosen.format;
+    }
+    const { head } = text;
 
     async function mask({ bytes, before, position }: Block): Promise<string[]> {
+      const format = chooseFormat()?.share ? chooseFormat() : undefined;
+      const isContainer = format !== undefined && isContainerLog(head);
+      // Lines without times may be a table, whose header says which cells are secret.
+      const header = format === undefined ? head.slice(0, head.indexOf('\n') + 1) : '';
+
       const earlier = before.subarray(format && position === before.length ? 0 : before.indexOf(newline) + 1);
       const lead = before.length === 0 ? '' : header + decodeLines(earlier);
       // A follower may have stopped between the pieces of a message.
@@ -56,7 +64,14 @@ export async function withLines<Result>(
       return masked.split('\n').slice(lead.split('\n').length - 1, bytes.at(-1) === newline ? -1 : undefined);
     }
 
-    return await use({ text, format, mask, readBlocks: (start = 0) => readBlocks(text, start) });
+    return await use({
+      text,
+      get format() {
+        return chooseFormat();
+      },
+      mask,
+      readBlocks: (start = 0) => readBlocks(text, start),
+    });
   } finally {
     text.close();
   }

@@ -32,6 +32,8 @@ export async function findRange(
   let latest = -Infinity;
   for (let probe = 0; probe <= orderProbeCount; probe += 1) {
     const at = await readTime(Math.floor(((text.bytes - probeBytes) * probe) / orderProbeCount));
+    // A banner has no times.
+    if (at === undefined && latest === -Infinity) continue;
     if (at === undefined || at < latest - slack.ms) return whole;
     latest = Math.max(latest, at);
   }

@@ -3,13 +3,15 @@
 import { closeSync, createReadStream, fstatSync, readSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { createGunzip, gunzipSync, constants as zlib } from 'node:zlib';
-import { openListed } from '../read-file.ts';
+import { openListed, readStart } from '../read-file.ts';
 import { isContainerLog, unwrapContainerLines } from './container-lines.ts';
 import { findUnpacker, unpackAll, unpackStart } from './unpackers.ts';
 
 const headBytes = 32 * 1024;
 /** Deflate expands data at most about a thousandfold. */
 const packedHeadBytes = 8 * 1024;
+/** Longer than any banner. */
+const longHeadFactor = 8;
 
 export interface OpenText {
   /** The start of the text. */
@@ -24,6 +26,8 @@ export interface OpenText {
   read(target: Buffer, position: number): number | Promise<number>;
   /** The last lines of a long file that can seek. */
   readTail?(): string;
+  /** More of the start of a compressed file. */
+  readLongHead?(): string;
   close(): void;
 }
 
@@ -44,7 +48,17 @@ export function openText(path: string): OpenText {
       // The iterator throws the pipeline's errors.
       const gunzip = () => pipeline(file, createGunzip({ chunkSize: 256 * 1024 }), () => undefined);
       const open = () => (unpacker ? unpackAll(unpacker, path) : isPacked ? gunzip() : file);
-      return { ...facts, ...openStream(open, convert, () => file.destroy()) };
+      const readLongHead = () =>
+        decodeLines(
+          unpacker
+            ? unpackStart(unpacker, path, longHeadFactor * headBytes)
+            : unpackHead(readStart(path, longHeadFactor * packedHeadBytes), longHeadFactor),
+        );
+      return {
+        ...facts,
+        ...(!convert && { readLongHead }),
+        ...openStream(open, convert, () => file.destroy()),
+      };
     }
 
     return {
@@ -109,9 +123,9 @@ function createConverter(start: Buffer): ((piece: Buffer) => Buffer) | undefined
   return (piece) => Buffer.from(piece.toString('latin1').replaceAll('\r', '\n'), 'latin1');
 }
 
-function unpackHead(raw: Buffer): Buffer {
-  const unpacked = gunzipSync(raw.subarray(0, packedHeadBytes), { finishFlush: zlib.Z_SYNC_FLUSH });
-  return unpacked.subarray(0, headBytes);
+function unpackHead(raw: Buffer, factor = 1): Buffer {
+  const unpacked = gunzipSync(raw.subarray(0, factor * packedHeadBytes), { finishFlush: zlib.Z_SYNC_FLUSH });
+  return unpacked.subarray(0, factor * headBytes);
 }
 
 function openStream(

@@ -15,6 +15,7 @@ const chunkBytes = 2 ** 20;
 /** Further lines begin a new record. */
 const foldedLinesMax = 200;
 const sampledLinesMax = 100;
+const lastLinesMax = 10;
 /** With this share of timed lines, any text is a log. */
 export const timedShareMin = 0.5;
 const newline = 10;
@@ -34,7 +35,14 @@ export function chooseLogFormat(
     modifiedAtMs,
     times,
   );
-  return first === undefined || (last?.share ?? 0) >= timedShareMin ? last : first;
+  const usual = first === undefined || (last?.share ?? 0) >= timedShareMin ? last : first;
+  if (usual !== undefined) return usual;
+
+  // Only a few lines follow the banner so far, or it is longer than the head of a compressed log.
+  const end = (text.readLongHead?.() ?? (text.readTail?.() || text.head)).trimEnd().split('\n');
+  const late = chooseTimeFormat(end.slice(-lastLinesMax), modifiedAtMs, times);
+  // So few lines do not show that a file is a log.
+  return late && { ...late, share: 0 };
 }
 
 /** The first time in `start` and the last one in `end`. */
@@ -44,7 +52,7 @@ export function readTimes(start: string, end: string, format: TimeFormat | undef
       .values()
       .map((line) => format?.read(line))
       .find((at) => at !== undefined);
-  return joinWindows([{ since: findTime(sampleLines(start)), until: findTime(end.split('\n').reverse()) }]);
+  return joinWindows([{ since: findTime(start.split('\n')), until: findTime(end.split('\n').reverse()) }]);
 }
 
 export async function readLog(input: SourceInput, text: OpenText, scan: Scan): Promise<void> {
