@@ -133,10 +133,10 @@ test('two of three keepers become servers, and queries and stored work stay', as
 
 test('a server neither approves, reads nor deletes stored work', async () => {
   expect(await web1.run('approvals')).not.toContain('91000');
+  expect((await web1.try('approvals', 'approve', approval.id)).said).toContain('AMP-1859');
   expect((await web1.try('why', approval.call)).out).not.toMatch(/OSPREY|91000/);
 
   for (const words of [
-    ['approvals', 'approve', approval.id],
     ['queue', 'tasks', '@state.salaries', '--operator'],
     ['queue', 'export', 'salaries', '--operator'],
     ['queue', 'delete', '@state.salaries'],

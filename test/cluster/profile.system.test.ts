@@ -105,6 +105,15 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     expect(await head.untilOutput(/loaded config/, ...ask('--on', 'role=db'))).not.toContain('web01');
   });
 
+  test('--serve-only converts the running hosts, which keep their labels and get new ones', async () => {
+    const report = JSON.parse(await head.run('cluster', 'up', '--serve-only', '--json'));
+    expect(report.hosts).toMatchObject([{ changes: ['made serve-only'] }, { changes: ['made serve-only'] }]);
+    expect((await head.run('mesh', 'members')).match(/serve-only/g)).toHaveLength(2);
+
+    await head.run('cluster', 'up', 'web01', '--label', 'role=web');
+    await head.untilOutput(/2 of 2 machines answered/, ...ask('--on', 'role=db,role=web'));
+  });
+
   test('a host that was taken down is not missed', async () => {
     expect(JSON.parse(await head.run('cluster', 'down', 'web02', '--json')).warnings).toEqual([]);
     expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('web02');
@@ -114,7 +123,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     const pod = new ServiceMachine(join(network.folder, 'pod'), hosts.get('pod'));
     pod.write('log/pods/shop_cart_1/cart/0.log', `2026-03-10T16:31:04.895000000Z stdout F ${logLine}`);
     hosts.get('pod')!.sh(`mount --bind ${pod.home}/log /var/log`);
-    pod.write('invitation/link', await head.run('invite'));
+    pod.write('invitation/link', await head.run('invite', '--serve-only', '--label', 'cluster=kubernetes'));
     pod.write('profile/profile.yaml', readFileSync('deploy/profiles/kubernetes-node.yaml'));
     const args: string[] = parse(readFileSync('deploy/daemonset.yaml', 'utf8')).spec.template.spec
       .containers[0].args;

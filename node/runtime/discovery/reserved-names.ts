@@ -80,6 +80,10 @@ export class ReservedNames {
       .map(({ node }) => node)
       .filter((node) => tokens.identities.mayMachine(node, 'store'));
     this.#observe([...this.#index.records()].map(({ body }) => body));
+
+    for (const { agent, node } of presence.registry.list())
+      if (core.instances.find(agent) !== undefined && tokens.identities.mayMachine(node, 'store'))
+        this.#reserve(node, this.#listAgentNames(agent));
   }
 
   list(): readonly Resource[] {
@@ -104,7 +108,9 @@ export class ReservedNames {
   /** A name of this agent or of its skills that belongs to somebody else. */
   findTakenName(agent: string, node: string): Named | undefined {
     const names = this.#index.recordsOf(agent).flatMap(({ body }) => this.#listNames(body));
-    return names.find((one) => one.kind !== 'model' && !this.#mayServe(node, one));
+    return [...names, ...this.#listAgentNames(agent)].find(
+      (one) => one.kind !== 'model' && !this.#mayServe(node, one),
+    );
   }
 
   /** Returns the query to run, and a function that removes from its answer the providers that are not admitted. */
@@ -152,28 +158,28 @@ export class ReservedNames {
     return { kind, name, isReserved: true, owner: this.#parts.tokens.identities.ofMachine(node) };
   }
 
-  /** The first provider gets a name, and a trusted machine takes it from a personal one. */
   #observe(records: readonly CapabilityRecord[]): void {
+    const reserving = records.filter((one) => this.#reserves(one)).sort((a, b) => a.createdAt - b.createdAt);
+    for (const record of reserving) this.#reserve(this.#nodeOf(record), this.#listNames(record));
+  }
+
+  /** The first provider gets a name, and a trusted machine takes it from a personal one. */
+  #reserve(node: string, names: readonly Named[]): void {
     const { core, tokens } = this.#parts;
     const seenAt = core.clock.nowMs();
-    const isTrusted = (node: string) => tokens.identities.mayMachine(node, 'store');
+    const isTrusted = (one: string) => tokens.identities.mayMachine(one, 'store');
 
-    for (const record of records
-      .filter((one) => this.#reserves(one))
-      .sort((a, b) => a.createdAt - b.createdAt)) {
-      const node = this.#nodeOf(record);
-      for (const named of tokens.admissions.admits(node) ? this.#listNames(record) : []) {
-        if (!this.#mayServe(node, named)) continue;
+    for (const named of tokens.admissions.admits(node) ? names : []) {
+      if (!this.#mayServe(node, named)) continue;
 
-        const known = this.#reserved.get(keyOf(named));
-        const isCurrent = known && seenAt - known.seenAt < dayMs && isTrusted(known.node) === isTrusted(node);
-        const isFull = known === undefined && this.#reserved.size >= reservationsMax && !isTrusted(node);
-        if (isCurrent || isFull) continue;
+      const known = this.#reserved.get(keyOf(named));
+      const isCurrent = known && seenAt - known.seenAt < dayMs && isTrusted(known.node) === isTrusted(node);
+      const isFull = known === undefined && this.#reserved.size >= reservationsMax && !isTrusted(node);
+      if (isCurrent || isFull) continue;
 
-        const reservation = { ...named, node, seenAt };
-        this.#reserved.set(keyOf(named), reservation);
-        core.turn.persist(bucket, keyOf(named), JSON.stringify(reservation));
-      }
+      const reservation = { ...named, node, seenAt };
+      this.#reserved.set(keyOf(named), reservation);
+      core.turn.persist(bucket, keyOf(named), JSON.stringify(reservation));
     }
   }
 
@@ -197,8 +203,14 @@ export class ReservedNames {
 
     const skills = tags.filter((tag) => tag.startsWith(skillTag));
     const names = skills.map((tag): Named => ({ kind: 'skill', name: tag.slice(skillTag.length) }));
-    const name = this.#parts.presence.registry.locate(agent as Did)?.name;
-    return name === undefined ? names : [...names, { kind: 'agent', name }];
+    return [...names, ...this.#listAgentNames(agent)];
+  }
+
+  /** An instance also answers to the name of its identity. */
+  #listAgentNames(agent: string): readonly Named[] {
+    const { core, presence } = this.#parts;
+    const names = [presence.registry.locate(agent as Did)?.name, core.instances.find(agent)?.name];
+    return names.flatMap((name) => (name === undefined ? [] : { kind: 'agent', name }));
   }
 }
 
