@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { rules as vendorRules } from '@secretlint/secretlint-rule-preset-recommend';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -112,6 +113,41 @@ test.each([
   expect(await findCredentials(text)).toEqual([]);
 });
 
+/** Model-labelled lines of logs. `§` stands for the credential. */
+const logForms = readFileSync(new URL('../../../test/sources/credential-forms.txt', import.meta.url), 'utf8')
+  .trim()
+  .split('\n');
+
+test.each(logForms)('the credential in %s is masked, and the id of its request stays', async (form) => {
+  const masked = await maskCredentials(`${form.replace('§', random(28))}, request_id=Hx81Lm4Tq9Zr2Vb6Nc3D`);
+  expect(masked).not.toContain(random(8));
+  expect(masked).toContain('Hx81Lm4Tq9Zr2Vb6Nc3D');
+  expect(await maskCredentials(masked)).toBe(masked);
+});
+
+test.each([
+  'token refreshed for user §',
+  'password reset requested trace=§',
+  '"POST /oauth/token HTTP/1.1" 200 12 "§"',
+  '{"event":"password","order":"§"}',
+  '[auth] [§] signed in',
+  'cache key § missed',
+  'Idempotency-Key: §',
+  'GET /items?page_token=§',
+  'token_id=§',
+  'imap-login: session=<§>',
+])('the identifier in %s stays', async (form) => {
+  expect(await findCredentials(form.replace('§', random(28)))).toEqual([]);
+});
+
+test('an opaque id is masked only in a table of sessions or tokens', async () => {
+  const rows = [[random(40)], ['4711'], ['3f2b8c1e-5a7d-4e19-9c3b-7d1e2f4a6b80']];
+  expect((await maskRows({ table: 'sessions', columns: ['id'] }, rows)).rows).toEqual(
+    rows.with(0, ['[credential]']),
+  );
+  expect((await maskRows({ table: 'orders', columns: ['id'] }, rows)).rows).toEqual(rows);
+});
+
 test('all of an AWS key is masked, and its name stays', async () => {
   expect(await maskCredentials(`AWS_SECRET_ACCESS_KEY=${random(40)} next`)).toBe(
     'AWS_SECRET_ACCESS_KEY=[credential] next',
@@ -187,6 +223,7 @@ test('the prefilter changes no result, and every line break stays', async () => 
   const key = inventKeyLines(1);
   const piece = fc.oneof(
     fc.constantFrom(...forms.map((form) => form(1))),
+    fc.constantFrom(...logForms.map((form) => form.replace('§', random(28)))),
     fc.constantFrom(
       ...vendorKeys,
       `${random(43)}.${random(64)}`,

@@ -10,7 +10,7 @@ import { findVendorFormats, vendorTriggers } from './masker/vendor-formats.ts';
 export type { FoundCredential, MaskInit };
 
 /** Part of the key of everything that stores masked text. Increase it whenever a rule changes. */
-export const maskerVersion = 3;
+export const maskerVersion = 4;
 
 export const credentialMask = '[credential]';
 

@@ -6,6 +6,7 @@ import { namedFlag, positional, shortFlag } from './command-lines.ts';
 import { placeholder } from './fields.ts';
 import type { FoundCredential } from './found-credential.ts';
 import { findInsertedValues } from './inserted-values.ts';
+import { findNamedValues, nameTriggers } from './named-values.ts';
 import { findPrivateKeys } from './private-keys.ts';
 
 export interface Rule {
@@ -69,8 +70,8 @@ export const rules: readonly Rule[] = [
   ),
   format(
     'authorization',
-    ['authoriz', 'bearer'],
-    /(?:authorization[\\"' :=[]{1,8}(?:bearer|basic|token) {1,4}|\bbearer (?=[\w.~+/-]{12})(?=[\w.~+/-]{0,40}\d))([\w.~+/-]+=*)/dgi,
+    ['authoriz'],
+    /authorization[\\"' :=[]{1,8}(?:bearer|basic|token) {1,4}([\w.~+/-]+=*)/dgi,
   ),
   format(
     'cookie',
@@ -130,34 +131,31 @@ export const rules: readonly Rule[] = [
     ),
     spansLines: true,
   },
-  // A name and its value as neighbours in a call or a list. Lists of names have no digit in the second place.
-  format(
-    'assignment',
-    ['pass', 'token', 'secret', 'key'],
-    /["']-{0,2}(?<field>[\w.-]{0,40}(?:pass(?:word|wd)|secret|token|api[_-]?key))["'], ?b?["'](?![-$<{[])(?=[^\s"']{0,80}\d)(?=[^\s"']{0,80}[a-z])([^\s"'\\]{8,200})["'] ?[,)\]]/dgi,
-  ),
   format(
     'assignment',
     ['define('],
     /define\( ?["'](?<field>\w{0,40}(?:PASS(?:WORD)?|SECRET|TOKEN|_KEY|_SALT))["'], {0,20}["']([^\r\n"']{1,200})/dg,
-  ),
-  // Go prints headers as `map[X-Api-Key:[…]]`.
-  format(
-    'assignment',
-    ['pass', 'token', 'secret', 'key'],
-    /[[ ](?<field>[\w-]{0,40}(?:password|secret|token|api[_-]?key)):\[(?!credential\])([^\s\]"']{4,4096})\]/dgi,
   ),
   { triggers: ['insert into'], find: findInsertedValues },
   {
     ...format('url-password', [], /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg),
     suspect: listUserEnds,
   },
+  // A token in the place of the user.
+  { ...format('url-password', [], /:\/\/(?=[\w-]{0,40}\d)([\w-]{20,200}):?@/dg), suspect: listUserEnds },
+  // The drivers of MySQL for Go, and of Oracle.
+  format(
+    'database-connection-string',
+    ['tcp(', 'unix(', 'oracle'],
+    /(?:\w:(?=[^\s@]{1,200}@(?:tcp|unix)\()|oracle:\w{1,8}:\w{1,80}\/)([^\s@"]{1,200})@/dg,
+  ),
   format(
     'database-connection-string',
     ['postgres', 'mysql', 'mongodb'],
     /(?:postgres(?:ql)?|mysqlx?|mongodb(?:\+srv)?):\/\/[^\s:/"]{1,100}:(?!\{|\d+,)([^\s@/"]{1,200})@/dgi,
   ),
   { triggers: ['pass', 'pwd', 'secret', 'token', 'key', 'sess', 'sig'], find: findAssignments },
+  { triggers: nameTriggers, find: findNamedValues },
 ];
 
 function listKeyLines(text: string): number[] {

@@ -1,4 +1,5 @@
 /** Recognises a credential by the table, column and row of its cell. The patterns alone would let a weak password pass. */
+
 import {
   isFraction,
   isHarmlessField,
@@ -8,6 +9,7 @@ import {
   normalizeField,
   placeholder,
 } from './fields.ts';
+import { isUuid, measureOpacity, opacities } from './opacity.ts';
 
 export interface TableNames extends MaskInit {
   /** The name of a database's table, or of a file without its folder and extension. */
@@ -33,6 +35,7 @@ const secretTable = /token|session|otp|mfa|2fa|secret|credential|(?:api|access)_
 const genericColumn = /^(?:key|sid|session_(?:id|data)|seed|code|value|hash|digest)$/;
 const nameColumn = /(?:^|_)(?:name|key|setting|option|param(?:eter)?|property|variable|field|path|k)$/;
 const valueColumn = /(?:^|_)(?:value|val|v|data)$/;
+const sessionCharsMin = 20;
 const nameCharsMax = 80;
 
 const isFilled: ValueTest = (value) => value.length > 1 && !placeholder.test(value);
@@ -52,6 +55,10 @@ function judgeField(field: string): ValueTest | undefined {
 function judgeColumn(column: string, table: string, hasLogins: boolean): ValueTest | undefined {
   const name = normalizeField(column);
   if (secretTable.test(table) && genericColumn.test(name)) return isLongKey;
+  // A UUID or a number is a key that other tables refer to.
+  if (name === 'id' && /(?:session|token)s?$/.test(table))
+    return (value) =>
+      value.length >= sessionCharsMin && !isUuid(value) && measureOpacity(value) >= opacities.random;
   if (hasLogins && /^(?:iban|account_number|pin|salt)$/.test(name)) return isFilled;
   // Django's log of changes names a token by its key.
   if (name === 'object_repr') return (value) => /^[\da-f]{40}$/.test(value);
