@@ -20,7 +20,7 @@ export function addGraphEditing(graph: Command): void {
     .action(showPath);
   addMemoryFlags(graph.command('erase <entity>'))
     .summary(
-      'erase a claim on every node, as its author or an operator. Exits with 1 if the text is only hidden, or if a node has not confirmed',
+      'erase a claim on every node, as its author or an operator. Exits with 1 if the text is only hidden, a running call has it, or a node has not confirmed',
     )
     .action(erase);
 }
@@ -75,7 +75,8 @@ async function erase(entity: string, flags: MemoryFlags): Promise<void> {
   );
 
   if (erased.outcome === 'hidden' || erased.unconfirmedNodes.length > 0) process.exitCode = exitCodes.failure;
-  if (copies.length > 0) process.exitCode = exitCodes.failure;
+  if (copies.length > 0 || (erased.runningCalls ?? erased.historyProblem) !== undefined)
+    process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ ...erased, ...(copies.length > 0 && { copies }) }));
 
   print(`${erased.outcome} ${erased.entity}`);
@@ -99,7 +100,8 @@ async function findLessonCopies(agent: Agent, entity: string): Promise<readonly 
   ].map((line) => printableLine(line));
 }
 
-function describeRemains({ outcome, olderNodes, unconfirmedNodes }: ErasedClaim): string[] {
+function describeRemains(erased: ErasedClaim): string[] {
+  const { outcome, olderNodes, unconfirmedNodes, runningCalls, historyProblem } = erased;
   const list = (nodes: ErasedClaim['olderNodes']) =>
     nodes.map(({ did, name }) => printableLine(name ?? did)).join(', ');
   const lines: string[] = [];
@@ -115,6 +117,14 @@ function describeRemains({ outcome, olderNodes, unconfirmedNodes }: ErasedClaim)
   if (unconfirmedNodes.length > 0)
     lines.push(
       `These nodes have not confirmed: ${list(unconfirmedNodes)}. An offline node follows when it is back. To check, repeat the command with the full id.`,
+    );
+  if (runningCalls !== undefined)
+    lines.push(
+      `These running calls still need the text: ${printableLine(runningCalls.join(', '))}. Let them end or cancel them, and repeat the command with the full id.`,
+    );
+  if (historyProblem !== undefined)
+    lines.push(
+      `The histories of calls may still have the text. ${printableLine(historyProblem)} Repeat the command later, with the full id.`,
     );
   return lines;
 }

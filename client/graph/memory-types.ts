@@ -95,6 +95,10 @@ export interface ErasedClaim {
   readonly entity: string;
   /** `hidden`: no query returns the text, but the signed log keeps it, because it was written in the plain format. */
   readonly outcome: 'erased' | 'hidden';
+  /** The ids of running calls whose steps still have the text. Erase the claim again after they have ended. */
+  readonly runningCalls?: readonly string[];
+  /** Why the histories of calls may still have the text. */
+  readonly historyProblem?: string;
   /** Nodes whose release cannot erase. */
   readonly olderNodes: readonly { readonly did: string; readonly name?: string }[];
   /** Nodes that did not confirm in time. An offline node erases the claim when it is back. */

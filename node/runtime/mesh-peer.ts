@@ -130,6 +130,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
     rules,
   });
   const deciding = new DecisionsModule({ core, presence, spaces, speaker: above, heldListener: above }, init);
+  const keeping = new ReplicationModule(core, tokens, init);
   const memory = new GraphModule(
     {
       core,
@@ -140,11 +141,11 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
       handover,
       vectors,
       dense: capabilities.dense,
+      histories: keeping,
       speaker: above,
     },
     { independence: init.independence, ownerOf: init.ownerOf, traceRule: rules?.trace },
   );
-  const keeping = new ReplicationModule(core, tokens, init);
   const messaging = new MessagingModule(
     {
       core,

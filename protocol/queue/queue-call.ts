@@ -74,6 +74,7 @@ const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
   history: 'agent',
   keys: 'agent',
   erase: 'agent',
+  redact: 'agent',
   // The operator of a personal machine has this role. `approval-requests.ts` decides for each approval.
   approvals: 'agent',
   approve: 'agent',

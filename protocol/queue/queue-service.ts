@@ -53,6 +53,8 @@ export interface QueueDirectory {
 
 /** A service runs the shared log and has a `directory`, or it runs one `partition`. */
 export interface QueueServiceInit {
+  /** Whether this node has accepted the erasure of a claim. */
+  readonly isErased?: (space: string, entity: string) => boolean;
   readonly directory?: QueueDirectory;
   readonly partition?: Omit<QueuePartition, 'backlog'> & { readonly queue: string };
   /** The open tasks that this node has in memory, in all logs. */
@@ -90,6 +92,7 @@ export class QueueService implements ReplicatedService {
       queues: this.#queues,
       answer: (call, item) => this.#answer(call, accept({ items: [item] })),
       answerNow: (call, item) => this.#answer(call, accept({ items: [item] }), { isCommitted: true }),
+      isErased: (space, entity) => init.isErased?.(space, entity) === true,
       onEnded: (call) => init.onKeyedCallEnded?.(call),
     });
   }

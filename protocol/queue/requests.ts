@@ -250,6 +250,12 @@ export const queueRequests = {
     withStates: z.boolean().optional(),
   }),
   erase: z.strictObject({ key: stateKey, after: word.optional() }),
+  /** Removes a claim that has been erased from the histories of all ended calls. */
+  redact: z.strictObject({
+    space: f.spaceId,
+    entity: z.string().max(384),
+    after: z.string().max(2_048).optional(),
+  }),
   approvals: z.strictObject({ after: word.optional() }),
   approve: z.strictObject({
     id: word,
@@ -272,7 +278,7 @@ export type TaskPayload = z.infer<z.ZodObject<typeof payload>>;
 export type TaskConstraints = z.infer<z.ZodObject<typeof constraints>>;
 export type TaskTerms = z.infer<z.ZodObject<typeof terms>>;
 
-const aboutAll: readonly string[] = ['stats', 'keepers', 'recover', 'approvals', 'approve'];
+const aboutAll: readonly string[] = ['stats', 'keepers', 'recover', 'approvals', 'approve', 'redact'];
 
 export function readQueueRequest(said: {
   readonly do: string;

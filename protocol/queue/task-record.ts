@@ -111,6 +111,8 @@ export interface TaskRecord extends TaskTerms, TaskConstraints, CallTerms {
   /** The latest note on each subject. */
   notes?: readonly TaskNote[] | undefined;
   endedAt?: number | undefined;
+  /** Its input and the details of its steps were erased with a claim. */
+  isRedacted?: boolean | undefined;
   /** Why it is dead. */
   reason?: string | undefined;
   /** The worker reported that part of the result is missing. */

@@ -7,6 +7,7 @@ import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
 import type { TokenService } from '../tokens/index.ts';
+import type { CallHistories } from './erasure/erase-requests.ts';
 import type { GraphHost } from './graph-host.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
@@ -19,6 +20,7 @@ export interface MemoryComponents extends SemanticSearchComponents {
   readonly spaces: SpaceService;
   readonly handover: HandoverService;
   readonly speaker: Speaker;
+  readonly histories: CallHistories;
 }
 
 /** Message types that never involve the knowledge graph, and so must not create the service. */

@@ -29,7 +29,7 @@ import type { PeerCore } from '../core/index.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
-import { EraseRequests } from './erasure/erase-requests.ts';
+import { type CallHistories, EraseRequests } from './erasure/erase-requests.ts';
 import { Erasures } from './erasure/erasures.ts';
 import { StoredTexts } from './erasure/stored-texts.ts';
 import type { GraphHost } from './graph-host.ts';
@@ -55,6 +55,7 @@ export interface MemoryServiceComponents extends SemanticSearchComponents {
   readonly changeMembers: ChangeMembers;
   /** Broadcasts a call for help on behalf of an agent that recorded a need in the graph. */
   readonly speaker: Speaker;
+  readonly histories: CallHistories;
 }
 
 export interface MemoryServiceInit {

@@ -1,5 +1,6 @@
 /** Runs the state machine that replicates the queues, and connects local agents to it. */
 
+import { erasureBucket } from '../../../crdt/texts/index.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
@@ -129,6 +130,7 @@ export class KeeperService implements TimerOwner {
       createService: (parts) =>
         new QueueService(parts, createCallReader({ core, tokens }, parts.isTrusted), {
           onCall: (call, isRefused) => tokens.observer?.noteQueueCall(call, isRefused),
+          isErased: (space, entity) => core.store.get(erasureBucket, `${space}/${entity}`) !== undefined,
           onKeyedCallEnded: (call) => keyed.onEnded?.(call),
           directory: this.partitions.createDirectory(parts),
           countLoaded: () => this.partitions.host.countLoaded(),

@@ -20,9 +20,11 @@ import {
   scrubbedKey,
 } from '../../../protocol/raft/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { KeeperService, type ReplicationInit } from './keeper-service.ts';
 import type { KeyedEvents } from './keyed-events.ts';
+import { type CallRemains, redactCalls } from './redact-calls.ts';
 import { StateFiles } from './state-files.ts';
 
 /** One node's copy of the replicated log. */
@@ -79,6 +81,14 @@ export class ReplicationModule {
     const packet = readKeeperPacket(bytes);
     if (packet === undefined) this.#core.countIgnored('keepers', 'unreadable');
     else this.service.hear(from, packet);
+  }
+
+  /** Asks nothing in a mesh that has no queues, because that would make its nodes choose keepers. */
+  redactCalls(agent: LocalAgent, space: string, entity: string, done: (remains: CallRemains) => void): void {
+    if (this.made?.machine.group === undefined) return done({});
+    redactCalls(this.made, this.#core.clock, agent, { space, entity }).then(done, (error: unknown) =>
+      done({ historyProblem: String(error) }),
+    );
   }
 
   /** Whether this node's replica contains an unfinished job. */

@@ -232,7 +232,8 @@ export class KeyedQueue extends QueueStateMachine {
     if (task.state === 'done' && task.failure === undefined) return 'has not failed';
 
     const hasLostSteps = hasSteps(task) && this.steps.list(task, undefined).next().done;
-    if (hasLostSteps || (task.isRetained && !task.isArchived)) return 'has no history any more';
+    if (hasLostSteps || task.isRedacted || (task.isRetained && !task.isArchived))
+      return 'has no history any more';
 
     if (hasSteps(task)) prepareRetry(this.steps, task);
     this.#quarantine.acquit(task);

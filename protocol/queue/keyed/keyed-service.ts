@@ -1,4 +1,5 @@
 /** Serves the requests that only state queues take. */
+
 import { readKeyedHead } from '../../calls/index.ts';
 import { accept, type Checked, refuse } from '../../errors.ts';
 import { AnswerPage, maySee, type QueueAnswer, type QueueCall } from '../queue-call.ts';
@@ -11,6 +12,7 @@ import { showHistory } from './history-requests.ts';
 import { eraseKey, listKeys } from './key-requests.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { LiveStreams } from './live-streams.ts';
+import { redactClaim } from './redact-claim.ts';
 import { WaitCycles } from './wait-cycles.ts';
 
 /** A call with a key that has ended, for metrics and OpenTelemetry. */
@@ -31,6 +33,7 @@ export interface KeyedServiceParts {
   readonly answer: (call: QueueCall, item: unknown) => void;
   /** Replies without waiting for a commit. */
   readonly answerNow: (call: QueueCall, item: unknown) => void;
+  readonly isErased: (space: string, entity: string) => boolean;
   readonly onEnded: (call: EndedKeyedCall) => void;
 }
 
@@ -78,13 +81,17 @@ export class KeyedService {
     });
   }
 
-  /** Runs a request about the approvals of all queues. Returns `undefined` for any other request. */
+  /** Runs a request about the approvals or histories of all queues. Returns `undefined` for any other request. */
   runForAll(call: QueueCall, atMs: number): Checked<QueueAnswer> | undefined {
     const { request, ticket } = call;
     const books = [...this.#parts.queues.values()].flatMap(({ book }) =>
       book instanceof KeyedQueue ? book : [],
     );
     if (request.do === 'approvals') return accept(listApprovals(books, call, request.with, atMs));
+    if (request.do === 'redact')
+      return this.#parts.isErased(request.with.space, request.with.entity)
+        ? accept(redactClaim(books, request.with, atMs))
+        : refuse('AMP-1706', 'The leader of the keepers does not know that erasure.', 'with.entity');
     if (request.do !== 'approve') return undefined;
 
     const key = `${call.agent} ${ticket}`;

@@ -42,6 +42,17 @@ export class StepRows {
     }
   }
 
+  /** Reads the steps of all calls. `after` is the `rest` of an earlier row. */
+  scanAll(after: string | undefined, limit: number) {
+    const page = this.#rows.scanPayloads(`${stepsMark}@`, after, limit);
+    return page.map((row) => ({ ...row, call: row.rest.split('/')[1]! }));
+  }
+
+  removeScanned(rest: string, payload: TaskPayload): void {
+    this.#rows.removeScanned(`${stepsMark}@${rest}`, payload);
+    this.#rows.sealIfFull();
+  }
+
   remove(task: TaskRecord, step: string): void {
     this.#rows.removePayload(idOfSteps(task), `step-${step}`);
   }

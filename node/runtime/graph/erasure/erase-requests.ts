@@ -10,7 +10,13 @@ import { ConfirmedSender } from '../../tokens/index.ts';
 import type { EditOutcome, MemorySpace } from '../memory-space.ts';
 import { type ErasuresComponents, erasureEdit } from './erasures.ts';
 
+export interface CallHistories {
+  /** Removes an erased claim from them. `done` gets further fields of the report. */
+  redactCalls(agent: LocalAgent, space: string, entity: string, done: (remains: object) => void): void;
+}
+
 export interface EraseRequestsComponents extends Omit<ErasuresComponents, 'onErased'> {
+  readonly histories: CallHistories;
   /** Opens a space that this node stores. */
   readonly openStored: (space: SpaceId) => MemorySpace | undefined;
   readonly write: (
@@ -61,7 +67,12 @@ export class EraseRequests {
 
     write(agent, openStored('commons' as SpaceId)!, [erasureEdit(core, id, entity, !isOwn)], (outcome) => {
       if (!outcome.ok) return done(refuse(outcome.code, `Not erased: ${outcome.reason}.`));
-      core.turn.afterCommit(() => this.#confirm(id, entity, isPlain, (report) => done(accept(report))));
+      // The leader of the keepers acts only on an erasure that it has itself.
+      const redact = (report: object) =>
+        this.#parts.histories.redactCalls(agent, id, entity, (remains) =>
+          done(accept({ ...report, ...remains })),
+        );
+      core.turn.afterCommit(() => this.#confirm(id, entity, isPlain, redact));
     });
   }
 

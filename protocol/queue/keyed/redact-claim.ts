@@ -1,0 +1,135 @@
+/** Removes an erased claim from the histories of the calls that have read or written it. */
+import { compareText } from '../../bytes.ts';
+import { readStepNote } from '../../calls/index.ts';
+import { parseJsonObject } from '../../json.ts';
+import type { QueueAnswer } from '../queue-call.ts';
+import { listPayloadParts } from '../queue-rows.ts';
+import type { QueueWith, TaskPayload } from '../requests.ts';
+import type { TaskRecord } from '../task-record.ts';
+import type { KeyedQueue } from './keyed-queue.ts';
+
+const pageSize = 1_000;
+const erased = '(erased)';
+/** These steps name a claim, but do not have its text. */
+const kindsWithoutText = ['graph.attest', 'graph.retract', 'graph.erase'];
+const erasedResult = JSON.stringify({
+  name: 'The keepers',
+  error: { kind: 'invalid', message: 'The call has ended, and its result was erased with a claim.' },
+});
+
+/** Reads one page of all queues' steps. The items are the ids of running calls, which need their steps unchanged. */
+export function redactClaim(
+  books: readonly KeyedQueue[],
+  { entity, after = '' }: QueueWith<'redact'>,
+  atMs: number,
+): QueueAnswer {
+  const [firstQueue = '', lastRow] = after.split(' ');
+  const items = new Set<string>();
+  let room = pageSize;
+
+  for (const book of books
+    .filter(({ name }) => name >= firstQueue)
+    .sort((a, b) => compareText(a.name, b.name))) {
+    const page = book.steps.scanAll(book.name === firstQueue ? lastRow : undefined, room);
+    const holders = page.filter(({ payload }) => mayHaveClaim(payload, entity));
+
+    for (const [id, rows] of Map.groupBy(holders, ({ call }) => call)) {
+      const task = book.find(id);
+      if (task !== undefined && task.endedAt === undefined) {
+        items.add(id);
+        continue;
+      }
+      // A leader of release 0.7.0 forgets a call without its steps.
+      if (task === undefined) for (const { rest, payload } of rows) book.steps.removeScanned(rest, payload);
+      else
+        redactCall(
+          book,
+          task,
+          rows.flatMap(({ payload }) => readTexts(payload, entity)),
+        );
+      book.rows.markErasure(atMs);
+    }
+
+    room -= page.length;
+    if (room === 0) return { items: [...items], next: `${book.name} ${page.at(-1)!.rest}` };
+  }
+  return { items: [...items] };
+}
+
+function mayHaveClaim({ value, long }: TaskPayload, entity: string): boolean {
+  const text = typeof value === 'string' ? value : '';
+  const id = JSON.stringify(entity).slice(1, -1);
+  if (text.includes(`${id}"`) || text.includes(`${id}\\"`))
+    return !kindsWithoutText.includes(readStepNote(text)?.kind ?? '');
+
+  // The leader reads no files, and the note of a large result quotes its first claims.
+  const isFile = long !== undefined || text.endsWith(' bytes)"}');
+  return isFile && readStepNote(text)?.kind === 'graph.query';
+}
+
+/** The claim's text as a step has recorded it. The graph has lost it by now. */
+function readTexts({ value }: TaskPayload, entity: string): string[] {
+  const note = readStepNote(value);
+  if (note?.kind === 'graph.claim') return [note.name.replace(/…$/, '')];
+
+  const record = parseJsonObject(String(value));
+  const objects: unknown[] = record.ok ? [record.value] : [];
+  const texts: string[] = [];
+  for (const one of objects) {
+    const { id, place, text } = Object(one);
+    const isClaim = id === entity || (typeof place === 'string' && place.endsWith(entity));
+    if (isClaim && typeof text === 'string') texts.push(text);
+    for (const inner of Object.values(Object(one))) if (typeof inner === 'object') objects.push(inner);
+  }
+  return texts;
+}
+
+/**
+ * Any step may repeat the claim in other words, so all lose their details. Their kinds and times stay, and so do the
+ * answers to approvals. The caller may not have its result yet, so that stays unless it may quote the claim.
+ */
+function redactCall({ steps, rows }: KeyedQueue, task: TaskRecord, texts: readonly string[]): void {
+  for (const { step, value } of steps.list(task, undefined)) {
+    const note = readStepNote(value);
+    const answer = note === undefined || note.kind === 'approval' ? readAnswer(value) : undefined;
+    const summary = answer === undefined ? erased : undefined;
+    const about = note && { ...note, name: '', match: undefined, summary, error: note.error && erased };
+    steps.remove(task, step);
+    if (about ?? answer) steps.save(task, step, { value: JSON.stringify({ about, value: answer }) });
+    rows.sealIfFull();
+  }
+
+  const quotes = texts.filter(Boolean).flatMap(listJsonSpellings);
+  for (const part of listPayloadParts(task)) {
+    const { value, long } = rows.readPayload(task.id, part);
+    const isResult = part.startsWith('result-');
+    if (isResult && !quotes.some((quote) => long !== undefined || String(value).includes(quote))) continue;
+    rows.removePayload(task.id, part);
+    if (isResult) rows.savePayload(task.id, part, { value: erasedResult });
+  }
+
+  rows.removeEnded(task);
+  rows.saveEnded({
+    ...task,
+    isRedacted: true,
+    failure: task.failure && erased,
+    reason: task.reason && erased,
+    attempts: task.attempts.map((one) => ({ ...one, error: one.error && erased })),
+  });
+}
+
+/** Who has decided an approval, and how. The option and the reason may quote the claim. */
+function readAnswer(record: unknown): object | undefined {
+  const parsed = parseJsonObject(String(record));
+  const { option: _option, reason: _reason, ...answer } = Object(parsed.ok && parsed.value.value);
+  return ['approve', 'deny'].includes(answer.verdict) ? answer : undefined;
+}
+
+/** Python escapes all that is not ASCII. */
+function listJsonSpellings(text: string): string[] {
+  const plain = JSON.stringify(text).slice(1, -1);
+  return [
+    plain,
+    plain.replaceAll(/[^ -~]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  ];
+}
