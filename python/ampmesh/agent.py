@@ -8,7 +8,7 @@ import signal
 import sys
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .asking import Answer, Budget, ask
@@ -103,7 +103,7 @@ class Agent(Handlers, Steps):
         """Set by the host of a replica. It announces the proof that the agent is an instance."""
         self.name, self._description, self._failover = name, description, failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
-        self._key: Key | None = None
+        self._replica_key: Key | None = None
         """Set for a replica in a test."""
         self._script: Callable[[str], str] | None = None
         self._threshold, self._at_once = threshold, at_once
@@ -111,7 +111,7 @@ class Agent(Handlers, Steps):
         self._seen: dict[str, None] = {}
         self._queue_workers: list[tuple[str, Callable[[QueuedTask], Any]]] = []
         self._asking: list[str] = []
-        self._ballots = CastBallots()
+        self._cast_ballots = CastBallots()
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
     def skill(
@@ -265,7 +265,7 @@ class Agent(Handlers, Steps):
         first = [] if self._certify else capabilities
         mesh_name = qualify("agent", self.name)
         join = {"type": "join", "name": mesh_name, "capabilities": first, "threshold": 0}
-        key = self._key or (read_agent_key(mesh_name) if self._failover else None)
+        key = self._replica_key or (read_agent_key(mesh_name) if self._failover else None)
         connection = Connection(self._find, join, self._hear, key)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
@@ -282,8 +282,8 @@ class Agent(Handlers, Steps):
         connection.on_reconnect.append(outgoing.reconnected)
         self._bidder = Bidder(connection, mesh_name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
-        self._following = Followers(self.name, self._followers, connection, self.sources)
-        turns = [self._following.handler] if self._followers else []
+        self._log_turns = Followers(self.name, self._log_followers, connection, Sources(self._post_to_sources))
+        turns = [self._log_turns.handler] if self._log_followers else []
         state_workers = list_state_workers(connection, self._typed + turns)
         await connection.open()
         self._joined = connection
@@ -299,7 +299,7 @@ class Agent(Handlers, Steps):
             await connection.announce(record)
 
     def _start(self, connection: Connection) -> None:
-        self._following.start(self.call)
+        self._log_turns.start(self.call)
         super()._start(connection)
 
     @property
@@ -502,7 +502,8 @@ class Agent(Handlers, Steps):
         node = self._joined.node if self._joined else self._find()[0]
         return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until, on=on)
 
-    @property
+    # Unlike a property, this lets a subclass have an attribute of the same name.
+    @cached_property
     def sources(self) -> Sources:
         """Query, grep and follow the logs, databases and history of all machines."""
         return Sources(self._post_to_sources)
@@ -595,11 +596,11 @@ class Agent(Handlers, Steps):
                 if not (self._tasks.is_working() and message["query"] in self._asking):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
-                self._ballots.note_invitation(message)
+                self._cast_ballots.note_invitation(message)
                 refusal = None if voter else "it has no `on_ballot` handler"
                 spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:
-                spawn(answer_ballot(self._connection, message, self._ballots.once(space, voter)))
+                spawn(answer_ballot(self._connection, message, self._cast_ballots.once(space, voter)))
             case "invite" if space not in self._seats and (
                 skill := self._bidder.offered.get(message.get("thread", ""))
             ):

@@ -47,7 +47,7 @@ class Handlers:
         self._handlers: dict[str, Callable[..., Any]] = {}
         self._listeners: list[tuple[str, Callable[[Message], Any]]] = []
         self._topics: list[tuple[Topic[Any], Callable[[Any], Any]]] = []
-        self._followers: dict[str, Follower] = {}
+        self._log_followers: dict[str, Follower] = {}
         self._trace_listeners: list[tuple[str, Callable[[Trace], Any]]] = []
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -115,7 +115,7 @@ class Handlers:
         The cursor is stored under `name`. If the handler raises an error, it gets those records again.
         """
         is_name = isinstance(name, str) and re.fullmatch(r"[\w-]{1,48}", name, re.ASCII)
-        if not is_name or name in self._followers or self._joined:
+        if not is_name or name in self._log_followers or self._joined:
             raise misuse('Before the agent joins, write @agent.on_record("name", text="ERROR") once for each name.')
 
         texts = {"text": text, "pattern": pattern, "on": on, "owner": owner, "path": path}
@@ -124,7 +124,7 @@ class Handlers:
                 raise misuse(f"`on_record` takes a text as `{option}`, not {value!r}.")
 
         def add(function: RecordListener) -> RecordListener:
-            self._followers[name] = Follower({**texts, "ignore_case": ignore_case}, function)
+            self._log_followers[name] = Follower({**texts, "ignore_case": ignore_case}, function)
             return function
 
         return add

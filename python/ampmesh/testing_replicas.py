@@ -78,7 +78,7 @@ class Deployment:
             ):
                 raise misuse("A deployment takes a function that returns a new Agent, always with the same name.")
 
-            replica._key = Key(os.urandom(32))
+            replica._replica_key = Key(os.urandom(32))
             replica._certify = self._certify
             for handler in (one.typed for one in replica._skills if one.typed):
                 handler.version = str(self._version)
