@@ -14,14 +14,14 @@ const families = [
   { api: 'google', pattern: /^gemini-(\d+(?:\.\d+)?)-(?:pro|flash-preview|pro-preview)$/ },
 ] as const;
 
-/** Returns the model's provider, and a positive rank that is higher for a newer model. */
+/** Returns the model's provider and family, and a positive rank that is higher for a newer model. */
 export function recogniseChatModel(name: string) {
   for (const [at, { api, pattern }] of families.entries()) {
     const version = pattern.exec(name)?.[1];
     if (version === undefined) continue;
 
     const [major = 0, minor = 0] = version.split(/[.-]/).map(Number);
-    return { api, rank: 100 * major + minor + 1 / (at + 2) };
+    return { api, family: at, rank: 100 * major + minor + 1 / (at + 2) };
   }
   return undefined;
 }

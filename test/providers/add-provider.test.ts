@@ -1,4 +1,7 @@
 /** What `ampmesh add` makes of a provider's name or URL. `test/package/first-answer.ts` goes on to the answer. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, test, vi } from 'vitest';
 import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { readModelServer } from '../../apps/llm/sharing/model-share.ts';
@@ -54,4 +57,32 @@ test('the mesh’s own token is not taken for a provider’s key', () => {
   expect(suggestProvider('token')).toBeUndefined();
   vi.stubEnv('ANTHROPIC_API_KEY', 'key');
   expect(suggestProvider('token')).toContain('ampmesh add anthropic');
+});
+
+test('every page of Anthropic’s list is read, and the defaults are of two families', async () => {
+  const ids = [
+    'claude-opus-4-8',
+    'claude-opus-4-7',
+    ...Array.from({ length: 40 }, (_, at) => `other-${at}`),
+    'claude-sonnet-4-6',
+  ];
+  await using server = createServer((request, response) => {
+    const start = ids.indexOf(new URL(request.url!, 'http://host').searchParams.get('after_id') ?? '') + 1;
+    const page = ids.slice(start, start + 20);
+    response.end(
+      JSON.stringify({
+        data: page.map((id) => ({ id })),
+        has_more: start + 20 < ids.length,
+        last_id: page.at(-1),
+      }),
+    );
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    ANTHROPIC_API_KEY: 'key',
+    ANTHROPIC_BASE_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  };
+
+  expect((await add(env, 'anthropic')).models).toMatchObject([{ name: ids[0] }, { name: ids.at(-1) }]);
+  expect((await add(env, 'anthropic', { only: 'other-39' })).models).toHaveLength(1);
 });

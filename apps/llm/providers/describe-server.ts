@@ -25,6 +25,7 @@ export interface ServerFacts {
 const [listMs, detailMs] = [30_000, 5_000];
 /** Ollama runs one call for each model by default, and queues the others. A second slot serves a second model. */
 const ollamaSlots = 2;
+const pagesMax = 100;
 
 const maybe = <Schema extends z.ZodType>(schema: Schema) => schema.optional().catch(undefined);
 const size = maybe(z.int().positive());
@@ -64,7 +65,12 @@ const entrySchema = z.object({
   loaded_context_length: size,
 });
 type Entry = z.infer<typeof entrySchema>;
-const listSchema = z.object({ data: z.array(maybe(entrySchema)) });
+const listSchema = z.object({
+  data: z.array(maybe(entrySchema)),
+  // Anthropic
+  has_more: maybe(z.boolean()),
+  last_id: maybe(z.string()),
+});
 const ollamaListSchema = z.object({
   models: z.array(z.object({ name: z.string(), context_length: size, remote_host: maybe(z.string()) })),
 });
@@ -102,18 +108,35 @@ export async function isRemoteModel(server: ServerAddress, name: string): Promis
   return isCloudModel(name, await openReader(server)(ollamaListSchema, '/api/tags'));
 }
 
+/** Returns `undefined` unless the server sends every page, because a part would make a model seem to be missing. */
+async function listAllPages(url: string, headers: Readonly<Record<string, string>>) {
+  const init = { headers, redirect: 'error', signal: AbortSignal.timeout(listMs) } as const;
+  const listed: (Entry | undefined)[] = [];
+  let query = '';
+
+  for (let count = 0; count < pagesMax; count += 1) {
+    const response = await proxyFetch(`${url}/models${query}`, init).catch(() => undefined);
+    const page = listSchema.safeParse(await response?.json().catch(() => undefined)).data;
+    if (response === undefined || (page === undefined && count > 0)) return undefined;
+
+    const next = `?after_id=${encodeURIComponent(page?.last_id ?? '')}`;
+    // A gateway may drop the query, and send the same page again.
+    if (next !== query) listed.push(...(page?.data ?? []));
+    if (!page?.has_more || !page.last_id || next === query) return { status: response.status, listed };
+    query = next;
+  }
+  return undefined;
+}
+
 /** Returns `undefined` if the server does not respond. With `isWanted`, it describes only some of the models. */
 export async function describeServer(
   { url, headers = {}, isPlain }: ServerAddress,
   isWanted: (name: string) => boolean = () => true,
 ): Promise<ServerFacts | undefined> {
   const read = openReader({ url, headers });
-  const signal = AbortSignal.timeout(listMs);
-  const response = await proxyFetch(`${url}/models`, { headers, redirect: 'error', signal }).catch(
-    () => undefined,
-  );
+  const response = await listAllPages(url, headers);
   if (response === undefined) return undefined;
-  const listed = listSchema.safeParse(await response.json().catch(() => undefined)).data?.data ?? [];
+  const { listed } = response;
   const entries = listed.filter((entry) => entry !== undefined).filter(({ id }) => isWanted(id));
   const isMesh = listed.some((entry) => entry?.owned_by === 'ampmesh');
   if (entries.length === 0) return { status: response.status, models: [], isMesh };

@@ -7,6 +7,7 @@ import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
 import * as z from 'zod';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { recogniseChatModel } from '../../../protocol/provider-models.ts';
 import {
   findHostedApi,
   type HostedApi,
@@ -55,6 +56,9 @@ const refusals = {
 };
 const refusableFields = Object.keys(refusals) as (keyof typeof refusals)[];
 
+/** Anthropic requires a limit, and its SDK would send the model's largest. A longer answer is continued. */
+const claudeAnswerTokens = 16_384;
+
 /** Overrides the sampling settings of the agent file. */
 export interface Sampling {
   readonly temperature?: number;
@@ -82,6 +86,8 @@ export async function openModel(
   const { timeout = timeoutDefault, temperature, seed, maxTokens = Infinity, provider } = choice;
   const hasFixedThinking = Object(choice.providerOptions?.thinking).type === 'enabled';
   let thinking: MessageRules['thinking'] = hasFixedThinking ? 'all' : 'unchanged';
+  const isClaude = provider === 'anthropic' && recogniseChatModel(choice.name) !== undefined;
+  const usualLimit = isClaude ? { maxOutputTokens: claudeAnswerTokens } : {};
   const marksCache = provider === 'anthropic';
   const first = { model: await open(choice.api), providerOptions: nestOptions(choice) };
   let current = first;
@@ -146,7 +152,7 @@ export async function openModel(
             { description, inputSchema: ai.jsonSchema(input) },
           ]),
         ),
-        ...(maxOutputTokens === Infinity ? {} : { maxOutputTokens }),
+        ...(maxOutputTokens === Infinity ? usualLimit : { maxOutputTokens }),
         abortSignal: ended,
         // Raw chunks serve as a heartbeat, and carry the reasoning that some providers want back.
         includeRawChunks: true,

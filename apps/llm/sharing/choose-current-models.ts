@@ -6,20 +6,19 @@ import { lookUpProviderModel } from '../providers/catalogue.ts';
 /** The second takes the calls that the first refuses, as when an account may not use it yet. */
 const chosenCount = 2;
 
-/** The newest chat models whose price is known, the best first. */
+/** Of two families, the newest chat model whose price is known, the best first. */
 export async function chooseCurrentModels(
   api: HostedApi,
   listed: readonly ModelFacts[],
 ): Promise<ModelFacts[]> {
-  const candidates: { model: ModelFacts; rank: number }[] = [];
+  const candidates: { model: ModelFacts; rank: number; family: number }[] = [];
   for (const model of listed) {
     const known = recogniseChatModel(model.name);
     if (known?.api === api && (await lookUpProviderModel(api, model.name)).price !== undefined)
-      candidates.push({ model, rank: known.rank });
+      candidates.push({ model, ...known });
   }
 
-  return candidates
-    .sort((a, b) => b.rank - a.rank)
-    .slice(0, chosenCount)
-    .map(({ model }) => model);
+  candidates.sort((a, b) => b.rank - a.rank);
+  const newest = candidates.filter((one) => one === candidates.find(({ family }) => family === one.family));
+  return [...new Set([...newest, ...candidates])].slice(0, chosenCount).map(({ model }) => model);
 }
