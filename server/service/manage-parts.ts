@@ -22,6 +22,7 @@ import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { forgetAgent } from './forget-removed.ts';
 import { moveExclusions } from './move-exclusions.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
 import { findNamedSecrets, hasOwnSecrets, listSecrets } from './part-secrets.ts';
@@ -45,6 +46,7 @@ import {
   reservedNames,
   resolveStatePath,
   type ServiceState,
+  saveServiceVariables,
 } from './service-file.ts';
 import { defaultOwner } from './supervisor.ts';
 
@@ -348,9 +350,18 @@ export async function removePart(wanted: string): Promise<string> {
     throw new AmpError('AMP-1505', `${name} was removed from ${serviceFile()}, but has not stopped yet.`);
   const agents = before?.parts.find((part) => part.name === name)?.agents ?? [];
   (await partKinds[describeEntry(entry).kind]?.())?.cleanUp?.(name);
-  // Searches would otherwise report the folder as offline.
-  for (const { did } of agents) await callNode('/upkeep', { chore: 'forget', agent: did });
+  // The service does this too, but the next command may come sooner.
+  for (const { did } of agents) await forgetAgent(before?.node.pid, did);
+  await removeGeneratedPassword(entry);
   return name;
+}
+
+/** `ampmesh add` has named the variable, so its owner does not know of it. */
+async function removeGeneratedPassword(entry: PartEntry): Promise<void> {
+  const others = JSON.stringify(readServiceState().parts);
+  const generated = JSON.stringify(entry).match(/\bPOSTGRES_PASSWORD_[\dA-F]{8}\b/g) ?? [];
+  for (const name of new Set(generated))
+    if (!others.includes(name)) await saveServiceVariables({ [name]: undefined });
 }
 
 /** Turns a file's or folder's name into a part's, as `ampmesh share` does. */
@@ -395,16 +406,11 @@ async function isNameUsedElsewhere(name: string): Promise<boolean> {
 }
 
 /** Returns `undefined` if the service's node is down or refuses. */
-async function callNode<Answer>(path: string, body?: object): Promise<Answer | undefined> {
+async function callNode<Answer>(path: string): Promise<Answer | undefined> {
   const pid = (await askService())?.node.pid;
   const node = listLocalNodes().find((one) => one.pid === pid);
   if (node === undefined) return undefined;
-  const post = {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify(body),
-  };
-  return readView<Answer>(accessOf(node, 'operator', undefined), path, body && post).catch(() => undefined);
+  return readView<Answer>(accessOf(node, 'operator', undefined), path).catch(() => undefined);
 }
 
 const stopped = (name: string, entry: PartEntry): PartStatus => ({

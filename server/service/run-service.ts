@@ -1,4 +1,5 @@
 /** The service's own process: the supervisor, its control socket and its log. */
+
 import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,6 +9,7 @@ import { setTitle } from '../../node/local/own-command.ts';
 import { shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { watchRemovedParts } from './forget-removed.ts';
 import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
 import { openServiceLog } from './service-log.ts';
 import { Supervisor } from './supervisor.ts';
@@ -29,12 +31,20 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   markStarting();
   const log = openServiceLog(onLine);
   const supervisor = new Supervisor(log);
+  const removed = watchRemovedParts(
+    () => supervisor.status(),
+    (line) => log('service', line),
+  );
+  function reload(): void {
+    removed.remember();
+    supervisor.reload(true);
+  }
   const [asked, stopped] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
     socket.once('data', async (data) => {
       const request = String(data).trim();
-      if (request === 'reload') supervisor.reload(true);
+      if (request === 'reload') reload();
       if (request.startsWith('restart ')) supervisor.restart(request.slice('restart '.length));
       if (request === 'stop') {
         asked.resolve();
@@ -46,9 +56,9 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   if (process.platform !== 'win32') rmSync(controlSocket(), { force: true });
   await once(server.listen(controlSocket()), 'listening');
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => asked.resolve());
-  process.on('SIGHUP', () => supervisor.reload(true));
+  process.on('SIGHUP', reload);
   const files = [serviceFile(), environmentFile()];
-  for (const file of files) watchFile(file, { interval: pollMs }, () => supervisor.reload(true));
+  for (const file of files) watchFile(file, { interval: pollMs }, reload);
   log('service', `Release ${supervisor.status().release} starts as process ${process.pid}.`);
   supervisor.reload();
   if (supervisor.status().node.state === 'stopped') markStarted();
@@ -56,6 +66,8 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   await asked.promise;
   log('service', 'Stopping.');
   for (const file of files) unwatchFile(file);
+  removed.remember();
+  removed.stop();
   await supervisor.stop();
   // An upgrade in place removes this module's file.
   await import('../../node/adapters/embedders/release-models.ts').then(

@@ -131,13 +131,16 @@ export function readServiceVariables(): Readonly<Record<string, string>> {
   return parseEnv(readFileSync(environmentFile(), 'utf8')) as Record<string, string>;
 }
 
-/** Adds variables to `service.env`, and returns the names of those that changed. @throws AmpError AMP-1502 */
-export async function saveServiceVariables(variables: Readonly<Record<string, string>>): Promise<string[]> {
+/** Adds variables to `service.env`, or with `undefined` removes them. Returns the names of those that changed. @throws AmpError AMP-1502 */
+export async function saveServiceVariables(
+  variables: Readonly<Record<string, string | undefined>>,
+): Promise<string[]> {
   const unlock = await lock();
   try {
     const before = readServiceVariables();
     const changed = Object.keys(variables).filter((name) => before[name] !== variables[name]);
     const lines = Object.entries({ ...before, ...variables }).map(([name, value]) => {
+      if (value === undefined) return '';
       const line = ["'", '`', '"']
         .map((quote) => `${name}=${quote}${value}${quote}`)
         .find((one) => parseEnv(one)[name] === value);

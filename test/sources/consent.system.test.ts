@@ -309,5 +309,10 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     await office.run('add', url, '--mask', 'clients.contact');
     await office.run('access', 'consent', 'postgres');
     expect(await office.untilOutput(/Tartu/, 'query', 'FROM clients')).not.toMatch(marker);
+
+    const readVariables = () => readFileSync(join(office.home, '.ampmesh/service.env'), 'utf8');
+    expect(readVariables()).toContain(password);
+    await office.run('remove', 'postgres');
+    expect(readVariables()).not.toContain(password);
   });
 });
