@@ -1,5 +1,7 @@
 /** `ampmesh search`: federated search over documents that stay on their owners' machines. */
+
 import type { Command } from 'commander';
+import { aboutMasked } from '../../apps/sources/client/about-masked.ts';
 import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { askService } from '../../server/service/service-client.ts';
@@ -98,6 +100,7 @@ async function search(words: readonly string[], flags: SearchFlags, command: Com
       '',
     );
   note(`Asked ${result.asked} of ${countOf(result.owners, 'owner')}.`, ...notes);
+  if (!isFound && result.owners > 0) note(aboutMasked);
 }
 
 const readScope = ({ all, on, owner, follow, path, since, until }: SearchFlags) => ({

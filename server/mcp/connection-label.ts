@@ -8,10 +8,14 @@ export type ConnectionLabel = ReturnType<typeof openConnectionLabel>;
 export const privateReminder =
   'You have read private sources. Do not pass their content to anybody outside their audience: ampmesh does not check this call, or your other tools.';
 
+/** No conversation's name has a colon. */
+export const sessionPrefix = 'session:';
+
 const bucket = 'mcp-label-1';
 
-/** HTTP has no connection that ends, so its label is stored under the name of a conversation. */
-export function openConnectionLabel(store: AgentStore = createMemoryStore(), conversation = '') {
+/** HTTP has no connection that ends, so its label is stored under the name of a conversation or a session. */
+export function openConnectionLabel(lasting?: AgentStore, conversation = '') {
+  const store = lasting ?? createMemoryStore();
   const own = `${bucket}/${conversation}`;
   const read = (): Label => store.keys(own).map((agent) => ({ agent, epoch: 0 }));
   function add({ agent }: PrivateOwner): void {
@@ -21,6 +25,7 @@ export function openConnectionLabel(store: AgentStore = createMemoryStore(), con
   return {
     read,
     add,
+    endsWithSession: lasting === undefined || conversation.startsWith(sessionPrefix),
     /** The options of one request to the sources. */
     access: () => ({ label: read(), onPrivate: add }),
   };
@@ -34,6 +39,6 @@ export function refuseIfLabelled(label: ConnectionLabel): void {
       'Nothing was published: you have read private sources, and the whole mesh would get this text.',
       {},
       undefined,
-      'Your user can publish it, or start a new session.',
+      `Your user can publish it, or ${label.endsWithSession ? 'start a new session' : 'start afresh with a new ?conversation=NAME in the URL of this server'}.`,
     );
 }

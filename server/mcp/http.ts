@@ -1,11 +1,15 @@
-/** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the URL identify the assistant. */
+/** `POST /mcp`: Streamable HTTP. The token and the name in the URL identify the assistant. A session has only a label. */
+import { hash, randomUUID } from 'node:crypto';
 import { toNodeHandler } from '@modelcontextprotocol/node';
 import { createMcpHandler, type RequestId } from '@modelcontextprotocol/server';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { type Assistant, openAssistant } from './assistant.ts';
+import { sessionPrefix } from './connection-label.ts';
 import { createAssistantServer } from './server.ts';
+
+const sessionHeader = 'mcp-session-id';
 
 export function openMcpIntegration(callers: Callers): IntegrationHandler {
   const assistantOf = callers.keep('mcp', openAssistant);
@@ -13,7 +17,10 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
   return async (request, response) => {
     const assistant = await assistantOf(response, readName(request.query.name));
     assistant.declaration.isHosted = request.query.model !== 'local';
-    const label = assistant.openLabel(readName(request.query.conversation));
+    const session = request.get(sessionHeader);
+    const label = assistant.openLabel(
+      readName(request.query.conversation) ?? (session && `${sessionPrefix}${hash('sha256', session)}`),
+    );
     const handler = createMcpHandler(({ era }) => {
       const server = createAssistantServer({
         assistant,
@@ -36,8 +43,25 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
       });
       return server;
     });
-    await toNodeHandler(handler)(request, response);
+    await toNodeHandler({
+      async fetch(sent, options) {
+        if (await isInitialize(sent)) response.setHeader(sessionHeader, randomUUID());
+        return handler.fetch(sent, options);
+      },
+    })(request, response);
   };
+}
+
+/** A client that got an id with any later reply would lose its label. The handler reports invalid JSON. */
+async function isInitialize(sent: Request): Promise<boolean> {
+  return (
+    Object(
+      await sent
+        .clone()
+        .json()
+        .catch(() => undefined),
+    ).method === 'initialize'
+  );
 }
 
 function readName(name: unknown): string | undefined {

@@ -11,10 +11,17 @@ import { selectSources } from './select-sources.ts';
 const pollMs = 1_000;
 const readMs = 10_000;
 
+const lostSource = {
+  severity: 'cut',
+  text: 'It is no longer followed: it was removed, is not selected, or does not share with you any more.',
+} as const;
+
 const cursorSchema = z.object({
   startedAt: z.number(),
   /** Each source's own cursor, by its id. */
   positions: z.record(z.string(), z.string()),
+  /** The machine and the name of each source whose loss has not been reported. Release 0.8.0 stored none. */
+  names: z.record(z.string(), z.tuple([z.string(), z.string()])).default({}),
 });
 
 /**
@@ -41,7 +48,7 @@ export async function followRecords(
 
 async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess): Promise<FollowResult> {
   const { text, pattern, ignoreCase, path, timeoutMs = readMs } = request;
-  const { startedAt, positions } = readCursor(request.cursor);
+  const { startedAt, positions, names } = readCursor(request.cursor);
   // A source that joins later sends the lines since the start.
   const since = request.cursor === undefined ? undefined : startedAt;
   const common = { kind: 'follow', text, pattern, ignoreCase, path, timeoutMs, since } as const;
@@ -56,20 +63,28 @@ async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess
   const [error] = outcomes.flatMap(({ reply }) => reply?.error ?? []);
   if (error !== undefined) throw new AmpError('AMP-1502', `The pattern is invalid: ${error}.`);
   for (const { from, reply } of outcomes) if (reply !== undefined) positions[from.id] = reply.cursor;
+  for (const { from, reply } of outcomes)
+    if (reply !== undefined) names[from.id] = [from.machine, from.source];
+
+  // An outsider does not learn of a private source, so it is not even among the missing ones.
+  const present = new Set([...selection.missing, ...outcomes.map(({ from }) => from)].map(({ id }) => id));
+  const lost = Object.entries(selection.gaps.length > 0 ? {} : names).filter(([id]) => !present.has(id));
+  const gaps = lost.map(([, [machine, source]]) => ({ machine, source, ...lostSource }));
+  for (const [id] of lost) delete names[id];
 
   return {
     records: outcomes.flatMap(
       ({ from: { machine, source }, reply }) =>
         reply?.records.map((one) => ({ machine, source, ...one })) ?? [],
     ),
-    cursor: JSON.stringify({ startedAt, positions }),
+    cursor: JSON.stringify({ startedAt, positions, names }),
     hasMore: outcomes.some(({ reply }) => reply?.hasMore),
-    coverage: sumCoverage(selection, outcomes),
+    coverage: sumCoverage(selection, outcomes, gaps),
   };
 }
 
 function readCursor(cursor: string | undefined): z.infer<typeof cursorSchema> {
-  if (cursor === undefined) return { startedAt: Date.now(), positions: {} };
+  if (cursor === undefined) return { startedAt: Date.now(), positions: {}, names: {} };
   try {
     return cursorSchema.parse(JSON.parse(cursor));
   } catch (cause) {

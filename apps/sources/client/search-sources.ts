@@ -10,6 +10,7 @@ import {
 } from '../../../protocol/sources/index.ts';
 import {
   describeHeldBack,
+  digestText,
   matchesFilter,
   type Passage,
   type SearchInit,
@@ -72,6 +73,10 @@ export async function searchSources(
   const records = folded.flatMap(({ name, owner = agent.did, privateOwner, records: own }): Passage[] =>
     own.map((one) => ({
       ...toExcerpt(one),
+      // A record stands alone, so it is a document of one passage.
+      title: one.file ?? name,
+      version: digestText(one.text),
+      passageCount: 1,
       ...(one.spread && { heading: [one.place ?? [], showSpread(one.spread)].flat().join('. ') }),
       agent: owner as Did,
       name,

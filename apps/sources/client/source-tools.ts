@@ -1,4 +1,5 @@
 /** The operations of sources as tools, with which a lead or an assistant asks again. */
+
 import * as z from 'zod';
 import { countOf } from '../../../protocol/count-of.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -19,6 +20,7 @@ import {
   toEvidence,
   tool,
 } from '../../documents/client/document-tools.ts';
+import { aboutMasked } from './about-masked.ts';
 import type { SourceAnswer } from './ask-source.ts';
 import { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 import { describeSources } from './describe-coverage.ts';
@@ -84,7 +86,11 @@ export const sourceTools = {
       );
       const hasCounts = words !== '' && groups.some((group) => (group.records[0]!.count ?? 0) > 1);
       const advice =
-        records.length + passages.length === 0 ? [aboutPatterns] : hasCounts ? [aboutCounts] : [];
+        records.length + passages.length === 0
+          ? [aboutPatterns, aboutMasked]
+          : hasCounts
+            ? [aboutCounts]
+            : [];
       return fitResult(
         [...records, ...passages],
         { ...coverage, notes: [...coverage.notes, ...answers.flatMap(describeFurther), ...advice] },
