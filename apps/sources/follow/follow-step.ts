@@ -31,7 +31,7 @@ import {
   selectRelated,
 } from './judge-clue.ts';
 import { type Clue, listClues, noteCharsMax } from './list-clues.ts';
-import { listTerms } from './match-clue.ts';
+import { listFurtherNames, listTerms } from './match-clue.ts';
 import type { JobSources } from './open-sources.ts';
 
 /** Facts that one step adds. Few, so that a long chain fits before its side branches do. */
@@ -297,6 +297,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     });
   }
 
+  function isNameInNote(word: string, fact: PooledFact): boolean {
+    return isShortNote(fact) && listFurtherNames(fact.text, question).includes(word);
+  }
+
   function takeBest(facts: readonly PooledFact[], countMax: number): PooledFact[] {
     const taken: PooledFact[] = [];
     while (taken.length < countMax) {
@@ -310,8 +314,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
           : isKnownFile
             ? factors.knownFile
             : 1;
-        // Two short notes seldom share several words in a row by chance.
-        const doubt = isShortNote(find.fact) && /[ \d-]/.test(lead.text) ? 1 : factors.guess;
+        // Two short notes seldom share a rare name, or several words in a row, by chance.
+        const isTelling = /[ \d-]/.test(lead.text) || isNameInNote(lead.text, facts[lead.from]!);
+        const doubt = isShortNote(find.fact) && isTelling ? 1 : factors.guess;
         const strength = candidate.strength * factor * (candidate.isGuess ? doubt : 1);
         return { candidate, find, strength };
       });
