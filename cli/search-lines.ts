@@ -1,8 +1,7 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
 
-import { describeGapLines, describeLack, describeMachines } from '../apps/sources/client/index.ts';
+import { describeGapLines, describeLack, describeMachines } from '../apps/sources/client/describe-coverage.ts';
 import type { Agent } from '../client/connection/index.ts';
-import { repeatIfNodeLost } from '../client/define/index.ts';
 import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';
 import {
@@ -13,9 +12,9 @@ import {
   type Sources,
 } from '../protocol/sources/index.ts';
 import { exitCodes } from './exit.ts';
-import { readWhole } from './jobs/as-person.ts';
+import { readWhole } from './number-flags.ts';
 import { flushOutput, json, note, print } from './screen.ts';
-import { readScope, reportCoverage, type SourceFlags, withSources } from './source-flags.ts';
+import { readScope, reportCoverage, runOperation, type SourceFlags, showEvent } from './source-flags.ts';
 
 export interface LineFlags extends SourceFlags {
   readonly grep?: boolean;
@@ -33,17 +32,19 @@ const reconnectMs = 120_000;
 const otherSources =
   'Only logs, text files and commands were searched, and only those that are shared with you. Use "ampmesh query" for tables and history, and a plain search for other documents.';
 
-export function searchLines(text: string, flags: LineFlags): Promise<void> {
+export async function searchLines(text: string, flags: LineFlags): Promise<void> {
   const filter = { [flags.regex ? 'pattern' : 'text']: text || undefined, ignoreCase: flags.ignoreCase };
   const { open: place } = flags;
-  if (place !== undefined) return withSources(flags, (sources) => open(sources, text, place, flags));
-  if (flags.tail !== true) return withSources(flags, (sources) => grep(sources, filter, flags));
-  return withSources(flags, (sources, agent) => tail(sources, agent, filter, flags), reconnectMs);
+  if (place !== undefined) return open(text, place, flags);
+  if (flags.tail !== true) return grep(filter, flags);
+
+  const { withSources } = await import('./with-sources.ts');
+  return withSources(flags, showEvent, (sources, agent) => tail(sources, agent, filter, flags), reconnectMs);
 }
 
-async function grep(sources: Sources, filter: LineFilter, flags: LineFlags): Promise<void> {
+async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
   const context = readWhole('--context', flags.context);
-  const result = await sources.grep({
+  const result = await runOperation(flags, 'grep', {
     ...readScope(flags),
     ...filter,
     context,
@@ -75,6 +76,7 @@ async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: L
       '--tail prints only new lines. Use --grep for --since, --until, --context or --limit.',
     );
 
+  const { repeatIfNodeLost } = await import('../client/define/index.ts');
   const ended = new AbortController();
   agent.on('lost', (error) => ended.abort(error));
 
@@ -99,9 +101,9 @@ async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: L
   }
 }
 
-async function open(sources: Sources, file: string, place: string, flags: LineFlags): Promise<void> {
+async function open(file: string, place: string, flags: LineFlags): Promise<void> {
   const line = /^(?:line )?(\d+)$/.exec(place)?.[1];
-  const result = await sources.open({
+  const result = await runOperation(flags, 'open', {
     file,
     ...(line === undefined ? { place } : { line: Number(line) }),
     machine: flags.on,

@@ -1,36 +1,43 @@
 /** What `ampmesh query` and `ampmesh search --grep` share: their connection, their progress and their last lines. */
 
-import { connectSources, describeGapLines, describeMachines } from '../apps/sources/client/index.ts';
-import type { Agent } from '../client/connection/index.ts';
-import type { FileScope, MeshCoverage, Sources } from '../protocol/sources/index.ts';
-import { type AgentFlags, asAgent } from './as-agent.ts';
+import { describeGapLines, describeMachines } from '../apps/sources/client/describe-coverage.ts';
+import { type FileScope, type MeshCoverage, readWindow, type SourceEvent, type Sources, toIsoWindow } from '../protocol/sources/index.ts';
+import type { AgentFlags } from './as-agent.ts';
 import { exitCodes } from './exit.ts';
-import { readSpanMs } from './jobs/as-person.ts';
+import { findNodes } from './find-nodes.ts';
+import { readSpanMs } from './number-flags.ts';
 import { note, progressBar } from './screen.ts';
+import { streamSources } from './stream-sources.ts';
 
 export interface SourceFlags extends AgentFlags, Omit<FileScope, 'timeoutMs'> {
   readonly timeout?: string | undefined;
   readonly asMe?: boolean;
 }
 
-export function readScope({ on, owner, path, since, until, timeout }: SourceFlags): FileScope {
-  return { on, owner, path, since, until, timeoutMs: readSpanMs('--timeout', timeout) };
+/** A time is read here, because the node may have another zone. */
+export function readScope(flags: SourceFlags): FileScope {
+  const { on, owner, path, timeout } = flags;
+  const window = toIsoWindow(readWindow(flags, Date.now()));
+  return { on, owner, path, ...window, timeoutMs: readSpanMs('--timeout', timeout) };
 }
 
-export async function withSources<Result>(
+/** Runs one operation in a node on this machine if it can, and otherwise through an agent of the command's own. */
+export async function runOperation<Name extends keyof Sources>(
   flags: SourceFlags,
-  act: (sources: Sources, agent: Agent) => Promise<Result>,
-  reconnectMs?: number,
-) {
-  const key = flags.asMe === true ? await (await import('./person-key.ts')).openPersonKey() : undefined;
-  const onProgress = (doneCount: number, total: number) => progressBar('Sources', doneCount, total);
-  return asAgent(
-    flags,
-    key,
-    (agent) => act(connectSources(agent, { onProgress }), agent),
-    'agent',
-    reconnectMs,
-  );
+  name: Name,
+  request: NonNullable<Parameters<Sources[Name]>[0]>,
+): Promise<Awaited<ReturnType<Sources[Name]>>> {
+  const node = findNodes(flags, 'agent')[0]!;
+  const isLocal = node.keyFile !== undefined && node.httpUrl.startsWith('http:');
+  const streamed = isLocal && !flags.asMe ? await streamSources(node, name, request, showEvent) : undefined;
+  if (streamed !== undefined) return streamed as never;
+
+  const { withSources } = await import('./with-sources.ts');
+  return withSources<unknown>(flags, showEvent, (sources) => sources[name](request as never)) as never;
+}
+
+export function showEvent(event: SourceEvent): void {
+  if (event.type === 'progress') progressBar('Sources', event.doneCount, event.total);
 }
 
 /** Sets the exit code 1 if anything is missing. */

@@ -11,6 +11,12 @@ const cellCharsMin = 8;
 /** A column of single words up to this length, such as ids, is not wrapped while other columns can shrink. */
 const wordCharsMax = 36;
 
+/** Such text needs neither library, and loading them costs as much as starting Node.js. */
+const isAscii = (text: string) => /^[ -~]*$/.test(text);
+const measure = (text: string) => (isAscii(text) ? text.length : stringWidth(text));
+const wrap = (text: string, width: number) =>
+  isAscii(text) && text.length <= width ? text.trim() : wrapAnsi(text, width, { hard: true });
+
 /** Renders a table. The line breaks in a cell's text are removed. */
 export function renderTable(head: readonly string[], rows: Cells, columns?: number): readonly string[] {
   // The line between two columns is the table's own.
@@ -25,7 +31,7 @@ export function fitTable(
   aligns: readonly ('left' | 'right' | 'center')[] = [],
 ): string {
   const all = [head, ...rows];
-  const wanted = head.map((_, at) => Math.max(...all.map((row) => stringWidth(row[at] ?? ''))));
+  const wanted = head.map((_, at) => Math.max(...all.map((row) => measure(row[at] ?? ''))));
   // Each cell has a space on both sides, and a line before it.
   const capacity = columns - 1 - 3 * head.length;
   const isWord = head.map((_, at) =>
@@ -34,7 +40,7 @@ export function fitTable(
   const widths = fitWidths(wanted, capacity, isWord);
   // Wrapped here: the table itself would cut off a word that is longer than its column.
   const [first = [], ...body] = all.map((row) =>
-    row.map((text, at) => wrapAnsi(text, Math.max(1, widths[at] ?? 1), { hard: true })),
+    row.map((text, at) => wrap(text, Math.max(1, widths[at] ?? 1))),
   );
   const table = new Table({
     head: first,

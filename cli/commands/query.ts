@@ -1,6 +1,6 @@
-/** `ampmesh query`: read-only SQL at every source, and a merge of the results. */
+/** `ampmesh query`: read-only SQL over all sources, or at each of them. */
 import { type Command, Option } from 'commander';
-import { describeCatalogue, describeLack } from '../../apps/sources/client/index.ts';
+import { describeLack } from '../../apps/sources/client/describe-coverage.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -14,9 +14,9 @@ import {
 import { addNodeFlags } from '../node-flags.ts';
 import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';
-import { readScope, reportCoverage, type SourceFlags, withSources } from '../source-flags.ts';
+import { readScope, reportCoverage, runOperation, type SourceFlags } from '../source-flags.ts';
 
-interface QueryFlags extends SourceFlags, Pick<SourceQuery, 'merge' | 'contains'> {
+interface QueryFlags extends SourceFlags, Pick<SourceQuery, 'whole' | 'explain' | 'merge' | 'contains'> {
   readonly csv?: boolean;
 }
 
@@ -24,9 +24,9 @@ interface QueryFlags extends SourceFlags, Pick<SourceQuery, 'merge' | 'contains'
 const alignedRowsMax = 1_000;
 const examples = `Examples:
   ampmesh query                 lists the tables and logs of all machines
-  ampmesh query "SELECT count(*) FROM lines WHERE text LIKE '%timeout%'" --since 1h
-  ampmesh query "SELECT status, count(*) n FROM requests GROUP BY ALL" \\
-    --merge "SELECT status, sum(n) FROM parts GROUP BY ALL"
+  ampmesh query --whole "SELECT status, count(*) FROM requests GROUP BY ALL" --since 1h
+  ampmesh query --whole "SELECT country, median(bytes) FROM requests JOIN customers ON username = login GROUP BY ALL"
+  ampmesh query "SELECT count(*) FROM lines"    one result for each source
 
 It exits with 1 if a machine, a file or a part of the result is missing. See docs/query.md.
 `;
@@ -35,11 +35,13 @@ export function addQueryCommand(program: Command): void {
   addNodeFlags(program.command('query'))
     .argument(
       '[sql...]',
-      'a SELECT in the dialect of DuckDB. To join across sources, give several as "NAME=SELECT …"',
+      'a SELECT in the dialect of DuckDB. A merge can read several, each given as "NAME=SELECT …"',
     )
     .summary('count, compare and join logs, databases and history on all machines, with SQL')
     .addHelpText('before', examples)
-    .option('--merge <sql>', 'a second query over the results of all sources, which form the table "parts"')
+    .option('--whole', 'run one statement over the rows of all sources, as if they were in one database')
+    .option('--explain', 'with --whole: show what each source would be asked')
+    .option('--merge <sql>', 'instead of --whole: a second query over the results of all sources, which form the table "parts"')
     .option(...onFlag)
     .option('--owner <names>', 'ask only these sources, separated by commas')
     .option('--path <pattern>', 'read only these files, as in "access.log*"')
@@ -53,24 +55,29 @@ export function addQueryCommand(program: Command): void {
 }
 
 async function query(words: readonly string[], flags: QueryFlags): Promise<void> {
-  const { merge, contains } = flags;
+  const { whole, explain, merge, contains } = flags;
   if (words.length === 0) {
-    if ((merge ?? contains ?? flags.csv) !== undefined)
-      throw new AmpError('AMP-1502', '--merge, --contains and --csv need a query.');
-    const catalogue = await withSources(flags, (sources) => sources.catalogue(readScope(flags)));
+    if ((whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined)
+      throw new AmpError('AMP-1502', '--whole, --explain, --merge, --contains and --csv need a query.');
+    const catalogue = await runOperation(flags, 'catalogue', readScope(flags));
+    const { describeCatalogue } = await import('../../apps/sources/client/catalogue.ts');
     print(flags.json === true ? json(catalogue) : block(describeCatalogue(catalogue)));
     return reportCoverage(catalogue.coverage);
   }
 
-  const request = { sql: readQueries(words), merge, contains, ...readScope(flags) };
+  const request = { sql: readQueries(words), whole, explain, merge, contains, ...readScope(flags) };
   const window = readWindow(request, Date.now());
-  const result = await withSources(flags, (sources) => sources.query(request));
+  const result = await runOperation(flags, 'query', request);
   if (flags.json === true) print(json(result));
+  else if (explain && !flags.csv)
+    for (const [name, place, sql] of result.rows) print(`${name}, at ${place}:`, block(String(sql), '  '));
   else printRows(result, flags);
+  if (explain && result.coverage.isComplete) return;
 
   const { sources } = result.coverage;
   const sentCount = sources.reduce((sum, { rowCount = 0 }) => sum + rowCount, 0);
-  reportCoverage(result.coverage, `${countOf(sources.length, 'source')} sent ${countOf(sentCount, 'row')}.`);
+  const senderCount = new Set(sources.map(({ machine, source }) => `${source} on ${machine}`)).size;
+  reportCoverage(result.coverage, `${countOf(senderCount, 'source')} sent ${countOf(sentCount, 'row')}.`);
   if (hasBound(window)) note(`The window is ${describeWindow(window)}.`);
 }
 

@@ -2,11 +2,12 @@
 import type { Command } from 'commander';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { durationUnitsMs, parseDurationMs } from '../../protocol/duration.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { durationUnitsMs } from '../../protocol/duration.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
 import { watchQueueRequests } from './queue-notices.ts';
+
+export { readSpanMs, readWhole } from '../number-flags.ts';
 
 export interface PersonFlags extends NodeChoice {
   readonly json?: boolean;
@@ -50,21 +51,6 @@ export async function asPerson(
   } finally {
     agent.close();
   }
-}
-
-/** @throws AmpError AMP-1502 */
-export function readWhole(flag: string, text: string | undefined): number | undefined {
-  if (text === undefined || /^-?\d{1,15}$/.test(text)) return text === undefined ? undefined : Number(text);
-  throw new AmpError('AMP-1502', `${flag} must be a whole number, not "${text}".`);
-}
-
-/** Parses a duration flag. A bare number means seconds. @throws AmpError AMP-1502 */
-export function readSpanMs(flag: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const ms = parseDurationMs(text, 's');
-  if (ms === undefined)
-    throw new AmpError('AMP-1502', `${flag} must be a time like 30s, 5m, 2h or 7d, not "${text}".`);
-  return ms;
 }
 
 export function showSpan(ms: number): string {

@@ -2,10 +2,7 @@
 import * as z from 'zod';
 import { countOf } from '../count-of.ts';
 import { oneLine } from '../fence.ts';
-
-/** The gravest first. A result with one of the first three lacks data. */
-export const severities = ['failed', 'unread', 'cut', 'masked', 'assumed'] as const;
-export type Severity = (typeof severities)[number];
+import { severities } from './severities.ts';
 
 const readMax = 16;
 const gapsMax = 8;
@@ -29,9 +26,6 @@ export const coverageSchema = z.object({
   gaps: z.array(gapSchema).max(64),
 });
 export type Coverage = z.infer<typeof coverageSchema>;
-
-export const lacksData = ({ severity }: Pick<Gap, 'severity'>) =>
-  severities.indexOf(severity) <= severities.indexOf('cut');
 
 export const bySeverity = (a: Gap, b: Gap) => severities.indexOf(a.severity) - severities.indexOf(b.severity);
 

@@ -23,9 +23,7 @@ export {
   bySeverity,
   type Coverage,
   type Gap,
-  lacksData,
   type ReadPart,
-  type Severity,
   toCoverage,
 } from './coverage.ts';
 export {
@@ -72,11 +70,14 @@ export type {
   OpenRequest,
   QueryResult,
   QueryValue,
+  SourceEvent,
   SourceName,
   SourceQuery,
   SourceScope,
   Sources,
 } from './results.ts';
+export { describeMaskedComparison, hasMask } from './masked-values.ts';
+export { lacksData, type Severity } from './severities.ts';
 export { failureMark, toTemplate } from './template.ts';
 export {
   describeWindow,
@@ -86,4 +87,5 @@ export {
   readWindow,
   showTime,
   type TimeWindow,
+  toIsoWindow,
 } from './window.ts';

@@ -14,6 +14,10 @@ export const queryLimits = {
   timeoutMs: 35_000,
   timeoutMsMax: 240_000,
   mergeMs: 15_000,
+  /** The rows that the asker of a whole statement restores from their counts. More would outlast `mergeMs`. */
+  expandedRowsMax: 200_000_000,
+  /** The same if DuckDB holds each value for a quantile: 16 bytes each, in a list that doubles. */
+  heldValuesMax: 16_000_000,
 } as const;
 
 export const contextLinesMax = 200;
@@ -123,6 +127,8 @@ export const operationSchemas = {
     {
       sql: sqlSchema,
       contains: text.optional(),
+      /** The columns on which the asker will join, or whose distinct values it will count. */
+      compared: z.array(z.string()).max(queryLimits.sqlCharsMax).readonly().optional(),
       /** The values of the columns `machine` and `source`. */
       machine: name,
       source: name,
@@ -135,6 +141,8 @@ export const operationSchemas = {
       error: z.string().max(8_000).optional(),
       /** If it lacks a table: those that it has. */
       tables: z.array(name).optional(),
+      /** Two copies of a table, such as the commits of two clones, have an `id` in common. */
+      identities: z.array(z.object({ table: name, id: z.string().max(64) })).optional(),
     },
   ),
   open: operation('open', placeShape, { records: linesSchema }),

@@ -1,4 +1,5 @@
 /** What an asker sends to all sources, and what it gets back. HTTP, `self.sources` and `--json` share these shapes. */
+import type { ErrorCode } from '../errors.ts';
 import type { PrivateOwner } from '../privacy/index.ts';
 import type { SourceRecord } from './contract.ts';
 import type { Coverage, Gap } from './coverage.ts';
@@ -41,8 +42,12 @@ export interface MeshCoverage {
 }
 
 export interface SourceQuery extends FileScope {
-  /** Runs at each source that has its tables. For a join across sources, give several queries by name. */
+  /** Without `whole`, it runs at each source that has its tables, and may be several queries by name. */
   readonly sql: string | Readonly<Record<string, string>>;
+  /** `sql` is one statement over the rows of all sources together. It excludes `merge`. */
+  readonly whole?: boolean | undefined;
+  /** With `whole`: the rows show what each source would be asked, in the columns `name`, `place` and `sql`. */
+  readonly explain?: boolean | undefined;
   /** Runs at the asker, over the table `parts`, or over the names of `sql`. */
   readonly merge?: string | undefined;
   /** Only the lines that contain this text are in `lines` and `requests`. */
@@ -113,11 +118,25 @@ export interface OpenRequest extends Pick<SourceRecord, 'file' | 'line' | 'place
   readonly context?: number | undefined;
 }
 
+/** A line of an operation's reply as a stream. A reader skips the types that it does not know. */
+export type SourceEvent =
+  | { readonly type: 'progress'; readonly doneCount: number; readonly total: number }
+  /** The rows of a query come in batches, before its result. */
+  | { readonly type: 'rows'; readonly rows: readonly unknown[] }
+  | { readonly type: 'result'; readonly result: object }
+  | {
+      readonly type: 'error';
+      readonly error: string;
+      readonly code?: ErrorCode;
+      readonly advice?: string;
+      readonly facts?: Readonly<Record<string, unknown>>;
+    };
+
 /** The operations on all sources of a mesh. A missing source never throws: check `coverage.isComplete`. */
 export interface Sources {
   /** Lists the tables, columns and logs that `query` can read. */
   catalogue(request?: FileScope): Promise<Catalogue>;
-  /** Runs read-only SQL at each source, and merges the results. */
+  /** Runs read-only SQL over all sources with `whole`, and otherwise at each of them. */
   query(request: SourceQuery): Promise<QueryResult>;
   /** Finds lines by exact text or by a pattern. */
   grep(request: GrepRequest): Promise<GrepResult>;

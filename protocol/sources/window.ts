@@ -78,3 +78,8 @@ export function describeWindow({ since, until }: TimeWindow): string {
   const end = until === undefined ? [] : [`until ${showTime(until)}`];
   return [...start, ...end].join(' ');
 }
+
+/** The bounds as absolute times, which mean the same later and in another zone. */
+export function toIsoWindow(window: TimeWindow): { readonly [Name in Bound]?: string } {
+  return Object.fromEntries(Object.entries(window).map(([bound, ms]) => [bound, new Date(ms).toISOString()]));
+}

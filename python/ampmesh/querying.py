@@ -66,12 +66,17 @@ class Sources:
         self,
         sql: str | dict[str, str],
         *,
+        whole: bool | None = None,
+        explain: bool | None = None,
         merge: str | None = None,
         contains: str | None = None,
         **scope: "Unpack[Scope]",
     ) -> Result:
-        """Run read-only SQL at each source that has its tables, and then `merge` over the table `parts`."""
-        return await self._send("query", sql=sql, merge=merge, contains=contains, **scope)
+        """Run read-only SQL. With `whole`, it is one statement over the rows of all sources.
+
+        Otherwise it runs at each source that has its tables, and then `merge` runs over the table `parts`.
+        """
+        return await self._send("query", sql=sql, whole=whole, explain=explain, merge=merge, contains=contains, **scope)
 
     @recorded("sources.grep")
     async def grep(

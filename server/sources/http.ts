@@ -7,30 +7,36 @@ import { runSql } from '../../apps/sources/sql/sql-process.ts';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { parseEnvironment, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { queryLimits, rowsSchema, type Sources, sqlSchema } from '../../protocol/sources/index.ts';
+import { queryLimits, type Sources } from '../../protocol/sources/index.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { openDelegate } from '../callers/delegate.ts';
+import { streamOperation, streamType } from './stream-operation.ts';
 
 /** The parts of a merge also name their machines and sources. */
-const readJson = promisify(express.json({ type: () => true, limit: 2 * queryLimits.totalBytesMax }));
+const bodyOptions = { type: () => true, limit: 2 * queryLimits.totalBytesMax };
+const readJson = promisify(express.json(bodyOptions));
+const readBytes = promisify(express.raw(bodyOptions));
 /** Each holds its body in memory. */
 const computingMax = 16;
 /** Further requests wait with their bodies unread. One question sends several to each source in code. */
 const waitingMax = 256;
 
-const mergeSchema = z.object({ sql: sqlSchema, tables: z.record(z.string(), z.array(rowsSchema).min(1)) });
+const runInProcess = (task: 'merge' | 'plan' | 'assemble') => (json: unknown, signal: AbortSignal) =>
+  runSql(task, Buffer.isBuffer(json) ? { json } : {}, { timeoutMs: queryLimits.mergeMs, signal });
 
 /** These compute over the data in the request, and read no source. */
 const computations = {
-  merge: (body: unknown, signal: AbortSignal) =>
-    runSql('merge', mergeSchema.parse(body), { timeoutMs: queryLimits.mergeMs, signal }),
+  merge: runInProcess('merge'),
+  assemble: runInProcess('assemble'),
+  plan: (json: unknown, signal: AbortSignal) =>
+    runInProcess('plan')(json, signal).catch(({ message }: Error) => ({ error: `Planning failed: ${message}` })),
   async evaluate(body: unknown, signal: AbortSignal) {
     const { evaluateCode, evaluationSchema } = await import('../../apps/sources/serve/evaluate-code.ts');
     return evaluateCode(evaluationSchema.parse(body), signal);
   },
 };
 
-export function openSourcesIntegration(callers: Callers): IntegrationHandler {
+export function openSourcesIntegration(callers: Callers, agentUrl: string): IntegrationHandler {
   const delegateOf = callers.keep('sources', (caller) => ({
     ...openDelegate(caller, { onMessage: () => undefined, onReceipt: () => undefined }),
     isBusy: () => false,
@@ -65,15 +71,26 @@ export function openSourcesIntegration(callers: Callers): IntegrationHandler {
 
   async function serve(request: Request, response: Response, signal: AbortSignal): Promise<unknown> {
     const name = String(request.params.operation);
-    if (name === 'merge' || name === 'evaluate')
-      return compute(name, () => readBody(request, response), signal);
+    if (Object.hasOwn(computations, name)) {
+      const read = () => readBody(request, response, name === 'evaluate' ? readJson : readBytes);
+      const result = await compute(name as keyof typeof computations, read, signal);
+      return result instanceof Uint8Array ? response.type('json').end(result) : response.json(result);
+    }
+
+    async function operate(sources: Sources): Promise<object> {
+      if (!Object.hasOwn(sources, name))
+        throw new AmpError('AMP-1502', `The operations are ${Object.keys(sources).join(', ')}.`);
+      return sources[name as keyof Sources]((await readBody(request, response)) as never);
+    }
+
+    const { accept, authorization } = request.headers;
+    if (accept === streamType)
+      return streamOperation({ url: agentUrl, token: authorization?.split(' ')[1] ?? '' }, response, signal, operate);
 
     const environment = parseEnvironment(request.query.environment?.toString());
     const ownName = qualify('agent', `http-${accessOfCall(response).name}`.slice(0, 40), environment);
-    const sources = connectSources(await (await delegateOf(response, ownName)).agent(), { signal });
-    if (!Object.hasOwn(sources, name))
-      throw new AmpError('AMP-1502', `The operations are ${Object.keys(sources).join(', ')}.`);
-    return sources[name as keyof Sources]((await readBody(request, response)) as never);
+    const agent = await (await delegateOf(response, ownName)).agent();
+    return response.json(await operate(connectSources(agent, { signal })));
   }
 
   return async (request, response) => {
@@ -81,7 +98,7 @@ export function openSourcesIntegration(callers: Callers): IntegrationHandler {
     response.once('close', () => closed.abort());
 
     try {
-      response.json(await serve(request, response, closed.signal));
+      await serve(request, response, closed.signal);
     } catch (error) {
       if (closed.signal.aborted) return;
       if (!(error instanceof AmpError)) throw error;
@@ -91,8 +108,8 @@ export function openSourcesIntegration(callers: Callers): IntegrationHandler {
   };
 }
 
-async function readBody(request: Request, response: Response): Promise<unknown> {
-  await readJson(request, response).catch((cause: Error) => {
+async function readBody(request: Request, response: Response, parse = readJson): Promise<unknown> {
+  await parse(request, response).catch((cause: Error) => {
     throw new AmpError('AMP-1502', `The body cannot be read: ${cause.message}.`, {}, cause);
   });
   return request.body ?? {};

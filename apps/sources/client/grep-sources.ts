@@ -11,7 +11,7 @@ import {
   recordCharsMax,
 } from '../../../protocol/sources/index.ts';
 import { type AskAccess, sumCoverage } from './ask-sources.ts';
-import { collectParts, type Part } from './query-sources.ts';
+import { checkSql, collectParts, isCut, type Part } from './collect-parts.ts';
 import { selectSources } from './select-sources.ts';
 
 const usualLimit = 100;
@@ -27,16 +27,17 @@ export async function grepSources(
   const { context = 0, limit = usualLimit } = request;
   const window = readWindow(request, Date.now());
   const selection = await selectSources(agent, request, access);
-  const order = { ...request, sql: writeSql(request, limit, context), window, queryCount: 1 };
-  const parts = await collectParts(agent, selection, order, access);
+  const query = { sources: selection.sources, sqlFor: () => writeSql(request, limit, context) };
+  const parts = (await collectParts({ agent, access, selection, request, window }, [query])).flat();
+  checkSql(parts);
 
   const found = parts.map(readPart);
   const lines = found.flatMap(({ records }) => records);
   const matches = lines.filter(({ isContext }) => !isContext).sort(byTime);
   const { since: firstAt, until: lastAt } = joinWindows(found);
   const text = 'it has more lines than fit into a reply. Ask for fewer matches or less context.';
-  const outcomes = parts.map((part) =>
-    part.gap?.severity === 'cut' ? { ...part, gap: { ...part.gap, text } } : part,
+  const outcomes = parts.map((part): Part =>
+    isCut(part) ? { ...part, gap: { severity: 'cut', text } } : part,
   );
   return {
     records: addContext(matches.slice(-limit), lines, context),

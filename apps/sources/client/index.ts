@@ -3,8 +3,8 @@
  *
  * @example
  * const { rows, coverage } = await connectSources(agent).query({
- *   sql: 'SELECT count(*) AS n FROM requests WHERE status = 500',
- *   merge: 'SELECT sum(n) FROM parts',
+ *   sql: 'SELECT count(*) FROM requests WHERE status = 500',
+ *   whole: true,
  * });
  */
 export { askSource, type SourceAnswer } from './ask-source.ts';

@@ -56,6 +56,8 @@ export function connectSources(agent: Agent, access: AskAccess = {}): Sources {
         ...scope,
         ...files,
         sql: z.union([sqlSchema, namedQueries]),
+        whole: z.boolean().optional(),
+        explain: z.boolean().optional(),
         merge: sqlSchema.optional(),
         contains: text,
       },

@@ -1,5 +1,14 @@
 /** Turns the rows that sources send into the values of a result. */
-import type { Column, QueryResult, QueryValue, Rows, SourceName } from '../../../protocol/sources/index.ts';
+import type { Column, Gap, QueryResult, QueryValue, Rows, SourceName } from '../../../protocol/sources/index.ts';
+import type { Part } from './collect-parts.ts';
+
+export interface Computed {
+  /** Empty if nothing could be computed. */
+  readonly results: readonly Rows[];
+  readonly parts: readonly Part[];
+  /** The asker's own. */
+  readonly gaps: Gap[];
+}
 
 const integerType = /^U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)$/;
 /** A double holds every decimal number with this many digits. */
@@ -17,15 +26,17 @@ export function nameRows(from: SourceName, { columns, rows }: Rows): Rows {
   };
 }
 
-/** Stacks parts by column name. A column that a part lacks is null there. */
+/** Stacks parts by column name, in any case. A column that a part lacks is null there. */
 export function stackRows(parts: readonly Rows[]): Pick<QueryResult, 'columns' | 'rows'> {
+  const keyOf = ({ name }: Column) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   const known = new Map<string, Column>();
   for (const column of parts.flatMap((part) => part.columns))
-    if (!known.has(column.name)) known.set(column.name, column);
+    if (!known.has(keyOf(column))) known.set(keyOf(column), column);
 
   const columns = [...known.values()];
   const rows = parts.flatMap((part) => {
-    const positions = columns.map(({ name }) => part.columns.findIndex((own) => own.name === name));
+    const own = part.columns.map(keyOf);
+    const positions = columns.map((column) => own.indexOf(keyOf(column)));
     return part.rows.map((row) => positions.map((at) => toValue(row[at] ?? null, part.columns[at]?.type)));
   });
   return { columns, rows };

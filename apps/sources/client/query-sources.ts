@@ -1,114 +1,96 @@
-/** One SQL query at every source that has its tables, and then an optional merge. There is no planner. */
+/** One whole statement over all sources, or one query at every source that has its tables, with an optional merge. */
 import type { Agent } from '../../../client/connection/index.ts';
 import { postToSources } from '../../../client/internal.ts';
-import { countOf } from '../../../protocol/count-of.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import {
   type Gap,
-  lacksData,
-  type OperationReply,
   type QueryResult,
-  queryLimits,
   type Rows,
   readWindow,
   type SourceQuery,
-  type TimeWindow,
+  toIsoWindow,
 } from '../../../protocol/sources/index.ts';
-import { type AskAccess, askSources, failed, type Outcome, sumCoverage } from './ask-sources.ts';
-import { describeSources, listNames } from './describe-coverage.ts';
-import { nameRows, stackRows } from './query-rows.ts';
-import { type Selection, selectSources } from './select-sources.ts';
+import { type AskAccess, failed, sumCoverage } from './ask-sources.ts';
+import {
+  checkSql,
+  checkTables,
+  collectParts,
+  describeLimit,
+  invalid,
+  isCut,
+  type Part,
+  type QueryRun,
+} from './collect-parts.ts';
+import { describeCopies } from './find-copies.ts';
+import { type Computed, nameRows, stackRows } from './query-rows.ts';
+import { selectSources } from './select-sources.ts';
+import { queryWhole } from './whole/query-whole.ts';
 
-export type Part = Outcome<OperationReply<'query'>>;
-
-const groupingAdvice =
-  'Group at the sources: send counts and sums with GROUP BY, or (value, count) for a percentile, and combine them in the merge.';
-const tablesShownMax = 40;
-
-const invalid = (what: string, todo = 'A query without SQL lists the tables.') =>
-  new AmpError('AMP-1502', what, {}, undefined, todo);
+const sizeAdvice =
+  'Group at the sources, or if the query does, make fewer groups: give a shorter time window, a filter or a coarser key.';
+const tablesProblem =
+  'A table of this query does not exist, or its tables are in different sources. The option "whole" joins across sources.';
 
 /** @throws AmpError AMP-1502 if the SQL is wrong at every source, or no source has its tables */
-export async function querySources(
-  agent: Agent,
-  request: SourceQuery,
-  access: AskAccess = {},
-): Promise<QueryResult> {
-  const { merge } = request;
-  const queries = Object.entries(typeof request.sql === 'string' ? { parts: request.sql } : request.sql);
-  if (queries.length > 1 && merge === undefined)
+export async function querySources(agent: Agent, request: SourceQuery, given: AskAccess = {}): Promise<QueryResult> {
+  const { sql, merge, whole, explain = false } = request;
+  if (explain && !whole) throw invalid('"explain" needs "whole".', 'Any other query goes to the sources as it is.');
+  if (whole && (typeof sql !== 'string' || merge !== undefined))
+    throw invalid('A whole statement has neither a merge nor named queries.', 'Write one SELECT over all tables.');
+  if (typeof sql !== 'string' && Object.keys(sql).length > 1 && merge === undefined)
     throw invalid('Several queries need a merge.', 'Join their names in it.');
 
+  // No round sends a source's values to another, so all rounds have the label that the request began with.
+  const read: PrivateOwner[] = [];
+  const access = { ...given, onPrivate: (owner: PrivateOwner) => void read.push(owner) };
   const window = readWindow(request, Date.now());
   const selection = await selectSources(agent, request, access);
-  const tables = await Promise.all(
-    queries.map(async ([name, sql]) => {
-      const order = { ...request, sql, window, queryCount: queries.length };
-      const parts = await collectParts(agent, selection, order, access);
-      checkTables(selection, parts);
-      return { name, parts, usable: listUsable(parts, merge !== undefined) };
-    }),
-  );
+  const run = { agent, access, selection, request, window };
 
-  const gaps: Gap[] = [];
-  let results = tables[0]!.usable;
-  if (tables.some(({ usable }) => usable.length === 0)) {
-    results = [];
-    gaps.push(failed('Nothing was computed, because no source sent a usable result'));
-  } else if (merge !== undefined) {
-    const body = { sql: merge, tables: Object.fromEntries(tables.map(({ name, usable }) => [name, usable])) };
-    const merged = await postToSources<Rows>(agent, 'merge', body, access.signal);
-    results = [merged];
-    if (merged.isCut)
-      gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
+  try {
+    const { results, parts, gaps } = await (whole ? queryWhole(run, String(sql), explain) : queryEach(run, request));
+    if (results.length === 0 && gaps.length === 0)
+      gaps.push(failed('Nothing was computed, because no source sent a usable result'));
+    return {
+      ...stackRows(results),
+      query: { ...request, ...toIsoWindow(window) },
+      coverage: sumCoverage(selection, parts, gaps),
+    };
+  } finally {
+    for (const owner of read) given.onPrivate?.(owner);
+  }
+}
+
+async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Computed> {
+  const queries = Object.entries(typeof sql === 'string' ? { parts: sql } : sql);
+  const { sources } = run.selection;
+  const collected = await collectParts(
+    run,
+    queries.map(([, text]) => ({ sources, sqlFor: () => text })),
+  );
+  for (const own of collected) {
+    checkSql(own);
+    checkTables(run.selection, own, tablesProblem);
   }
 
-  const outcomes = tables.flatMap(({ parts }) => parts);
-  return {
-    ...stackRows(results),
-    query: { ...request, ...toIsoWindow(window) },
-    coverage: sumCoverage(selection, outcomes, gaps),
-  };
+  const isMerged = merge !== undefined;
+  const parts = collected.flat().map((part) => noteCut(part, isMerged));
+  const usable = collected.map((own) => listUsable(own, isMerged));
+  if (usable.some(({ length }) => length === 0)) return { results: [], parts, gaps: [] };
+  if (!isMerged) return { results: usable[0]!, parts, gaps: [] };
+
+  const body = { sql: merge, tables: Object.fromEntries(queries.map(([name], at) => [name, usable[at]])) };
+  const { gaps = [], ...merged } = await postToSources<Rows & { gaps?: Gap[] }>(run.agent, 'merge', body, run.access.signal);
+  if (merged.isCut) gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
+  for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
+  return { results: [merged], parts, gaps };
 }
 
-interface PartsOrder extends Pick<SourceQuery, 'path' | 'contains' | 'merge' | 'timeoutMs'> {
-  readonly sql: string;
-  readonly window: TimeWindow;
-  /** The queries of one request share its limit of bytes. */
-  readonly queryCount: number;
-}
-
-/** Runs one query at the sources. @throws AmpError AMP-1502 if it is wrong at all of those that have its tables */
-export async function collectParts(
-  agent: Agent,
-  selection: Selection,
-  { sql, window, path, contains, merge, queryCount, timeoutMs = queryLimits.timeoutMs }: PartsOrder,
-  access: AskAccess,
-): Promise<Part[]> {
-  const share = Math.floor(queryLimits.totalBytesMax / (queryCount * selection.sources.length));
-  const bytesMax = Math.min(queryLimits.partBytesMax, share);
-  const common = { kind: 'query', sql, ...window, path, contains, timeoutMs, bytesMax } as const;
-  const parts = await askSources(
-    agent,
-    selection,
-    ({ machine, source }) => ({ ...common, machine, source }),
-    access,
-  );
-
-  const error = parts.find(({ reply }) => reply?.error !== undefined)?.reply?.error;
-  if (error !== undefined && parts.every(({ reply }) => reply?.result === undefined))
-    throw invalid(`${error}.`);
-
-  return parts.map((part) => {
-    const { result, error: own } = part.reply ?? {};
-    if (own !== undefined) return { ...part, gap: failed(own) };
-    if (result?.isCut !== true) return { ...part, rowCount: result?.rows.length };
-
-    const limit = `${countOf(queryLimits.rowsMax, 'row')} or ${Math.floor(bytesMax / 1_024)} KiB`;
-    const effect = merge === undefined ? 'is cut' : 'is not in the merge';
-    const text = `its result exceeds ${limit}, and ${effect}. ${groupingAdvice}`;
-    return { ...part, rowCount: result.rows.length, gap: { severity: 'cut', text } };
-  });
+function noteCut(part: Part, isMerged: boolean): Part {
+  if (!isCut(part)) return part;
+  const effect = isMerged ? 'is not in the merge' : 'is cut';
+  const text = `its result exceeds ${describeLimit(part)}, and ${effect}. ${sizeAdvice}`;
+  return { ...part, gap: { severity: 'cut', text } };
 }
 
 /** A cut part never enters a total. */
@@ -116,25 +98,4 @@ function listUsable(parts: readonly Part[], isMerged: boolean): Rows[] {
   return parts.flatMap(({ from, reply }) =>
     reply?.result === undefined || (isMerged && reply.result.isCut) ? [] : nameRows(from, reply.result),
   );
-}
-
-/** Only if every source has answered is it certain that none has the tables. */
-function checkTables(selection: Selection, parts: readonly Part[]): void {
-  if (parts.some(({ reply }) => reply?.result !== undefined)) return;
-  if (sumCoverage(selection, parts).gaps.some(lacksData)) return;
-
-  const owners = parts.filter(({ reply }) => reply?.tables?.length);
-  const lists = Map.groupBy(owners, ({ reply }) => listNames(reply!.tables!, tablesShownMax));
-  if (lists.size === 0) throw invalid('No selected source has a table.', 'Share one with "ampmesh add".');
-
-  const lines = [...lists].map(
-    ([names, own]) => `${describeSources(own.map(({ from }) => from))} has ${names}`,
-  );
-  throw invalid(
-    `A table of this query does not exist, or its tables are in different sources. ${lines.slice(0, 16).join('. ')}. To join the tables of different sources, give each a named query, and join those in the merge.`,
-  );
-}
-
-function toIsoWindow(window: TimeWindow) {
-  return Object.fromEntries(Object.entries(window).map(([bound, ms]) => [bound, new Date(ms).toISOString()]));
 }

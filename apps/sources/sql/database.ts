@@ -7,7 +7,7 @@ import {
   quoteText,
   type Rows,
 } from '../../../protocol/sources/index.ts';
-import { SqlError } from './inspect-sql.ts';
+import { describeResult, SqlError } from './syntax/parser.ts';
 import { macros } from './macros.ts';
 
 /** One thread leaves the host's other cores to its own work. */
@@ -15,10 +15,7 @@ const usualLimits = { threads: '1', memory_limit: '400MB' };
 const rowBytesMax = 8 * 2 ** 20;
 const messageCharsMax = 400;
 
-export async function withDatabase<Result>(
-  use: (db: DuckDBConnection) => Promise<Result>,
-  limits = usualLimits,
-): Promise<Result> {
+export async function openDatabase(limits = usualLimits) {
   const { DuckDBInstance } = await import('@duckdb/node-api');
   const instance = await DuckDBInstance.create(':memory:', {
     ...limits,
@@ -28,8 +25,17 @@ export async function withDatabase<Result>(
     autoload_known_extensions: 'false',
   });
   const db = await instance.connect();
+  // In DuckDB 1.5, this optimizer makes a correlated EXISTS with <> true for null.
+  await db.run("SET TimeZone = 'UTC'; SET disabled_optimizers = 'deliminator'");
+  return { db, instance };
+}
+
+export async function withDatabase<Result>(
+  use: (db: DuckDBConnection) => Promise<Result>,
+  limits = usualLimits,
+): Promise<Result> {
+  const { db, instance } = await openDatabase(limits);
   try {
-    await db.run("SET TimeZone = 'UTC'");
     return await use(db);
   } finally {
     db.closeSync();
@@ -61,29 +67,35 @@ export async function runLocked(
   sql: string,
   { files, bytesMax }: { readonly files: readonly string[]; readonly bytesMax: number },
 ): Promise<Rows> {
-  for (const [name, body] of Object.entries(macros)) await db.run(`CREATE MACRO ${name}${body}`);
-  await db.run(`SET allowed_paths = [${files.map(quoteText).join()}]::VARCHAR[];
-    SET enable_external_access = false; SET lock_configuration = true`);
-
+  await lockDatabase(db, files);
   try {
     return await readRows(db, sql, bytesMax);
   } catch (error) {
-    const [reason = ''] = (error as Error).message.split('\n');
-    if (reason.startsWith('Out of Memory'))
-      throw new Error(`the query needs more than ${usualLimits.memory_limit}. Filter, or make fewer groups`);
-    // Its message names paths.
-    if (reason.startsWith('IO Error')) throw new Error('its files changed during the query');
-    throw new SqlError(`${reason.slice(0, messageCharsMax).replace(/[.!]$/, '')}. ${await listColumns(db)}`);
+    throw await explainFailure(db, error);
   }
 }
 
-async function readRows(db: DuckDBConnection, sql: string, bytesMax: number): Promise<Rows> {
+export async function lockDatabase(db: DuckDBConnection, files: readonly string[]): Promise<void> {
+  for (const [name, body] of Object.entries(macros)) await db.run(`CREATE MACRO ${name}${body}`);
+  await db.run(`SET allowed_paths = [${files.map(quoteText).join()}]::VARCHAR[];
+    SET enable_external_access = false; SET lock_configuration = true`);
+}
+
+/** DuckDB's error in words for the asker. A mistake in the SQL is an `SqlError`, which lists the columns of `db`. */
+export async function explainFailure(db: DuckDBConnection | undefined, error: unknown): Promise<Error> {
+  const [reason = ''] = (error as Error).message.split('\n');
+  if (reason.startsWith('Out of Memory'))
+    return new Error(`the query needs more than ${usualLimits.memory_limit}. Filter, or make fewer groups`);
+  // Its message names paths.
+  if (reason.startsWith('IO Error')) return new Error('its files changed during the query');
+
+  const mistake = reason.slice(0, messageCharsMax).replace(/[.!]$/, '');
+  return new SqlError(db === undefined ? mistake : `${mistake}. ${await listColumns(db)}`);
+}
+
+export async function readRows(db: DuckDBConnection, sql: string, bytesMax: number): Promise<Rows> {
   const from = `FROM query(${quoteText(sql)})`;
-  const described = await db.runAndReadAll(`DESCRIBE ${from}`);
-  const columns = described.getRows().map(([name, type]) => ({
-    name: String(name),
-    type: type === '"NULL"' ? 'INTEGER' : String(type),
-  }));
+  const columns = await describeResult(db, sql);
 
   // A streamed result could end early at an error without reporting it.
   const result = await db.run(`SELECT ${columns.map((_, at) => `#${at + 1}::VARCHAR`).join()} ${from}

@@ -2,23 +2,35 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { queryLimits, quoteName, type Rows } from '../../../protocol/sources/index.ts';
+import * as z from 'zod';
+import {
+  describeMaskedComparison,
+  type Gap,
+  hasMask,
+  queryLimits,
+  quoteName,
+  type Rows,
+  rowsSchema,
+  sqlSchema,
+} from '../../../protocol/sources/index.ts';
 import { runLocked, selectCsv, toCsv } from './database.ts';
-import { inspectSql, SqlError } from './inspect-sql.ts';
+import { inspectSql, type SqlNames } from './inspect-sql.ts';
+import { describeMixed } from './plan/agree-columns.ts';
+import { SqlError } from './syntax/parser.ts';
 
-export interface MergeOrder {
-  readonly sql: string;
-  /** The parts of each table. They are stacked by column name. */
-  readonly tables: Readonly<Record<string, readonly Rows[]>>;
-}
+/** `tables` has the parts of each table. They are stacked by column name. */
+export const mergeSchema = z.object({ sql: sqlSchema, tables: z.record(z.string(), z.array(rowsSchema).min(1)) });
 
 /** @throws SqlError */
-export async function mergeParts(db: DuckDBConnection, { sql, tables }: MergeOrder, scratch: string) {
-  const names = Object.keys(tables).map((name) => name.toLowerCase());
-  const unknown = [...(await inspectSql(db, sql)).tables].find((name) => !names.includes(name));
-  if (unknown !== undefined) throw new SqlError(`It can read only ${names.join(', ')}, and not ${unknown}`);
+export async function mergeParts(db: DuckDBConnection, { sql, tables }: z.infer<typeof mergeSchema>, scratch: string) {
+  const known = Object.keys(tables).map((name) => name.toLowerCase());
+  const names = await inspectSql(db, sql);
+  const unknown = [...names.tables].find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new SqlError(`It can read only ${known.join(', ')}, and not ${unknown}`);
 
+  const gaps: Gap[] = [];
   for (const [name, parts] of Object.entries(tables)) {
+    gaps.push(...settleTypes(name, parts, names), ...findMasked(parts, names));
     const layouts = Map.groupBy(parts, ({ columns }) => JSON.stringify(columns));
     const selects = [...layouts.values()].map((alike, at) => {
       const file = join(scratch, `${at}.csv`);
@@ -27,5 +39,28 @@ export async function mergeParts(db: DuckDBConnection, { sql, tables }: MergeOrd
     });
     await db.run(`CREATE TABLE ${quoteName(name)} AS ${selects.join(' UNION ALL BY NAME ')}`);
   }
-  return runLocked(db, sql, { files: [], bytesMax: queryLimits.totalBytesMax });
+  return { ...(await runLocked(db, sql, { files: [], bytesMax: queryLimits.totalBytesMax })), gaps };
+}
+
+/** Gives a column without values the type of one that has some. Returns a notice wherever text meets another type. */
+function settleTypes(table: string, parts: readonly Rows[], { usesColumn }: SqlNames): Gap[] {
+  const all = parts.flatMap(({ columns, rows }) =>
+    columns.map((column, at) => ({ column, hasValues: rows.some((row) => row[at] !== null) })),
+  );
+  const notices: string[] = [];
+
+  for (const [name, namesakes] of Map.groupBy(all, ({ column }) => column.name.toLowerCase())) {
+    const types = [...new Set(namesakes.flatMap(({ column, hasValues }) => (hasValues ? column.type : [])))];
+    for (const { column, hasValues } of namesakes) if (!hasValues) column.type = types[0] ?? column.type;
+    if (types.length > 1 && types.includes('VARCHAR') && usesColumn(name))
+      notices.push(...describeMixed(table, { name, type: 'VARCHAR', mixedTypes: types }));
+  }
+  return notices.map((text) => ({ severity: 'assumed', text }));
+}
+
+function findMasked(parts: readonly Rows[], { comparesColumn }: SqlNames): Gap[] {
+  const masked = parts.flatMap(({ columns, rows }) =>
+    columns.filter(({ name }, at) => comparesColumn(name) && rows.some((row) => hasMask(row[at]))),
+  );
+  return describeMaskedComparison(masked.map(({ name }) => name));
 }

@@ -13,6 +13,8 @@ import { LimitError, type SegmentCache } from './segment-cache.ts';
 export interface QueryOrder extends Order<OperationRequest<'query'>> {
   /** Without it, nothing is cached. */
   readonly cacheFolder?: string | undefined;
+  /** An older query is running, and may read the same cache. */
+  readonly sharesCache?: boolean;
   /** An empty folder, which is removed afterwards. */
   readonly scratch: string;
 }
@@ -30,6 +32,8 @@ export interface QueryContext {
   readonly gaps: Gap[];
   /** What is unusual about the columns that the query names. It may explain an error. */
   readonly hints: string[];
+  /** By input, table and id. */
+  readonly identities: Map<string, { table: string; id: string }>;
 }
 
 /** A source that has read only a part sends no rows at all. */

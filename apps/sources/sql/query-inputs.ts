@@ -6,8 +6,9 @@ import { listNames } from '../client/describe-coverage.ts';
 import { kindOf } from '../kinds/index.ts';
 import { lineTables, listTables, type NamedTable } from '../scan/list-tables.ts';
 import { describeUnread, lacksConsent, noConsent } from '../scan/order.ts';
-import { runLocked } from './database.ts';
-import { inspectSql, SqlError } from './inspect-sql.ts';
+import { readRows, runLocked } from './database.ts';
+import { inspectSql } from './inspect-sql.ts';
+import { describeResult, readRow, SqlError } from './syntax/parser.ts';
 import { loadLines } from './load-lines.ts';
 import { loadRows } from './load-rows.ts';
 import type { QueryContext, QueryOrder } from './query-context.ts';
@@ -21,7 +22,7 @@ export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Prom
   try {
     const names = await inspectSql(db, sql);
     const temporary = openSegmentCache(db, join(order.scratch, 'segments'));
-    const cache = order.cacheFolder === undefined ? temporary : openSegmentCache(db, order.cacheFolder);
+    const cache = order.cacheFolder === undefined ? temporary : openSegmentCache(db, order.cacheFolder, order.sharesCache);
     const context: QueryContext = {
       db,
       order,
@@ -32,16 +33,39 @@ export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Prom
       read: [],
       gaps: [],
       hints,
+      identities: new Map(),
     };
 
     const { isLoaded, tables } = await loadAll(context);
     if (!isLoaded) return { tables: tables.slice(0, tablesNamedMax), coverage: toCoverage([], context.gaps) };
-    const result = await runLocked(db, sql, { files: context.files, bytesMax });
-    return { result, coverage: toCoverage(context.read, context.gaps) };
+    const result = await runLocked(db, sql, { files: context.files, bytesMax }).catch(async (error) => {
+      if (!(error instanceof SqlError) || !(await untypeEmptyColumns(context))) throw error;
+      return readRows(db, sql, bytesMax).catch(() => Promise.reject(error));
+    });
+    const identities = context.identities.size === 0 ? {} : { identities: [...context.identities.values()] };
+    return { result, ...identities, coverage: toCoverage(context.read, context.gaps) };
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
     return { error: [...hints, error.message].join('\n').slice(0, 8_000), coverage: toCoverage([], []) };
   }
+}
+
+/** A column without values is text only by default, so `sum` must not fail on it. Returns whether there was one. */
+async function untypeEmptyColumns({ db, names }: QueryContext): Promise<boolean> {
+  let isChanged = false;
+  for (const table of [...names.tables].filter((name) => !lineTables.includes(name)).map(quoteName)) {
+    const texts = (await describeResult(db, `FROM ${table}`))
+      .filter(({ name, type }) => type === 'VARCHAR' && names.usesColumn(name))
+      .map(({ name }) => quoteName(name));
+    if (texts.length === 0) continue;
+
+    const counts = await readRow(db, `SELECT ${texts.map((name) => `count(${name})`)} FROM ${table}`);
+    const nulls = texts.filter((_, at) => counts[at] === 0n).map((name) => `NULL AS ${name}`);
+    if (nulls.length === 0) continue;
+    await db.run(`CREATE TEMP VIEW ${table} AS SELECT * REPLACE (${nulls}) FROM memory.main.${table}`);
+    isChanged = true;
+  }
+  return isChanged;
 }
 
 async function loadAll(context: QueryContext) {
@@ -82,7 +106,8 @@ async function loadView(parts: readonly NamedTable[], context: QueryContext): Pr
     ({ table: { part } }) => (part?.until ?? since) >= since && (part?.since ?? until) <= until,
   );
   // An empty result still needs the columns.
-  for (const part of inside.length > 0 ? inside : parts.slice(0, 1))
+  const needsRows = inside.length > 0 && !context.names.isOnlyColumns;
+  for (const part of needsRows ? inside : parts.slice(0, 1))
     try {
       if (lacksConsent(part.input, context.order)) context.gaps.push(noConsent(part.input));
       else selects.push(await loadRows(part, context));

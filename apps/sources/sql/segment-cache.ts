@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { isAlive } from '../../../protocol/is-alive.ts';
 import { quoteText } from '../../../protocol/sources/index.ts';
 
 /** About 5 GB of access logs. */
@@ -46,8 +47,11 @@ export function keepGroups(folder: string, groups: readonly string[]): void {
 
 export type SegmentCache = ReturnType<typeof openSegmentCache>;
 
-/** Opens the cache for one query. The segments that this query touches are not evicted. */
-export function openSegmentCache(db: DuckDBConnection, folder: string, bytesMax = cacheBytesMax) {
+/**
+ * Opens the cache for one query. The segments that this query touches are not evicted. With `isShared`, an older query
+ * may be reading it, so nothing is deleted.
+ */
+export function openSegmentCache(db: DuckDBConnection, folder: string, isShared = false, bytesMax = cacheBytesMax) {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const touched = new Set<string>();
   const pathOf = (key: string) => join(folder, `${key}.parquet`);
@@ -62,12 +66,21 @@ export function openSegmentCache(db: DuckDBConnection, folder: string, bytesMax 
     return new Map(segments.map(({ key, info }) => [key, info.size]));
   }
 
+  /** A process that was stopped leaves its unfinished file. */
+  function dropUnfinished(): void {
+    for (const entry of readdirSync(folder)) {
+      const pid = /^unfinished-(\d+)$/.exec(entry)?.[1];
+      if (pid !== undefined && !isAlive(Number(pid))) rmSync(join(folder, entry), { force: true });
+    }
+  }
+
   function makeRoom(key: string, bytes: number): void {
+    if (stored === undefined) dropUnfinished();
     stored ??= listStored();
     let total = stored.values().reduce((sum, size) => sum + size, bytes);
     for (const [old, size] of stored) {
       if (total <= bytesMax) break;
-      if (touched.has(old)) continue;
+      if (isShared || touched.has(old)) continue;
       rmSync(pathOf(old), { force: true });
       stored.delete(old);
       total -= size;
@@ -85,7 +98,7 @@ export function openSegmentCache(db: DuckDBConnection, folder: string, bytesMax 
 
   async function write(key: string, select: string): Promise<void> {
     checkDisk();
-    const unfinished = join(folder, 'unfinished');
+    const unfinished = join(folder, `unfinished-${process.pid}`);
     try {
       await db.run(`COPY (${select}) TO ${quoteText(unfinished)} (${parquetOptions})`);
       makeRoom(key, statSync(unfinished).size);
@@ -115,6 +128,7 @@ export function openSegmentCache(db: DuckDBConnection, folder: string, bytesMax 
       writeFileSync(join(folder, `${key}.json`), `${JSON.stringify(facts)}\n`),
     /** Deletes the other segments in the groups of these keys. */
     dropOutdated(keys: readonly string[]): void {
+      if (isShared) return;
       const current = new Set(keys);
       const groups = new Set(keys.map(groupOf));
       for (const entry of readdirSync(folder)) {

@@ -1,23 +1,22 @@
 /**
  * Runs SQL in a process of its own, so that no query can block its host or exhaust its memory. All sources of this process
- * share it. It starts on demand, runs one order at a time, and ends when it is idle.
+ * share it. It starts on demand, runs one order at a time, and ends when it is idle. A second one runs beside a long order.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
-import { Limiter } from '../../../client/internal.ts';
 import { indexing } from '../../../node/internal.ts';
 import { cpuBudget } from '../scan/cpu-budget.ts';
+import { SqlTurns } from './sql-turns.ts';
 import type { SqlTasks } from './sql-worker.ts';
 
 const idleMs = 60_000;
-/** One query is an order of each source on this host. */
-const waitingMax = 256;
 
-const limiter = new Limiter(1, waitingMax);
-let worker: ChildProcess | undefined;
+const turns = new SqlTurns();
+const workers = new Set<ChildProcess>();
+let idleWorker: ChildProcess | undefined;
 let idleTimer: NodeJS.Timeout | undefined;
 
 export interface SqlLimits {
@@ -35,27 +34,37 @@ export async function runSql<Task extends keyof SqlTasks>(
   order: Order<Task>,
   limits: SqlLimits,
 ): Promise<Result<Task>> {
-  const place = await withDeadline(limits, (signal) => limiter.enter(Infinity, signal)).catch((cause) => {
-    throw new Error('it is busy with other queries', { cause });
-  });
-  try {
-    const refusal = cpuBudget.findRefusal('long');
-    if (refusal !== undefined) throw new Error(refusal);
-    return (await runInScratch({ ...order, task }, limits)) as Result<Task>;
-  } finally {
-    place.leave();
+  const query = (order as Partial<Order<'query'>>).request?.sql ?? order;
+  for (let wasDisplaced = false; ; wasDisplaced = true) {
+    const turn = await withDeadline(limits, (signal) => turns.enter(query, wasDisplaced, signal)).catch((cause) => {
+      throw new Error('it is busy with other queries', { cause });
+    });
+    const signal = AbortSignal.any([turn.displaced, ...(limits.signal ? [limits.signal] : [])]);
+
+    try {
+      const refusal = cpuBudget.findRefusal('long');
+      if (refusal !== undefined) throw new Error(refusal);
+      return (await runInScratch({ ...order, task, sharesCache: turn.isSecond }, { ...limits, signal })) as Result<Task>;
+    } catch (error) {
+      if (!turn.displaced.aborted) throw error;
+    } finally {
+      turn.leave();
+    }
   }
 }
 
-/** The process id of the worker, if it runs. */
-export const readSqlProcessId = () => worker?.pid;
+/** The process id of the oldest worker, if one runs. */
+export const readSqlProcessId = () => [...workers][0]?.pid;
 
 export async function stopSqlProcess(): Promise<void> {
-  const stopped = worker;
-  worker = undefined;
-  clearTimeout(idleTimer);
-  stopped?.ref();
-  if (stopped?.kill('SIGKILL')) await once(stopped, 'exit');
+  await Promise.all([...workers].map(stop));
+}
+
+async function stop(worker: ChildProcess): Promise<void> {
+  workers.delete(worker);
+  if (idleWorker === worker) idleWorker = undefined;
+  worker.ref();
+  if (worker.kill('SIGKILL')) await once(worker, 'exit');
 }
 
 async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> {
@@ -78,8 +87,8 @@ async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> 
 /** Resolves with `undefined` if the worker has ended, or had to be stopped. */
 async function send(order: object, signal: AbortSignal) {
   clearTimeout(idleTimer);
-  if (worker?.connected !== true) worker = start();
-  const child = worker;
+  const child = idleWorker?.connected ? idleWorker : start();
+  idleWorker = undefined;
   const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
   const giveUp = () => resolve(undefined);
 
@@ -91,8 +100,11 @@ async function send(order: object, signal: AbortSignal) {
   child.off('message', resolve).off('exit', giveUp).off('error', giveUp);
 
   child.channel?.unref();
-  if (reply === undefined) await stopSqlProcess();
-  else idleTimer = setTimeout(stopSqlProcess, idleMs).unref();
+  if (reply === undefined || idleWorker !== undefined) await stop(child);
+  else {
+    idleWorker = child;
+    idleTimer = setTimeout(stop, idleMs, child).unref();
+  }
   return reply;
 }
 
@@ -106,7 +118,8 @@ function start(): ChildProcess {
     serialization: 'advanced',
     stdio: 'ignore',
   });
-  child.unref();
+  child.once('exit', () => workers.delete(child)).unref();
+  workers.add(child);
   return child;
 }
 

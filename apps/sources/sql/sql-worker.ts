@@ -3,7 +3,9 @@ import { flushCompileCache } from 'node:module';
 import type { TableQuery } from '../../documents/host/tables/load-table.ts';
 import { lowerPriority } from '../scan/cpu-budget.ts';
 import { withDatabase } from './database.ts';
-import { type MergeOrder, mergeParts } from './merge-parts.ts';
+import * as z from 'zod';
+import { assemblySchema, planRequestSchema } from '../client/whole/plan.ts';
+import { mergeParts, mergeSchema } from './merge-parts.ts';
 import type { QueryOrder } from './query-context.ts';
 
 /** DuckDB's own limit does not cover every allocation, so the process also watches its memory. */
@@ -11,11 +13,27 @@ const memory = { processBytesMax: 1e9, checkMs: 50 } as const;
 /** `query_table` holds its whole table in memory. */
 const tableLimits = { threads: '2', memory_limit: '600MB' };
 
+/** A node passes a request's body on unread, and the reply too. Megabytes of JSON would stall its other work. */
+function defineJsonTask<Body>(schema: z.ZodType<Body>, run: (body: Body, scratch: string) => Promise<object>) {
+  return async ({ json, scratch, ...fields }: { readonly json?: Uint8Array; readonly scratch: string }) => {
+    // A running service of release 0.8.0 sends and expects objects.
+    const { data, error } = schema.safeParse(json ? JSON.parse(new TextDecoder().decode(json)) : fields);
+    if (error) throw new Error(z.prettifyError(error).slice(0, 500));
+    const reply = await run(data, scratch);
+    return json ? Buffer.from(JSON.stringify(reply)) : reply;
+  };
+}
+
 const tasks = {
   query: (order: QueryOrder) =>
     withDatabase(async (db) => (await import('./query-inputs.ts')).queryInputs(db, order)),
-  merge: (order: MergeOrder & { readonly scratch: string }) =>
-    withDatabase((db) => mergeParts(db, order, order.scratch)),
+  merge: defineJsonTask(mergeSchema, (order, scratch) => withDatabase((db) => mergeParts(db, order, scratch))),
+  plan: defineJsonTask(planRequestSchema, async (request) =>
+    (await import('./plan/plan-statement.ts')).planStatement(request),
+  ),
+  assemble: defineJsonTask(assemblySchema, (order, scratch) =>
+    withDatabase(async (db) => (await import('./plan/assemble-parts.ts')).assembleParts(db, order, scratch)),
+  ),
   table: (order: TableQuery) =>
     withDatabase(
       async (db) => (await import('../../documents/host/tables/query-table.ts')).runTableQuery(db, order),

@@ -23,6 +23,9 @@ const startRow = ({ hash, author, at }: Commit) => [hash, author, toIso(at)];
 export function listHistoryTables(input: GitInput): Table[] {
   const { commits, prefix, commitsNotice, messagesNotice, filesNotice, tags } = input;
   const version = digest('sha256', JSON.stringify([input.head, input.rules, commits[0]?.arrivedAt, tags]));
+  // Clones share their root. A shallow clone lacks it, but may have the same head.
+  const ends = [input.head, ...commits.slice(-1).map(({ hash }) => hash)];
+  const identities = ends.map((hash) => digest('sha256', hash));
 
   function toTable(
     name: string,
@@ -40,6 +43,7 @@ export function listHistoryTables(input: GitInput): Table[] {
           type: types[one] ?? 'VARCHAR',
         })),
         time: { position: 2, read: (cell) => (cell === '' ? undefined : Date.parse(cell)) },
+        identities,
         read(report) {
           const where = prefix && `in ${prefix}, `;
           for (const gap of input.gaps) report({ ...gap, text: where + gap.text });

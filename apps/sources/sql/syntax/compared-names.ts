@@ -1,0 +1,70 @@
+/** Finds the columns on which a statement joins, or whose distinct values it counts. Masking makes such values equal. */
+import {
+  collectNames,
+  groupsByAll,
+  integerOf,
+  isColumn,
+  isSelect,
+  listAll,
+  listOwn,
+  lower,
+  type Select,
+  type Syntax,
+} from './tree.ts';
+
+/** Stands for all columns. */
+const anyName = '*';
+
+export const isCompared = (compared: readonly string[], name: string) =>
+  compared.includes(anyName) || compared.includes(lower(name));
+
+/** In lower case. It follows aliases by their names alone, so it may list too many. */
+export function listComparedNames(root: Syntax): string[] {
+  const nodes = listAll(root);
+  const names = new Set(nodes.flatMap(listComparedValues).flatMap(listValueNames));
+  if (nodes.some(({ ref_type }) => ref_type === 'NATURAL')) names.add(anyName);
+
+  const aliased = Map.groupBy(
+    nodes.filter((node) => node.class && node.alias),
+    ({ alias }) => lower(alias!),
+  );
+  const renamed = nodes.flatMap((node) => node.column_name_alias ?? node.aliases ?? []).map(lower);
+  for (const name of names) {
+    for (const origin of aliased.get(name)?.flatMap(listValueNames) ?? []) names.add(origin);
+    if (renamed.includes(name)) names.add(anyName);
+  }
+  return [...names];
+}
+
+/** A count, and a test for null, are the same for masked values. */
+function listValueNames(value: Syntax): string[] {
+  const keepsValue = ({ function_name, type }: Syntax) =>
+    function_name !== 'count' && type !== 'OPERATOR_IS_NULL' && type !== 'OPERATOR_IS_NOT_NULL';
+  const nodes = listAll(value, (child, parent) => keepsValue(parent) && child !== parent.subquery);
+  return nodes.some((node) => node.class === 'STAR') ? [anyName] : [...collectNames(nodes)];
+}
+
+function listComparedValues(node: Syntax): Syntax[] {
+  if (node.using_columns?.length) return [{ using_columns: node.using_columns }];
+  if (node.distinct || node.function_name === 'approx_count_distinct') return node.children!;
+  if (node.subquery_type === 'ANY') return [node.child!, ...listOutputs(node.subquery!.node)];
+  if (node.setop_type === 'INTERSECT' || node.setop_type === 'EXCEPT') return listOutputs(node);
+  if (node.class === 'COMPARISON') {
+    const sides = [node.left!, node.right!];
+    return sides.every((side) => listAll(side).some(isColumn)) ? sides : [];
+  }
+
+  const isCount = ({ function_name: name }: Syntax) => name === 'count' || name === 'count_star';
+  if (!isSelect(node) || !listOwn(node.select_list).some(isCount)) return [];
+  return listAll([node.from_table, node.cte_map]).flatMap(listDistinctKeys);
+}
+
+/** The values by which a query merges equal rows. */
+function listDistinctKeys(query: Syntax): Syntax[] {
+  if (query.setop_all === false) return listOutputs(query);
+  if (!isSelect(query)) return [];
+  if (query.modifiers[0]?.type === 'DISTINCT_MODIFIER' || groupsByAll(query)) return query.select_list;
+  return query.group_expressions.map((key) => query.select_list[(integerOf(key) ?? 0) - 1] ?? key);
+}
+
+const listOutputs = (query: Syntax) => listOwn(query).flatMap((one) => (one as Select).select_list ?? []);
