@@ -182,6 +182,7 @@ test.skipIf(!hasChromium)(
     await press('link', 'Lines per hour and machine');
     await page.getByRole('img', { name: 'The result over time' }).waitFor();
     await inspect('sql', 'dark');
+    await page.getByRole('checkbox', { name: /each source/ }).check();
     await page.getByRole('textbox', { name: /Merge/ }).fill('SELECT note FROM parts');
     await page
       .getByRole('textbox', { name: /SQL/ })

@@ -24,6 +24,7 @@ export {
   type Unanswered,
 } from './list-sources.ts';
 export { connectSources } from './operations.ts';
+export { citeResult, leadQueryTool, noteCoverage } from './query-tool.ts';
 export { rankChanges } from './rank-changes.ts';
 export { searchSources } from './search-sources.ts';
 export { sourceTools } from './source-tools.ts';

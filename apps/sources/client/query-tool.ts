@@ -24,40 +24,50 @@ const text = optional(z.string());
 export const readCharsMax = ({ passagesMax }: Pick<DocumentToolContext, 'passagesMax'>) =>
   Math.min(resultCharsMax, passagesMax * charsPerPassage);
 
-export const queryTool = tool({
-  description: [
-    'Count, group, grep or join logs, databases, CSV files, code and git history on all machines, exactly. Without sql: list the tables.',
-    'sql (DuckDB) runs separately at each source that has its tables. merge then runs over their stacked results, the table parts, with the added columns machine and source.',
-    'For a merge, send sums and counts, not averages; distinct values, not their count; (value, count) for weighted_quantile(value, count, 0.95). Take a top N of groups only in merge.',
-    "Macros: field(text,'key') and num(text,'key') read JSON and key=value; pattern(text) blanks numbers and ids.",
-  ].join(' '),
-  shape: {
-    sql: optional(z.union([z.string(), z.looseObject({})])).describe(
-      'To join across sources: {name: sql, …}; merge reads those names',
-    ),
-    merge: text,
-    on: text.describe('machines, as in web*'),
-    owner: text.describe('sources'),
-    path: text,
-    contains: text,
-    since: text.describe('ISO time, or 30m'),
-    until: text,
-  },
-  async run({ sql, merge, contains, ...scope }, context) {
-    const sources = connectSources(context.agent, context);
-    if (sql === undefined) {
-      const catalogue = await sources.catalogue(scope);
-      const listing = describeCatalogue(catalogue, readCharsMax(context));
-      return {
-        sources: [{ by: 'the sources', place: 'catalogue', text: listing }],
-        ...noteCoverage(catalogue.coverage),
-      };
-    }
+const purpose =
+  'Count, group, grep or join logs, databases, CSV files, code and git history on all machines, exactly. Without sql: list the tables.';
+const macros = "Macros: field(text,'key') and num(text,'key') read JSON and key=value; num drops units, seconds('2m3s') and bytes('4 KiB') read them; pattern(text) blanks numbers and ids.";
 
-    const result = await sources.query({ ...scope, sql: readQueries(sql), merge, contains });
-    return { sources: [citeResult(result, readCharsMax(context))], ...noteCoverage(result.coverage) };
-  },
-});
+function defineQueryTool(isWholeByDefault: boolean) {
+  return tool({
+    description: [
+      purpose,
+      `${isWholeByDefault ? 'sql' : 'Set whole: true. sql then'} is one ordinary DuckDB SELECT over the rows of all machines together. Every table has machine and source.`,
+      macros,
+    ].join(' '),
+    shape: {
+      sql: optional(z.union([z.string(), z.looseObject({})])),
+      whole: optional(z.boolean()).describe('false: sql runs separately at each source'),
+      merge: text.describe('Instead of whole: SQL over those separate results, the table parts'),
+      on: text.describe('machines, as in web*'),
+      owner: text.describe('sources'),
+      path: text,
+      contains: text,
+      since: text.describe('ISO time, or 30m'),
+      until: text,
+    },
+    async run({ sql: given, whole, merge, contains, ...scope }, context) {
+      const sources = connectSources(context.agent, context);
+      if (given === undefined) {
+        const catalogue = await sources.catalogue(scope);
+        const listing = describeCatalogue(catalogue, readCharsMax(context));
+        return {
+          sources: [{ by: 'the sources', place: 'catalogue', text: listing }],
+          ...noteCoverage(catalogue.coverage),
+        };
+      }
+
+      const sql = readQueries(given);
+      const isWhole = whole ?? (isWholeByDefault && merge === undefined && typeof sql === 'string');
+      const result = await sources.query({ ...scope, sql, ...(isWhole && { whole: true }), merge, contains });
+      return { sources: [citeResult(result, readCharsMax(context))], ...noteCoverage(result.coverage) };
+    },
+  });
+}
+
+/** For MCP, where a released call without `whole` runs at each source. */
+export const queryTool = defineQueryTool(false);
+export const leadQueryTool = defineQueryTool(true);
 
 /** Some clients send an object as its JSON text. No SQL begins with a brace. */
 function readQueries(sql: string | object): SourceQuery['sql'] {
@@ -71,10 +81,11 @@ export function noteCoverage(coverage: MeshCoverage) {
   };
 }
 
-function citeResult({ columns, rows, query, coverage }: QueryResult, charsMax: number): Evidence {
+export function citeResult({ columns, rows, query, coverage }: QueryResult, charsMax: number): Evidence {
   const senders = coverage.sources.filter(({ rowCount }) => rowCount);
   // The label names a single source, so its rows need not.
   const repeatsLabel = (name: string, at: number) =>
+    !query.whole &&
     query.merge === undefined &&
     senders.length === 1 &&
     columns.length > 2 &&
@@ -119,12 +130,12 @@ function describeQuery(query: SourceQuery): string {
 }
 
 /** The command that runs the query again, quoted for a POSIX shell. */
-function toCommand({ sql, timeoutMs: _, ...flags }: SourceQuery): string {
+function toCommand({ sql, whole, timeoutMs: _, ...flags }: SourceQuery): string {
   const quote = (word: string) =>
     /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
   const queries = typeof sql === 'string' ? [sql] : Object.entries(sql).map((pair) => pair.join('='));
   const options = Object.entries(flags).flatMap(([name, value]) =>
-    value ? `--${name} ${quote(value)}` : [],
+    value ? `--${name} ${quote(String(value))}` : [],
   );
-  return ['ampmesh query', ...queries.map(quote), ...options].join(' ');
+  return [whole ? 'ampmesh query --whole' : 'ampmesh query', ...queries.map(quote), ...options].join(' ');
 }

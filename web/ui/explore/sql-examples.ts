@@ -11,7 +11,6 @@ export interface ShownTable {
 export interface Example {
   readonly title: string;
   readonly sql: string;
-  readonly merge: string;
 }
 
 const lineColumns = ['machine', 'source', 'kind', 'file', 'line', 'time', 'text'];
@@ -55,8 +54,7 @@ function listOwnExamples({ name, columns, timeColumn }: ShownTable): Example[] {
     return [
       {
         title: 'Lines per hour and machine',
-        sql: "SELECT date_trunc('hour', time) AS hour, count(*) AS n\nFROM lines WHERE time IS NOT NULL GROUP BY 1",
-        merge: 'SELECT hour, machine, sum(n) AS lines FROM parts GROUP BY ALL ORDER BY 1',
+        sql: "SELECT date_trunc('hour', time) AS hour, machine, count(*) AS lines\nFROM lines WHERE time IS NOT NULL GROUP BY ALL ORDER BY 1",
       },
       countBy(
         'Most frequent errors',
@@ -72,20 +70,13 @@ function listOwnExamples({ name, columns, timeColumn }: ShownTable): Example[] {
     ];
   if (timeColumn === undefined) return [];
 
-  const sql = `SELECT date_trunc('day', TRY_CAST(${quoteName(timeColumn)} AS TIMESTAMP)) AS day, count(*) AS n\nFROM ${quoteName(name)} GROUP BY 1`;
-  return [
-    {
-      title: `Rows of ${name} per day`,
-      sql,
-      merge: 'SELECT day, sum(n) AS n FROM parts GROUP BY 1 ORDER BY 1',
-    },
-  ];
+  const sql = `SELECT date_trunc('day', TRY_CAST(${quoteName(timeColumn)} AS TIMESTAMP)) AS day, count(*) AS n\nFROM ${quoteName(name)} GROUP BY 1 ORDER BY 1`;
+  return [{ title: `Rows of ${name} per day`, sql }];
 }
 
 function countBy(title: string, value: string, column: string, from: string): Example {
   return {
     title,
-    sql: `SELECT ${value} AS ${column}, count(*) AS n\nFROM ${from} GROUP BY 1`,
-    merge: `SELECT ${column}, sum(n) AS n FROM parts GROUP BY 1 ORDER BY 2 DESC LIMIT 20`,
+    sql: `SELECT ${value} AS ${column}, count(*) AS n\nFROM ${from} GROUP BY 1 ORDER BY 2 DESC LIMIT 20`,
   };
 }

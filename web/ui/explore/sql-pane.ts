@@ -1,9 +1,9 @@
-/** The SQL tab: the two queries, their result, and the catalogue with examples. */
+/** The SQL tab: a whole statement or two queries, the result, and the catalogue with examples. */
 import { h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { describeSources } from '../../../apps/sources/client/index.ts';
 import { quoteName, type SourceQuery } from '../../../protocol/sources/index.ts';
-import { button, card, div, failure, folded, loading, para, small } from '../parts/tags.ts';
+import { button, card, checkable, div, failure, folded, loading, para, small } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
 import { drawCoverage } from './draw-coverage.ts';
 import type { PaneProps } from './logs-pane.ts';
@@ -20,13 +20,19 @@ interface SqlProps extends PaneProps {
   onRun(change: View): void;
 }
 
+const asWhole: View = { whole: '1', merge: undefined };
+
 export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
   const { on, owner, path, sql, merge, contains } = view;
   const catalogue = useSources('catalogue', { on, owner, path });
   const tables = catalogue.value ? listTables(catalogue.value) : [];
   const [shownTables, moreTables] = useFirst(tables, 30);
   const draft = useRef<View>({});
-  const run = () => onRun(draft.current);
+  // A link without `whole` runs at each source, as it did in release 0.8.0.
+  const isViewWhole = view.whole !== undefined || (sql ?? merge) === undefined;
+  const [isWhole, setWhole] = useState(isViewWhole);
+  useEffect(() => setWhole(isViewWhole), [isViewWhole, sql]);
+  const run = () => onRun({ ...draft.current, ...(isWhole ? asWhole : { whole: undefined }) });
 
   const editor = (field: 'sql' | 'merge', label: string) =>
     h(Editor, {
@@ -43,11 +49,11 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
       'stack',
       div(
         'card',
-        editor('sql', 'SQL at each source'),
-        editor('merge', 'Merge over the table parts (optional)'),
-        div('row', button('Run', run, 'primary'), small('or Ctrl+Enter')),
+        editor('sql', 'SQL'),
+        !isWhole && editor('merge', 'Merge over the table parts (optional)'),
+        div('row', button('Run', run, 'primary'), small('or Ctrl+Enter'), checkable('Run separately at each source', { type: 'checkbox', checked: !isWhole, onChange: () => setWhole(!isWhole) })),
       ),
-      sql && h(SqlResult, { key: runKey, view, query: { ...scope, sql: readQueries(sql), merge, contains } }),
+      sql && h(SqlResult, { key: runKey, view, query: { ...scope, sql: readQueries(sql), whole: isViewWhole, merge, contains } }),
     ),
     div(
       'stack',
@@ -55,7 +61,7 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
         card(
           'Examples',
           listExamples(tables).map(({ title, ...query }) =>
-            div('example', viewLink({ ...view, ...query }, '', title)),
+            div('example', viewLink({ ...view, ...asWhole, ...query }, '', title)),
           ),
         ),
       card(
@@ -71,7 +77,7 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
             para(
               '',
               viewLink(
-                { ...view, sql: `SELECT * FROM ${quoteName(name)} LIMIT 20`, merge: undefined },
+                { ...view, sql: `SELECT * FROM ${quoteName(name)} LIMIT 20`, whole: undefined, merge: undefined },
                 '',
                 'Show some rows',
               ),

@@ -19,7 +19,7 @@ import {
   tableName,
 } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
-import { sourceTools } from '../../../sources/client/index.ts';
+import { leadQueryTool, sourceTools } from '../../../sources/client/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { canQuery } from '../documents/attached-files.ts';
 import { countTokens } from '../prompt.ts';
@@ -198,7 +198,7 @@ export async function createResearchTools(
   const window = await readWindow(member.init);
   const tools: Record<string, DocumentTool> = {
     ...documentTools,
-    ...(teamOf(member).research?.hasRecords && sourceTools),
+    ...(teamOf(member).research?.hasRecords && { ...sourceTools, query: leadQueryTool }),
     // Members that are asked by the lead do not occupy the whole team.
     ...(depth === 0 && { ask_each: createAskEach(member, notebook) }),
     calculate: {
