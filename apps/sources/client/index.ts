@@ -12,6 +12,7 @@ export { admitRequester } from './call-code-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 export { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
+export { describeSchema } from './describe-schema.ts';
 export { fanOut } from './fan-out.ts';
 export { foldPeers } from './fold-peers.ts';
 export { listOpenAssistants } from './list-assistants.ts';

@@ -20,6 +20,8 @@ export interface Notebook {
   readonly quotable: string[];
   /** The numbers of the sources that those tools found, without weak matches. */
   readonly matches: number[];
+  /** The names of the tools whose calls have failed. */
+  readonly failedTools: string[];
   /** Returns the source's number. A source that was seen before keeps its number. */
   add(source: Evidence): number;
   save(): void;
@@ -34,6 +36,7 @@ export function openNotebook(journal: Rows, key: string, first: readonly Evidenc
     notes: [],
     quotable: [],
     matches: [],
+    failedTools: [],
   };
   const state = { ...empty, ...journal.load<Omit<Notebook, 'add' | 'save'>>(key) };
   return {

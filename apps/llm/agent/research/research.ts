@@ -225,6 +225,7 @@ export async function createResearchTools(
         const result = await run(input, context).catch((cause: unknown) => {
           const reason = cause instanceof AmpError ? cause.what : errorTextOf(cause);
           notebook.quotable.push(reason);
+          notebook.failedTools.push(name);
           throw new Error(`${reason.replace(/\.$/, '')}. ${afterFailure}`, { cause });
         });
         return record(notebook, name === 'search_documents' ? omitKnown(notebook, result, window) : result);

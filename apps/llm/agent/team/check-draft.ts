@@ -30,7 +30,7 @@ export interface Material {
   /** The LLM was told to cite its sources. */
   readonly needsCitations?: boolean;
   /** What the research tools returned besides sources. */
-  readonly toolUse?: Pick<Notebook, 'notes' | 'quotable' | 'matches'>;
+  readonly toolUse?: Pick<Notebook, 'notes' | 'quotable' | 'matches' | 'failedTools'>;
 }
 
 /** Below this share of its words in the passages, an answer without citations does not come from them. */

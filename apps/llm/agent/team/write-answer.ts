@@ -26,6 +26,7 @@ import {
   listWeakPassages,
   softenNotFound,
 } from '../research/research.ts';
+import { answerByQuery } from './answer-by-query.ts';
 import { describeAttachments, fitsWindow } from './attachments.ts';
 import { checkDraft, isWrongFigure, type Material } from './check-draft.ts';
 import { conflictRule, missingRule, researchRules } from './control-lines.ts';
@@ -131,11 +132,26 @@ export interface AnswerTask {
   readonly after?: readonly Block[];
 }
 
+/** An LLM that has no tools, or is too small to query with them, is first asked for a plain statement. Any other is if its queries fail. */
+export async function writeAnswer(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
+  const isFirstDraft = (task.sources ?? task.before ?? task.after) === undefined && listResults(member).length === 0;
+  if (!isFirstDraft || teamOf(member).research?.hasRecords !== true) return writeInWords(member, task, signal);
+
+  const compute = () => answerByQuery(member, task.gaps, signal);
+  if (!(await canResearch(member)) || (await isSmallLlm(member)))
+    return (await compute()) ?? writeInWords(member, task, signal);
+
+  const draft = await writeInWords(member, task, signal);
+  const hasFailed = draft.toolUse?.failedTools.includes('query') ?? true;
+  const hasRows = draft.sources.some(({ sourceQuery }) => sourceQuery !== undefined);
+  return (hasFailed && !hasRows ? await compute() : undefined) ?? draft;
+}
+
 /**
  * Has the LLM write a draft, which the requester may watch. It researches with tools if it can. A small LLM first tries
  * to answer from a few passages, which it does better and several times faster.
  */
-export async function writeAnswer(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
+async function writeInWords(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
   let isResearch = false;
   const sender = teamOf(member).isStreamed ? createDraftSender(member, () => isResearch) : undefined;
   function write(wantsResearch: boolean, sources = task.sources): Promise<Draft> {

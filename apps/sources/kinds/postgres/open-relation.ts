@@ -1,10 +1,12 @@
-/** Fetches the columns and the window that a query needs, as one snapshot. */
+/** Fetches the columns and the rows that a query needs, as one snapshot. */
+import { hash } from 'node:crypto';
 import { hasBound, quoteName } from '../../../../protocol/sources/index.ts';
-import { findSettingColumns } from '../../../host/release/masker/secret-cells.ts';
+import { createCellJudge, findSettingColumns } from '../../../host/release/masker/secret-cells.ts';
 import { chooseTimeColumns } from '../../scan/rows.ts';
 import type { OpenTable, TableHints } from '../../source.ts';
 import { createBindings, isTime, type Relation, type RelationColumn, readTime } from './read-catalogue.ts';
-import { openSession, type Server } from './session.ts';
+import { openSession, type Server, type Session } from './session.ts';
+import { listComparable, writeCondition, writeFirstRows } from './write-selection.ts';
 
 export const fetchedMax = { rows: 1_000_000, chars: 256 * 2 ** 20 } as const;
 const batchRows = 2_000;
@@ -26,7 +28,8 @@ function toType({ type, declared }: RelationColumn): string {
   return Number(digits) <= 38 ? `DECIMAL(38,${scale})` : (types[type] ?? 'VARCHAR');
 }
 
-export function openRelation(server: Server, { quoted, columns }: Relation, hints: TableHints): OpenTable {
+export async function openRelation(server: Server, relation: Relation, hints: TableHints): Promise<OpenTable> {
+  const { quoted, columns } = relation;
   const [time] = chooseTimeColumns(columns.filter(isTime));
   // A setting's value is masked by its name, which another column has.
   const settings = findSettingColumns(columns.map(({ name }) => name));
@@ -35,13 +38,25 @@ export function openRelation(server: Server, { quoted, columns }: Relation, hint
   const cells = columns.map((one, at) =>
     isUsed(one) || one === time || labels.includes(at) ? quoteName(one.name) : 'NULL',
   );
-  const { values, selectWindow } = createBindings();
-  const from = `FROM ${quoted} WHERE ${time && hasBound(hints) ? selectWindow(time, hints) : 'true'}`;
+
+  const names = { table: relation.name.replace('.', '_'), columns: columns.map(({ name }) => name), unmask: hints.unmask };
+  const toColumn = (column: RelationColumn) => ({ name: column.name, type: toType(column) });
+  const typed = columns.map(toColumn);
+  const selection = (await hints.selectRows?.(typed, listComparable(columns, names).map(toColumn))) ?? { anyOf: [[]] };
+  // A column whose numbers are masked is text, also if no row is selected.
+  if (!hints.isForCatalogue)
+    for (const { position } of createCellJudge(names)(columns.map(() => '4711'))) typed[position]!.type = 'VARCHAR';
+
+  const { values, bind, selectWindow } = createBindings();
+  const window = time && hasBound(hints) ? selectWindow(time, hints) : 'true';
+  const from = `FROM ${quoted} WHERE ${window} AND (${writeCondition(selection, columns, bind)})`;
+  const firstRows = writeFirstRows(selection, columns);
+  const isFew = firstRows !== undefined && selection.first!.count <= fetchedMax.rows;
   const refuse = (size: string) =>
-    new Error(`it has more than ${size}. Give a shorter time window, or share a view that groups them`);
+    new Error(`it has more than ${size}. Compare a column with a constant, give a shorter time window, or share a view that groups them`);
 
   return {
-    columns: columns.map((column) => ({ name: column.name, type: toType(column) })),
+    columns: typed,
     time: time && { position: columns.indexOf(time), read: readTime },
     async *read(report) {
       for (const { name } of columns.filter(
@@ -49,12 +64,21 @@ export function openRelation(server: Server, { quoted, columns }: Relation, hint
       ))
         report({ severity: 'assumed', text: `${name} has no fixed scale, and is rounded to 15 digits.` });
 
-      const { select, close } = await openSession(server, hints.deadlineAtMs);
+      const session = await openSession(server, hints.deadlineAtMs);
+      const { select, close } = session;
       try {
-        const beyond = await select(`SELECT 1 ${from} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
+        this.identities = [hash('sha256', `${await identifyDatabase(session, server)} ${quoted}`)];
+        if (selection.needsOnlyCount) {
+          const rows = await select(`SELECT (SELECT count(*) ${from}), ${cells.join()} ${from} LIMIT 1`, values);
+          this.copies = Number(rows[0]?.[0] ?? 0);
+          yield rows.map((row) => row.slice(1));
+          return;
+        }
+
+        const beyond = isFew ? [] : await select(`SELECT 1 ${from} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
         if (beyond.length > 0) throw refuse(`${fetchedMax.rows} rows`);
 
-        await select(`DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${from}`, values);
+        await select(`DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${from} ${firstRows ?? ''}`, values);
         for (let chars = 0; ; ) {
           const rows = await select(`FETCH ${batchRows} FROM wanted`);
           if (rows.length === 0) return;
@@ -67,4 +91,15 @@ export function openRelation(server: Server, { quoted, columns }: Relation, hint
       }
     },
   };
+}
+
+/** The same under every address, and for a physical replica. A server that hides it is known by its address. */
+async function identifyDatabase({ select, rollBack }: Session, { url }: Server): Promise<string> {
+  try {
+    return String(await select('SELECT system_identifier, current_database() FROM pg_control_system()'));
+  } catch {
+    await rollBack();
+    const { host, pathname } = new URL(url);
+    return host + pathname;
+  }
 }
