@@ -16,4 +16,3 @@ export function readSpanMs(flag: string, text: string | undefined): number | und
     throw new AmpError('AMP-1502', `${flag} must be a time like 30s, 5m, 2h or 7d, not "${text}".`);
   return ms;
 }
-

@@ -1,6 +1,10 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
 
-import { describeGapLines, describeLack, describeMachines } from '../apps/sources/client/describe-coverage.ts';
+import {
+  describeGapLines,
+  describeLack,
+  describeMachines,
+} from '../apps/sources/client/describe-coverage.ts';
 import type { Agent } from '../client/connection/index.ts';
 import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';

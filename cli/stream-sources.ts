@@ -39,7 +39,11 @@ export async function streamSources(
   return undefined;
 }
 
-function post({ httpUrl, token }: NodeAccess, path: string, body: object): Promise<IncomingMessage | undefined> {
+function post(
+  { httpUrl, token }: NodeAccess,
+  path: string,
+  body: object,
+): Promise<IncomingMessage | undefined> {
   // An import would load `fetch` too, for the module's WebSocket.
   const http = process.getBuiltinModule('node:http');
   const headers = { authorization: `Bearer ${token}`, accept: streamType };

@@ -12,5 +12,11 @@ export async function withSources<Result>(
 ) {
   const key = flags.asMe === true ? await (await import('./person-key.ts')).openPersonKey() : undefined;
   const onProgress = (doneCount: number, total: number) => onEvent({ type: 'progress', doneCount, total });
-  return asAgent(flags, key, (agent) => act(connectSources(agent, { onProgress }), agent), 'agent', reconnectMs);
+  return asAgent(
+    flags,
+    key,
+    (agent) => act(connectSources(agent, { onProgress }), agent),
+    'agent',
+    reconnectMs,
+  );
 }

@@ -15,7 +15,9 @@ export async function openIntegrations(host: IntegrationHost): Promise<Integrati
       ),
     ),
     skills: atFirstCall(async () => (await import('./skills/http.ts')).openSkillsIntegration(callers, host)),
-    sources: atFirstCall(async () => (await import('./sources/http.ts')).openSourcesIntegration(callers, host.agentUrl)),
+    sources: atFirstCall(async () =>
+      (await import('./sources/http.ts')).openSourcesIntegration(callers, host.agentUrl),
+    ),
     lead: atFirstCall(async () => (await import('./callers/own-lead.ts')).openLeadIntegration(callers, host)),
     pageFiles: atFirstCall(async () => (await import('./web-api/files.ts')).openPageFiles()),
     page: atFirstCall(async () =>

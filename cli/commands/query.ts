@@ -41,7 +41,10 @@ export function addQueryCommand(program: Command): void {
     .addHelpText('before', examples)
     .option('--whole', 'run one statement over the rows of all sources, as if they were in one database')
     .option('--explain', 'with --whole: show what each source would be asked')
-    .option('--merge <sql>', 'instead of --whole: a second query over the results of all sources, which form the table "parts"')
+    .option(
+      '--merge <sql>',
+      'instead of --whole: a second query over the results of all sources, which form the table "parts"',
+    )
     .option(...onFlag)
     .option('--owner <names>', 'ask only these sources, separated by commas')
     .option('--path <pattern>', 'read only these files, as in "access.log*"')

@@ -206,6 +206,8 @@ export const briefSchema = z.object({
       passages: z.array(evidenceSchema).max(64),
       /** Some source has logs, rows or commits. */
       hasRecords: z.boolean().optional(),
+      /** The question's time window, as ISO times. */
+      window: z.object({ since: line.optional(), until: line.optional() }).optional(),
       /** The job's budget. */
       budgetTokens: z.number().optional(),
     })

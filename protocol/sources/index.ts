@@ -34,6 +34,7 @@ export {
   isIdentifier,
   listSpellings,
 } from './identifiers.ts';
+export { describeMaskedComparison, hasMask } from './masked-values.ts';
 export {
   type Column,
   codeColumnTypes,
@@ -76,7 +77,6 @@ export type {
   SourceScope,
   Sources,
 } from './results.ts';
-export { describeMaskedComparison, hasMask } from './masked-values.ts';
 export { lacksData, type Severity } from './severities.ts';
 export { failureMark, toTemplate } from './template.ts';
 export {

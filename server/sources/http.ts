@@ -29,7 +29,9 @@ const computations = {
   merge: runInProcess('merge'),
   assemble: runInProcess('assemble'),
   plan: (json: unknown, signal: AbortSignal) =>
-    runInProcess('plan')(json, signal).catch(({ message }: Error) => ({ error: `Planning failed: ${message}` })),
+    runInProcess('plan')(json, signal).catch(({ message }: Error) => ({
+      error: `Planning failed: ${message}`,
+    })),
   async evaluate(body: unknown, signal: AbortSignal) {
     const { evaluateCode, evaluationSchema } = await import('../../apps/sources/serve/evaluate-code.ts');
     return evaluateCode(evaluationSchema.parse(body), signal);
@@ -85,7 +87,12 @@ export function openSourcesIntegration(callers: Callers, agentUrl: string): Inte
 
     const { accept, authorization } = request.headers;
     if (accept === streamType)
-      return streamOperation({ url: agentUrl, token: authorization?.split(' ')[1] ?? '' }, response, signal, operate);
+      return streamOperation(
+        { url: agentUrl, token: authorization?.split(' ')[1] ?? '' },
+        response,
+        signal,
+        operate,
+      );
 
     const environment = parseEnvironment(request.query.environment?.toString());
     const ownName = qualify('agent', `http-${accessOfCall(response).name}`.slice(0, 40), environment);

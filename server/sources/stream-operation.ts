@@ -19,11 +19,14 @@ export async function streamOperation(
 ): Promise<void> {
   const agent = await connectAgent({ nodes: [node], name: 'person', key: await createAgentKey() });
   const send = (event: SourceEvent) => response.write(`${JSON.stringify(event)}\n`);
-  const onProgress = (doneCount: number, total: number) => signal.aborted || response.writableEnded || send({ type: 'progress', doneCount, total });
+  const onProgress = (doneCount: number, total: number) =>
+    signal.aborted || response.writableEnded || send({ type: 'progress', doneCount, total });
   response.type(streamType);
 
   try {
-    const result: { rows?: readonly unknown[] } = await operate(connectSources(agent, { signal, onProgress }));
+    const result: { rows?: readonly unknown[] } = await operate(
+      connectSources(agent, { signal, onProgress }),
+    );
     const { rows = [] } = result;
     for (let at = 0; at < rows.length && !signal.aborted; at += batchRows) {
       send({ type: 'rows', rows: rows.slice(at, at + batchRows) });

@@ -1,6 +1,8 @@
 /** What a lead with tools gets besides the few best passages: more of them, the sources of earlier findings, later documents, and the owners' names. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import type { TeamBrief } from '../../../protocol/job/messages.ts';
+import { hasBound, readWindow, toIsoWindow } from '../../../protocol/sources/index.ts';
 import {
   findFacts,
   findReferences,
@@ -118,6 +120,7 @@ export async function prepareResearch(
       Math.max(laterMax, passagesMax - used.length) + recalled.length + Math.ceil(references.length / 2),
     ),
     ...(hasRecords && { hasRecords }),
+    ...(hasRecords && hasBound(init) && { window: toIsoWindow(readWindow(init, Date.now())) }),
     ...(only && { only: allowed.slice(0, 64) }),
     ...(init.budget?.tokens !== undefined && { budgetTokens: init.budget.tokens }),
   };

@@ -50,13 +50,17 @@ export const describeLimit = ({ bytesMax }: Part) =>
  * what the others have left.
  */
 export async function collectParts(run: QueryRun, queries: readonly PartQuery[]): Promise<Part[][]> {
-  const shareOf = (bytes: number, count: number) => Math.min(queryLimits.partBytesMax, Math.floor(bytes / count));
+  const shareOf = (bytes: number, count: number) =>
+    Math.min(queryLimits.partBytesMax, Math.floor(bytes / count));
   const needsBytes = (part: Part) => isCut(part) && part.rowCount! < queryLimits.rowsMax;
   let share = shareOf(queryLimits.totalBytesMax, queries.flatMap(({ sources }) => sources).length);
   let parts = await Promise.all(queries.map((query) => askOnce(run, query, share)));
 
   while (share < queryLimits.partBytesMax && parts.flat().some(needsBytes)) {
-    const { true: short = [], false: done = [] } = Object.groupBy(parts.flat(), (part) => `${needsBytes(part)}`);
+    const { true: short = [], false: done = [] } = Object.groupBy(
+      parts.flat(),
+      (part) => `${needsBytes(part)}`,
+    );
     const usedBytes = done.reduce((sum, part) => sum + countBytes(part), 0);
     const larger = shareOf(queryLimits.totalBytesMax - usedBytes, short.length);
     // Each round makes the sources work again, so it must promise a clear gain.
@@ -77,7 +81,11 @@ export async function collectParts(run: QueryRun, queries: readonly PartQuery[])
 
 const countBytes = ({ reply }: Part) => new TextEncoder().encode(JSON.stringify(reply?.result?.rows)).length;
 
-async function askOnce(run: QueryRun, { sources, sqlFor, compared }: PartQuery, bytesMax: number): Promise<Part[]> {
+async function askOnce(
+  run: QueryRun,
+  { sources, sqlFor, compared }: PartQuery,
+  bytesMax: number,
+): Promise<Part[]> {
   const { path, contains, timeoutMs = queryLimits.timeoutMs } = run.request;
   const common = { kind: 'query', ...run.window, path, contains, compared, timeoutMs, bytesMax } as const;
   const outcomes = await askSources(
@@ -108,6 +116,8 @@ export function checkTables(selection: Selection, parts: readonly Part[], proble
   const lists = Map.groupBy(owners, ({ reply }) => listNames(reply!.tables!, tablesShownMax));
   if (lists.size === 0) throw invalid('No selected source has a table.', 'Share one with "ampmesh add".');
 
-  const lines = [...lists].map(([names, own]) => `${describeSources(own.map(({ from }) => from))} has ${names}`);
+  const lines = [...lists].map(
+    ([names, own]) => `${describeSources(own.map(({ from }) => from))} has ${names}`,
+  );
   throw invalid(`${problem} ${lines.slice(0, 16).join('. ')}.`);
 }

@@ -14,17 +14,26 @@ const show = (name: string) => (/^[a-z_]\w*$/i.test(name) ? name : quoteName(one
 export function describeSchema({ entries }: Catalogue, charsMax: number): string {
   const logs = entries.flatMap((entry) => entry.logs);
   const samples = new Map(logs.filter((log) => !log.isAccessLog).map(({ name, sample }) => [name, sample]));
-  const tables = Map.groupBy(entries.flatMap((entry) => entry.tables), ({ name }) => name.toLowerCase());
+  const tables = Map.groupBy(
+    entries.flatMap((entry) => entry.tables),
+    ({ name }) => name.toLowerCase(),
+  );
   const text = [
     `-- Machines: ${listNames(entries.flatMap(({ sources }) => sources.map(({ machine }) => machine)))}`,
     ...(logs.some(({ isAccessLog }) => isAccessLog) ? [requests] : []),
     ...(logs.length > 0 ? [lines] : []),
-    ...[...samples].slice(0, samplesMax).map(([name, sample]) => oneLine(`-- A line of ${name}: ${sample}`, 200)),
+    ...[...samples]
+      .slice(0, samplesMax)
+      .map(([name, sample]) => oneLine(`-- A line of ${name}: ${sample}`, 200)),
     ...[...tables].map(([name, copies]) => {
-      const columns = new Map(copies.flatMap((table) => table.columns.map((one) => [one.name.toLowerCase(), one])));
+      const columns = new Map(
+        copies.flatMap((table) => table.columns.map((one) => [one.name.toLowerCase(), one])),
+      );
       const definitions = [...columns.values()].map((one) => `${show(one.name)} ${oneLine(one.type, 40)}`);
       return `CREATE TABLE ${show(name)} (${definitions.join(', ')});`;
     }),
   ].join('\n');
-  return text.length <= charsMax ? text : `${text.slice(0, text.lastIndexOf('\n', charsMax) + 1)}-- Further tables are not shown.`;
+  return text.length <= charsMax
+    ? text
+    : `${text.slice(0, text.lastIndexOf('\n', charsMax) + 1)}-- Further tables are not shown.`;
 }

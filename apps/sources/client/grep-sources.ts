@@ -36,8 +36,8 @@ export async function grepSources(
   const matches = lines.filter(({ isContext }) => !isContext).sort(byTime);
   const { since: firstAt, until: lastAt } = joinWindows(found);
   const text = 'it has more lines than fit into a reply. Ask for fewer matches or less context.';
-  const outcomes = parts.map((part): Part =>
-    isCut(part) ? { ...part, gap: { severity: 'cut', text } } : part,
+  const outcomes = parts.map(
+    (part): Part => (isCut(part) ? { ...part, gap: { severity: 'cut', text } } : part),
   );
   return {
     records: addContext(matches.slice(-limit), lines, context),

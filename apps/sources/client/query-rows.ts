@@ -1,5 +1,12 @@
 /** Turns the rows that sources send into the values of a result. */
-import type { Column, Gap, QueryResult, QueryValue, Rows, SourceName } from '../../../protocol/sources/index.ts';
+import type {
+  Column,
+  Gap,
+  QueryResult,
+  QueryValue,
+  Rows,
+  SourceName,
+} from '../../../protocol/sources/index.ts';
 import type { Part } from './collect-parts.ts';
 
 export interface Computed {

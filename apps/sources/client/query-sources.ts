@@ -32,11 +32,19 @@ const tablesProblem =
   'A table of this query does not exist, or its tables are in different sources. The option "whole" joins across sources.';
 
 /** @throws AmpError AMP-1502 if the SQL is wrong at every source, or no source has its tables */
-export async function querySources(agent: Agent, request: SourceQuery, given: AskAccess = {}): Promise<QueryResult> {
+export async function querySources(
+  agent: Agent,
+  request: SourceQuery,
+  given: AskAccess = {},
+): Promise<QueryResult> {
   const { sql, merge, whole, explain = false } = request;
-  if (explain && !whole) throw invalid('"explain" needs "whole".', 'Any other query goes to the sources as it is.');
+  if (explain && !whole)
+    throw invalid('"explain" needs "whole".', 'Any other query goes to the sources as it is.');
   if (whole && (typeof sql !== 'string' || merge !== undefined))
-    throw invalid('A whole statement has neither a merge nor named queries.', 'Write one SELECT over all tables.');
+    throw invalid(
+      'A whole statement has neither a merge nor named queries.',
+      'Write one SELECT over all tables.',
+    );
   if (typeof sql !== 'string' && Object.keys(sql).length > 1 && merge === undefined)
     throw invalid('Several queries need a merge.', 'Join their names in it.');
 
@@ -48,7 +56,9 @@ export async function querySources(agent: Agent, request: SourceQuery, given: As
   const run = { agent, access, selection, request, window };
 
   try {
-    const { results, parts, gaps } = await (whole ? queryWhole(run, String(sql), explain) : queryEach(run, request));
+    const { results, parts, gaps } = await (whole
+      ? queryWhole(run, String(sql), explain)
+      : queryEach(run, request));
     if (results.length === 0 && gaps.length === 0)
       gaps.push(failed('Nothing was computed, because no source sent a usable result'));
     return {
@@ -80,8 +90,14 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
   if (!isMerged) return { results: usable[0]!, parts, gaps: [] };
 
   const body = { sql: merge, tables: Object.fromEntries(queries.map(([name], at) => [name, usable[at]])) };
-  const { gaps = [], ...merged } = await postToSources<Rows & { gaps?: Gap[] }>(run.agent, 'merge', body, run.access.signal);
-  if (merged.isCut) gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
+  const { gaps = [], ...merged } = await postToSources<Rows & { gaps?: Gap[] }>(
+    run.agent,
+    'merge',
+    body,
+    run.access.signal,
+  );
+  if (merged.isCut)
+    gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
   for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
   return { results: [merged], parts, gaps };
 }

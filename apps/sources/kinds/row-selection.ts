@@ -13,7 +13,11 @@ export interface RowSelection {
   /** Only the first of those rows are needed. */
   readonly first?: {
     readonly count: number;
-    readonly keys: readonly { readonly column: string; readonly isDescending: boolean; readonly hasNullsFirst: boolean }[];
+    readonly keys: readonly {
+      readonly column: string;
+      readonly isDescending: boolean;
+      readonly hasNullsFirst: boolean;
+    }[];
   };
   /** The query cannot tell those rows apart, so one of them and their number are enough. */
   readonly needsOnlyCount?: boolean;

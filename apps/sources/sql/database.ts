@@ -7,8 +7,8 @@ import {
   quoteText,
   type Rows,
 } from '../../../protocol/sources/index.ts';
-import { describeResult, SqlError } from './syntax/parser.ts';
 import { macros } from './macros.ts';
+import { describeResult, SqlError } from './syntax/parser.ts';
 
 /** One thread leaves the host's other cores to its own work. */
 const usualLimits = { threads: '1', memory_limit: '400MB' };

@@ -19,10 +19,17 @@ import { describeMixed } from './plan/agree-columns.ts';
 import { SqlError } from './syntax/parser.ts';
 
 /** `tables` has the parts of each table. They are stacked by column name. */
-export const mergeSchema = z.object({ sql: sqlSchema, tables: z.record(z.string(), z.array(rowsSchema).min(1)) });
+export const mergeSchema = z.object({
+  sql: sqlSchema,
+  tables: z.record(z.string(), z.array(rowsSchema).min(1)),
+});
 
 /** @throws SqlError */
-export async function mergeParts(db: DuckDBConnection, { sql, tables }: z.infer<typeof mergeSchema>, scratch: string) {
+export async function mergeParts(
+  db: DuckDBConnection,
+  { sql, tables }: z.infer<typeof mergeSchema>,
+  scratch: string,
+) {
   const known = Object.keys(tables).map((name) => name.toLowerCase());
   const names = await inspectSql(db, sql);
   const unknown = [...names.tables].find((name) => !known.includes(name));

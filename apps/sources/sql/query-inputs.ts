@@ -8,11 +8,11 @@ import { lineTables, listTables, type NamedTable } from '../scan/list-tables.ts'
 import { describeUnread, lacksConsent, noConsent } from '../scan/order.ts';
 import { readRows, runLocked } from './database.ts';
 import { inspectSql } from './inspect-sql.ts';
-import { describeResult, readRow, SqlError } from './syntax/parser.ts';
 import { loadLines } from './load-lines.ts';
 import { loadRows } from './load-rows.ts';
 import type { QueryContext, QueryOrder } from './query-context.ts';
 import { LimitError, openSegmentCache } from './segment-cache.ts';
+import { describeResult, readRow, SqlError } from './syntax/parser.ts';
 
 const tablesNamedMax = 200;
 
@@ -22,7 +22,10 @@ export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Prom
   try {
     const names = await inspectSql(db, sql);
     const temporary = openSegmentCache(db, join(order.scratch, 'segments'));
-    const cache = order.cacheFolder === undefined ? temporary : openSegmentCache(db, order.cacheFolder, order.sharesCache);
+    const cache =
+      order.cacheFolder === undefined
+        ? temporary
+        : openSegmentCache(db, order.cacheFolder, order.sharesCache);
     const context: QueryContext = {
       db,
       order,

@@ -51,7 +51,12 @@ export type SegmentCache = ReturnType<typeof openSegmentCache>;
  * Opens the cache for one query. The segments that this query touches are not evicted. With `isShared`, an older query
  * may be reading it, so nothing is deleted.
  */
-export function openSegmentCache(db: DuckDBConnection, folder: string, isShared = false, bytesMax = cacheBytesMax) {
+export function openSegmentCache(
+  db: DuckDBConnection,
+  folder: string,
+  isShared = false,
+  bytesMax = cacheBytesMax,
+) {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const touched = new Set<string>();
   const pathOf = (key: string) => join(folder, `${key}.parquet`);

@@ -36,15 +36,20 @@ export async function runSql<Task extends keyof SqlTasks>(
 ): Promise<Result<Task>> {
   const query = (order as Partial<Order<'query'>>).request?.sql ?? order;
   for (let wasDisplaced = false; ; wasDisplaced = true) {
-    const turn = await withDeadline(limits, (signal) => turns.enter(query, wasDisplaced, signal)).catch((cause) => {
-      throw new Error('it is busy with other queries', { cause });
-    });
+    const turn = await withDeadline(limits, (signal) => turns.enter(query, wasDisplaced, signal)).catch(
+      (cause) => {
+        throw new Error('it is busy with other queries', { cause });
+      },
+    );
     const signal = AbortSignal.any([turn.displaced, ...(limits.signal ? [limits.signal] : [])]);
 
     try {
       const refusal = cpuBudget.findRefusal('long');
       if (refusal !== undefined) throw new Error(refusal);
-      return (await runInScratch({ ...order, task, sharesCache: turn.isSecond }, { ...limits, signal })) as Result<Task>;
+      return (await runInScratch(
+        { ...order, task, sharesCache: turn.isSecond },
+        { ...limits, signal },
+      )) as Result<Task>;
     } catch (error) {
       if (!turn.displaced.aborted) throw error;
     } finally {

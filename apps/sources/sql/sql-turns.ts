@@ -46,7 +46,9 @@ export class SqlTurns {
 
   #admit(): void {
     const [first, second] = this.#running;
-    const others = [...this.#waiting].filter(({ query }) => this.#running.every((one) => one.query !== query));
+    const others = [...this.#waiting].filter(({ query }) =>
+      this.#running.every((one) => one.query !== query),
+    );
     const fresh = others.find(({ wasDisplaced }) => !wasDisplaced);
 
     if (second !== undefined) {

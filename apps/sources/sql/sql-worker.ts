@@ -1,10 +1,10 @@
 /** The process in which all SQL runs. `sql-process.ts` starts it, and stops it at a deadline. */
 import { flushCompileCache } from 'node:module';
+import * as z from 'zod';
 import type { TableQuery } from '../../documents/host/tables/load-table.ts';
+import { assemblySchema, planRequestSchema } from '../client/whole/plan.ts';
 import { lowerPriority } from '../scan/cpu-budget.ts';
 import { withDatabase } from './database.ts';
-import * as z from 'zod';
-import { assemblySchema, planRequestSchema } from '../client/whole/plan.ts';
 import { mergeParts, mergeSchema } from './merge-parts.ts';
 import type { QueryOrder } from './query-context.ts';
 
@@ -14,7 +14,10 @@ const memory = { processBytesMax: 1e9, checkMs: 50 } as const;
 const tableLimits = { threads: '2', memory_limit: '600MB' };
 
 /** A node passes a request's body on unread, and the reply too. Megabytes of JSON would stall its other work. */
-function defineJsonTask<Body>(schema: z.ZodType<Body>, run: (body: Body, scratch: string) => Promise<object>) {
+function defineJsonTask<Body>(
+  schema: z.ZodType<Body>,
+  run: (body: Body, scratch: string) => Promise<object>,
+) {
   return async ({ json, scratch, ...fields }: { readonly json?: Uint8Array; readonly scratch: string }) => {
     // A running service of release 0.8.0 sends and expects objects.
     const { data, error } = schema.safeParse(json ? JSON.parse(new TextDecoder().decode(json)) : fields);
@@ -27,7 +30,9 @@ function defineJsonTask<Body>(schema: z.ZodType<Body>, run: (body: Body, scratch
 const tasks = {
   query: (order: QueryOrder) =>
     withDatabase(async (db) => (await import('./query-inputs.ts')).queryInputs(db, order)),
-  merge: defineJsonTask(mergeSchema, (order, scratch) => withDatabase((db) => mergeParts(db, order, scratch))),
+  merge: defineJsonTask(mergeSchema, (order, scratch) =>
+    withDatabase((db) => mergeParts(db, order, scratch)),
+  ),
   plan: defineJsonTask(planRequestSchema, async (request) =>
     (await import('./plan/plan-statement.ts')).planStatement(request),
   ),

@@ -1,7 +1,17 @@
 /** Draws statements over the tables of `traps.sql`. Each has one right result, in one order. */
 import type { RandomStream } from '../../../sim/clock/random.ts';
 
-const jobNumbers = ['ms', 'id', 'fee', 'j.ms % 4', 'coalesce(ms, -1)', 'big - id', 'length(note)', 'hour(seen)', 'id / 4'];
+const jobNumbers = [
+  'ms',
+  'id',
+  'fee',
+  'j.ms % 4',
+  'coalesce(ms, -1)',
+  'big - id',
+  'length(note)',
+  'hour(seen)',
+  'id / 4',
+];
 const jobKeys = ['j.kind', 'note', 'ms % 3', 'ms IS NULL', 'seen::DATE', "upper(j.kind) || '!'"];
 const joins = [
   'JOIN kinds k USING (kind)',
@@ -13,9 +23,12 @@ const joins = [
 
 export function drawStatement(draw: RandomStream): string {
   const isJoined = draw.below(3) === 0;
-  const number = () => draw.pick([...jobNumbers, ...(isJoined ? ['weight', 'coalesce(weight, 9)', 'ms * weight'] : [])]);
+  const number = () =>
+    draw.pick([...jobNumbers, ...(isJoined ? ['weight', 'coalesce(weight, 9)', 'ms * weight'] : [])]);
   const key = () => draw.pick([...jobKeys, ...(isJoined ? ['team', 'weight IS NULL'] : [])]);
-  const some = (min: number, make: () => string) => [...new Set(Array.from({ length: min + draw.below(3) }, make))];
+  const some = (min: number, make: () => string) => [
+    ...new Set(Array.from({ length: min + draw.below(3) }, make)),
+  ];
   const compare = () => `${number()} ${draw.pick(['<', '>=', '<>'])} ${draw.below(15)}`;
 
   const filter = () =>
@@ -38,7 +51,8 @@ export function drawStatement(draw: RandomStream): string {
 
   const from = `FROM jobs j ${isJoined ? draw.pick(joins) : ''} WHERE ${some(0, filter).join(' AND ') || 'true'}`;
   const keys = some(0, key);
-  const grouping = keys.length === 0 ? '' : `GROUP BY ${draw.pick(['ALL', `${keys}`, `${keys}`, `ROLLUP (${keys})`])}`;
+  const grouping =
+    keys.length === 0 ? '' : `GROUP BY ${draw.pick(['ALL', `${keys}`, `${keys}`, `ROLLUP (${keys})`])}`;
   const grouped = `SELECT ${[...keys, ...some(1, aggregate)]} ${from} ${grouping}`;
   return draw.pick([
     `${grouped} ORDER BY ALL`,

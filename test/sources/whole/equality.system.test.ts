@@ -1,7 +1,8 @@
 /** One whole statement equals one DuckDB with all rows, or says why not. All data is invented. */
-import { RandomStream } from '../../../sim/clock/random.ts';
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { RandomStream } from '../../../sim/clock/random.ts';
 import { drawStatement } from './draw-statement.ts';
 import { countSent, openOracle, startOwners, toComparable } from './one-database.ts';
 
@@ -31,7 +32,9 @@ async function spreadTables() {
 
   async function compare(sql: string, isOrdered = /ORDER BY [^()]+$/.test(sql)) {
     const result = await world.whole(sql);
-    expect.soft(toComparable(result, isOrdered), sql).toEqual(toComparable(await oracle.query(sql), isOrdered));
+    expect
+      .soft(toComparable(result, isOrdered), sql)
+      .toEqual(toComparable(await oracle.query(sql), isOrdered));
     return result;
   }
   return { ...world, oracle, compare };
@@ -39,7 +42,8 @@ async function spreadTables() {
 
 test.each([0, 1])('the traps equal one database, half %i', async (half) => {
   const { compare } = await spreadTables();
-  for (const sql of traps.filter((_, at) => at % 2 === half)) expect((await compare(sql)).coverage.isComplete, sql).toBe(true);
+  for (const sql of traps.filter((_, at) => at % 2 === half))
+    expect((await compare(sql)).coverage.isComplete, sql).toBe(true);
 });
 
 test(`statements of seed ${seed} equal one database, and a missing machine is named`, async () => {
@@ -63,17 +67,26 @@ test('each rule saves rows, or their copies', async () => {
     ['drop columns', 'SELECT kind FROM jobs', 21],
     ['filter', 'SELECT * FROM jobs WHERE id < 4', 4],
     ['compute at the owner', 'SELECT id % 2 FROM jobs', 6],
-    ['partial aggregates', 'SELECT team, avg(id), max(seen) FROM jobs JOIN kinds USING (kind) GROUP BY 1', 33],
+    [
+      'partial aggregates',
+      'SELECT team, avg(id), max(seen) FROM jobs JOIN kinds USING (kind) GROUP BY 1',
+      33,
+    ],
     ['first rows', 'SELECT * FROM jobs ORDER BY id DESC LIMIT 2 OFFSET 1', 9],
     ['a star in EXISTS', 'SELECT EXISTS (SELECT * FROM jobs)', 3],
     ['equal parts', 'SELECT count(*) FROM jobs a, jobs b', 3],
     ['the clock', 'SELECT count(*) FROM jobs WHERE seen < now() - INTERVAL 1 HOUR', 3],
   ] as const;
-  for (const [rule, sql, rowsMax] of rowsByRule) expect.soft(countSent(await compare(sql)), rule).toBeLessThanOrEqual(rowsMax);
+  for (const [rule, sql, rowsMax] of rowsByRule)
+    expect.soft(countSent(await compare(sql)), rule).toBeLessThanOrEqual(rowsMax);
 
   const copiesByRule = [
     ['skip the copies', 'count(DISTINCT ms), avg(id)', false],
-    ['weigh quantiles', 'median(ms), quantile_cont(ms, 0.9), quantile_disc(id / 2, [0.5, 0.95]), count(*)', false],
+    [
+      'weigh quantiles',
+      'median(ms), quantile_cont(ms, 0.9), quantile_disc(id / 2, [0.5, 0.95]), count(*)',
+      false,
+    ],
     ['no rule', 'stddev(ms)', true],
   ] as const;
   for (const [rule, outputs, isExpanded] of copiesByRule) {

@@ -6,29 +6,41 @@ import type { QueryResult, Rows } from '../../../protocol/sources/index.ts';
 import { toAccessLine } from '../central-copy.ts';
 import { openOracle, startOwners } from './one-database.ts';
 
-const listGaps = ({ coverage }: QueryResult) => coverage.gaps.map(({ severity, source = '' }) => `${severity} ${source}`.trim());
+const listGaps = ({ coverage }: QueryResult) =>
+  coverage.gaps.map(({ severity, source = '' }) => `${severity} ${source}`.trim());
 const complete = (...rows: unknown[][]) => ({ rows, coverage: { isComplete: true } });
 
 test('files with other types, names and columns form one table', async () => {
   const { share, whole, sources } = await startOwners();
   const log = toAccessLine({ second: 1, customer: 1, path: '/', status: 200, ms: 5 });
-  await share('web1', { 'quota.csv': 'Who,gb,ver,load\nc1,900,1.9,0.5\nb,85,1.10,0.5\n', 'access.log': log.repeat(3) });
+  await share('web1', {
+    'quota.csv': 'Who,gb,ver,load\nc1,900,1.9,0.5\nb,85,1.10,0.5\n',
+    'access.log': log.repeat(3),
+  });
   await share('web2', { 'quota.csv': 'who,GB,ver,load,rack\nc,1000,1.10.2,0.125,r1\nd,70,1.9,0.125,r1\n' });
   await share('web3', { 'quota.csv': 'who,gb\n' });
   const merged = (sql: string, merge: string) => sources.query({ sql, merge });
 
-  expect(await whole('SELECT max(gb), sum(load), count(rack) FROM quota')).toMatchObject(complete([1000, 1.25, 2]));
-  expect(await merged('SELECT max(gb) m FROM quota', 'SELECT max(m) FROM parts')).toMatchObject(complete([1000]));
-  expect(await merged('SELECT sum(gb) s FROM quota', 'SELECT sum(s) FROM parts')).toMatchObject(complete([2055]));
+  expect(await whole('SELECT max(gb), sum(load), count(rack) FROM quota')).toMatchObject(
+    complete([1000, 1.25, 2]),
+  );
+  expect(await merged('SELECT max(gb) m FROM quota', 'SELECT max(m) FROM parts')).toMatchObject(
+    complete([1000]),
+  );
+  expect(await merged('SELECT sum(gb) s FROM quota', 'SELECT sum(s) FROM parts')).toMatchObject(
+    complete([2055]),
+  );
   expect((await sources.query({ sql: 'FROM quota' })).columns).toHaveLength(7);
   expect(listGaps(await whole('SELECT DISTINCT ver FROM quota'))).toContain('assumed');
   expect(listGaps(await merged('FROM quota', 'SELECT DISTINCT ver FROM parts'))).toContain('assumed');
   expect(listGaps(await whole('SELECT list(who) FROM quota'))).toContain('assumed');
 
-  expect(await whole("SELECT source, count(*) FROM quota WHERE source > 'web1' GROUP BY ALL")).toMatchObject(complete(['web2', 2]));
-  expect(await whole('SELECT source, gb, sum(bytes) FROM requests JOIN quota ON username = who GROUP BY ALL')).toMatchObject(
-    complete(['web1', 900, 1536]),
+  expect(await whole("SELECT source, count(*) FROM quota WHERE source > 'web1' GROUP BY ALL")).toMatchObject(
+    complete(['web2', 2]),
   );
+  expect(
+    await whole('SELECT source, gb, sum(bytes) FROM requests JOIN quota ON username = who GROUP BY ALL'),
+  ).toMatchObject(complete(['web1', 900, 1536]));
   for (const sql of ['SELECT *, duration FROM requests LIMIT 1', 'FROM lines ORDER BY line']) {
     const { columns, rows } = await sources.query({ sql });
     expect(await whole(sql)).toMatchObject({ columns, rows });
@@ -38,7 +50,13 @@ test('files with other types, names and columns form one table', async () => {
       SELECT v, EXISTS (SELECT 1 FROM a y WHERE y.k = x.k AND y.v <> x.v) FROM a x ORDER BY v`),
   ).toMatchObject(complete([4, true], [6, true], [null, false]));
 
-  for (const sql of ['FROM nothing', 'SELECT nothing FROM quota', 'SELECT who::INT FROM quota', "FROM read_text('quota.csv')", 'SELECT 1; SELECT 2'])
+  for (const sql of [
+    'FROM nothing',
+    'SELECT nothing FROM quota',
+    'SELECT who::INT FROM quota',
+    "FROM read_text('quota.csv')",
+    'SELECT 1; SELECT 2',
+  ])
     await expect(whole(sql), sql).rejects.toMatchObject({ code: 'AMP-1502' });
   await expect(whole('FROM quota', { merge: 'FROM parts' })).rejects.toMatchObject({ code: 'AMP-1502' });
 });
@@ -46,7 +64,10 @@ test('files with other types, names and columns form one table', async () => {
 test('clones are not counted twice, also if one is ahead', async () => {
   const { kinds, share, folderOf, whole, sources, mesh } = await startOwners();
   const git = (...words: string[]) =>
-    execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], { cwd: mesh.folder, stdio: 'pipe' });
+    execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], {
+      cwd: mesh.folder,
+      stdio: 'pipe',
+    });
   await kinds.git!(['first', 'second']);
   git('clone', 'git', 'clone');
   git('init', 'other');
@@ -66,7 +87,10 @@ test('a join or a distinct count on masked values is incomplete, and a private s
   const deals = 'email,eur\na@example.com,30\nb@example.com,40\n';
   const clients = 'email,city\na@example.com,Oslo\nb@example.com,Riga\n';
   await share('crm', { 'clients.csv': clients, 'deals.csv': deals }, { unmask: ['!email'] });
-  await share('web', { 'leads.csv': deals, 'app.log': '2026-03-09T08:00:00Z user=ann password=MadeUp7Value\n' });
+  await share('web', {
+    'leads.csv': deals,
+    'app.log': '2026-03-09T08:00:00Z user=ann password=MadeUp7Value\n',
+  });
 
   const join = 'SELECT city, sum(eur) FROM clients JOIN deals USING (email) GROUP BY ALL';
   for (const [query, isComplete] of [
@@ -99,7 +123,10 @@ test('a malformed part is a gap of its source, and a large one is computed or re
   const odd = await addOwner('odd', 2, [good]);
   function send(change: Partial<Rows>, sql = 'SELECT sum(v + n) FROM t, (SELECT 0 n)') {
     // The first round asks only for the columns.
-    odd.alter = (reply) => change.columns || reply.result!.rows.length > 0 ? { ...reply, result: { ...reply.result!, ...change } } : reply;
+    odd.alter = (reply) =>
+      change.columns || reply.result!.rows.length > 0
+        ? { ...reply, result: { ...reply.result!, ...change } }
+        : reply;
     return whole(sql);
   }
 
@@ -113,10 +140,18 @@ test('a malformed part is a gap of its source, and a large one is computed or re
     expect.soft([result.rows, listGaps(result)], JSON.stringify(change)).toEqual([[[1]], ['failed odd']]);
   }
 
-  const many = { rows: [['5', '30000000'], ['9', '20000000']] };
+  const many = {
+    rows: [
+      ['5', '30000000'],
+      ['9', '20000000'],
+    ],
+  };
   expect(await send(many, 'SELECT median(v), quantile_cont(v, 0.95) FROM t')).toMatchObject(complete([5, 9]));
   expect(await send(many)).toMatchObject(complete([330_000_001]));
-  expect(await send(many, 'SELECT mad(v) FROM t')).toMatchObject({ rows: [], coverage: { isComplete: false } });
+  expect(await send(many, 'SELECT mad(v) FROM t')).toMatchObject({
+    rows: [],
+    coverage: { isComplete: false },
+  });
   const cut = await send({ isCut: true });
   expect([cut.rows, listGaps(cut)]).toEqual([[], ['cut', 'cut odd']]);
 
@@ -137,10 +172,15 @@ test('one source may use the bytes that others leave, and a long query does not 
   expect(await sources.query({ sql, merge: 'SELECT count(*) FROM wide' })).toMatchObject(complete([3000]));
 
   const stop = new AbortController();
-  const endless = { sql: 'SELECT sum(hash(range, text)) FROM lines, range(1e14::BIGINT)', timeoutMs: 240_000 };
+  const endless = {
+    sql: 'SELECT sum(hash(range, text)) FROM lines, range(1e14::BIGINT)',
+    timeoutMs: 240_000,
+  };
   const long = connectSources(asker, { signal: stop.signal }).query(endless);
   for (let count = 0; count < 2; count += 1)
-    expect(await sources.query({ sql: 'SELECT count(*) FROM lines', whole: true })).toMatchObject(complete([1]));
+    expect(await sources.query({ sql: 'SELECT count(*) FROM lines', whole: true })).toMatchObject(
+      complete([1]),
+    );
   stop.abort();
   await Promise.allSettled([long]);
 });

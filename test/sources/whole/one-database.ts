@@ -34,7 +34,10 @@ export async function openOracle() {
   async function read(sql: string): Promise<Rows> {
     const from = `FROM query(${quoteText(sql)})`;
     const described = (await db.runAndReadAll(`DESCRIBE ${from}`)).getRows();
-    const columns = described.map(([name, type]) => ({ name: String(name), type: String(type).replace('"NULL"', 'INTEGER') }));
+    const columns = described.map(([name, type]) => ({
+      name: String(name),
+      type: String(type).replace('"NULL"', 'INTEGER'),
+    }));
     const texts = columns.map((_, at) => `#${at + 1}::VARCHAR`);
     return { columns, rows: (await db.runAndReadAll(`SELECT ${texts} ${from}`)).getRows() as Rows['rows'] };
   }
@@ -42,7 +45,11 @@ export async function openOracle() {
   return {
     run: (sql: string) => db.run(sql),
     query: async (sql: string) => stackRows([await read(sql)]),
-    toTable: async (file: string, sql: string): Promise<Input> => ({ kind: 'rows', file, ...(await read(sql)) }),
+    toTable: async (file: string, sql: string): Promise<Input> => ({
+      kind: 'rows',
+      file,
+      ...(await read(sql)),
+    }),
   };
 }
 
@@ -60,7 +67,11 @@ export async function startOwners() {
   await mesh.startSome(3);
   const world = await startSourceMesh(mesh);
   const sources = connectSources(world.asker);
-  const exchanges: { readonly source: string; readonly sql: string; readonly reply: OperationReply<'query'> }[] = [];
+  const exchanges: {
+    readonly source: string;
+    readonly sql: string;
+    readonly reply: OperationReply<'query'>;
+  }[] = [];
 
   /** A test may change the tables later, and alter each reply. */
   async function addOwner(name: string, place: number, inputs: Input[] = [], cacheFolder?: string) {
@@ -89,4 +100,5 @@ export async function startOwners() {
   return { ...world, sources, exchanges, addOwner, whole };
 }
 
-export const countSent = ({ coverage }: QueryResult) => coverage.sources.reduce((sum, { rowCount = 0 }) => sum + rowCount, 0);
+export const countSent = ({ coverage }: QueryResult) =>
+  coverage.sources.reduce((sum, { rowCount = 0 }) => sum + rowCount, 0);

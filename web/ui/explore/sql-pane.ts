@@ -51,9 +51,23 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
         'card',
         editor('sql', 'SQL'),
         !isWhole && editor('merge', 'Merge over the table parts (optional)'),
-        div('row', button('Run', run, 'primary'), small('or Ctrl+Enter'), checkable('Run separately at each source', { type: 'checkbox', checked: !isWhole, onChange: () => setWhole(!isWhole) })),
+        div(
+          'row',
+          button('Run', run, 'primary'),
+          small('or Ctrl+Enter'),
+          checkable('Run separately at each source', {
+            type: 'checkbox',
+            checked: !isWhole,
+            onChange: () => setWhole(!isWhole),
+          }),
+        ),
       ),
-      sql && h(SqlResult, { key: runKey, view, query: { ...scope, sql: readQueries(sql), whole: isViewWhole, merge, contains } }),
+      sql &&
+        h(SqlResult, {
+          key: runKey,
+          view,
+          query: { ...scope, sql: readQueries(sql), whole: isViewWhole, merge, contains },
+        }),
     ),
     div(
       'stack',
@@ -77,7 +91,12 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
             para(
               '',
               viewLink(
-                { ...view, sql: `SELECT * FROM ${quoteName(name)} LIMIT 20`, whole: undefined, merge: undefined },
+                {
+                  ...view,
+                  sql: `SELECT * FROM ${quoteName(name)} LIMIT 20`,
+                  whole: undefined,
+                  merge: undefined,
+                },
                 '',
                 'Show some rows',
               ),

@@ -72,9 +72,30 @@ export function viewOfRecord({ machine, source, file, line, place, at }: Partial
   return { machine, source, file, place, line: line?.toString(), at: at?.toString() };
 }
 
-export function viewOfQuery({ sql, whole, merge, contains, on, owner, path, since, until }: SourceQuery): View {
+export function viewOfQuery({
+  sql,
+  whole,
+  merge,
+  contains,
+  on,
+  owner,
+  path,
+  since,
+  until,
+}: SourceQuery): View {
   const text = typeof sql === 'string' ? sql : JSON.stringify(sql, undefined, 2);
-  return { tab: 'sql', sql: text, whole: whole ? '1' : undefined, merge, contains, on, owner, path, since, until };
+  return {
+    tab: 'sql',
+    sql: text,
+    whole: whole ? '1' : undefined,
+    merge,
+    contains,
+    on,
+    owner,
+    path,
+    since,
+    until,
+  };
 }
 
 /** The view of a cited record or figure. Returns `undefined` for a passage of a document. */

@@ -18,14 +18,16 @@ export async function describeFirstCatalogue(member: Member): Promise<readonly B
 }
 
 /** Returns `undefined` if no source lists a table. */
-export async function readFirstCatalogue(member: Member, describe: (catalogue: Catalogue, charsMax: number) => string) {
+export async function readFirstCatalogue(
+  member: Member,
+  describe: (catalogue: Catalogue, charsMax: number) => string,
+) {
   if (teamOf(member).research?.hasRecords !== true) return undefined;
   const { agent, ...access } = askOwnersFor(member);
   try {
     const catalogue = await connectSources(agent, access).catalogue({ timeoutMs });
     const room = Math.min(charsMax, charsPerWindowToken * (await readWindow(member.init)));
-    return catalogue.entries.length === 0
- ? undefined : describe(catalogue, room);
+    return catalogue.entries.length === 0 ? undefined : describe(catalogue, room);
   } catch (error) {
     member.job.onProblem(error);
     return undefined;

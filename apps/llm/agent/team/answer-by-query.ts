@@ -30,7 +30,11 @@ Question: What does the handbook say about holidays?
 NONE`;
 
 /** Returns `undefined` if the question needs no statement, or none has given rows. */
-export async function answerByQuery(member: Member, gaps: readonly Gap[], signal: AbortSignal): Promise<Draft | undefined> {
+export async function answerByQuery(
+  member: Member,
+  gaps: readonly Gap[],
+  signal: AbortSignal,
+): Promise<Draft | undefined> {
   const schema = mayQuery(member) ? await readFirstCatalogue(member, describeSchema) : undefined;
   if (schema === undefined) return undefined;
 
@@ -49,7 +53,7 @@ export async function answerByQuery(member: Member, gaps: readonly Gap[], signal
     if (sql === undefined) return undefined;
 
     try {
-      const result = await sources.query({ sql, whole: true, ...WINDOW });
+      const result = await sources.query({ sql, whole: true, ...teamOf(member).research?.window });
       return result.rows.length === 0 ? undefined : toDraft(sql, result, gaps);
     } catch (error) {
       if (!(error instanceof AmpError) || signal.aborted) throw error;
@@ -62,7 +66,10 @@ export async function answerByQuery(member: Member, gaps: readonly Gap[], signal
 
 /** Attached files and an agent's own tools may have the answer, and a statement cannot read them. */
 function mayQuery(member: Member): boolean {
-  const { isFrugal, plan } = teamOf(member);
+  const { isFrugal, plan, checked, research } = teamOf(member);
+  // A requester of release 0.8.0 sends its window only in words.
+  if (checked?.window !== undefined && research?.window === undefined) return false;
+
   const { tools = [], documents } = member.init;
   const hasOtherMeans = tools.length + member.job.space.view().files.length > 0;
   return !hasOtherMeans && !isFrugal && !plan?.hasFiles && documents?.share !== 'answers';

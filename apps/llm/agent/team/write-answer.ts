@@ -134,8 +134,10 @@ export interface AnswerTask {
 
 /** An LLM that has no tools, or is too small to query with them, is first asked for a plain statement. Any other is if its queries fail. */
 export async function writeAnswer(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
-  const isFirstDraft = (task.sources ?? task.before ?? task.after) === undefined && listResults(member).length === 0;
-  if (!isFirstDraft || teamOf(member).research?.hasRecords !== true) return writeInWords(member, task, signal);
+  const isFirstDraft =
+    (task.sources ?? task.before ?? task.after) === undefined && listResults(member).length === 0;
+  if (!isFirstDraft || teamOf(member).research?.hasRecords !== true)
+    return writeInWords(member, task, signal);
 
   const compute = () => answerByQuery(member, task.gaps, signal);
   if (!(await canResearch(member)) || (await isSmallLlm(member)))

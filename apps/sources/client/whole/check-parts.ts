@@ -11,7 +11,8 @@ import { describeLimit, hasResult, isCut, type Part } from '../collect-parts.ts'
 import { listNames } from '../describe-coverage.ts';
 import type { Plan, PlannedPart } from './plan.ts';
 
-export const fewerRowsAdvice = 'Give a shorter time window or a filter, or group each table in a subquery first.';
+export const fewerRowsAdvice =
+  'Give a shorter time window or a filter, or group each table in a subquery first.';
 
 const rowsOf = ({ reply }: Part) => reply?.result?.rows ?? [];
 const countCopies = (part: Part) => rowsOf(part).reduce((sum, row) => sum + Number(row.at(-1)), 0);
@@ -35,14 +36,20 @@ export function checkPart({ table, cells, isExpanded }: PlannedPart, part: Part)
     row.length === cells.length + 1 && /^[1-9]\d{0,12}$/.test(row.at(-1) ?? '');
   if (!rowsOf(part).every(isValid)) return rejectPart(part);
   if (isExpanded && countCopies(part) > queryLimits.expandedRowsMax)
-    return rejectPart(part, `its ${countCopies(part)} rows of ${table} are too many for this statement. ${fewerRowsAdvice}`);
+    return rejectPart(
+      part,
+      `its ${countCopies(part)} rows of ${table} are too many for this statement. ${fewerRowsAdvice}`,
+    );
   return part;
 }
 
 /** Why nothing may be computed. `collected` has the sources' parts for each part of the plan. */
 export function findRefusal(plan: Plan, collected: readonly Part[][]): Gap | undefined {
   if (collected.flat().some(isCut))
-    return { severity: 'cut', text: 'Nothing was computed, because a part of the rows would give a wrong result.' };
+    return {
+      severity: 'cut',
+      text: 'Nothing was computed, because a part of the rows would give a wrong result.',
+    };
 
   const expanded = collected.filter((_, at) => plan.parts[at]!.isExpanded).flat();
   const count = expanded.reduce((sum, part) => sum + countCopies(part), 0);
@@ -58,7 +65,9 @@ export function listNotices(plan: Plan, collected: readonly Part[][]): Gap[] {
   if (unordered.length > 0 && parts.length > 0)
     notices.push(`Rows arrive in no order, so give ${listNames(unordered)} an ORDER BY.`);
 
-  const spread = parts.filter((_, at) => collected[at]!.filter(hasResult).length > 1).map(({ table }) => table);
+  const spread = parts
+    .filter((_, at) => collected[at]!.filter(hasResult).length > 1)
+    .map(({ table }) => table);
   if (new Set(spread).size > 1 && compared.length > 0 && !compared.includes('machine'))
     notices.push(
       `${listNames(spread)} each come from several sources, and a join matches rows across them. If their ids are local, also join on machine and source.`,

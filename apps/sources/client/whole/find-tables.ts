@@ -1,6 +1,13 @@
 /** Asks which sources have a table, and with which types. The catalogue cannot tell, because it only samples. */
 import { quoteName } from '../../../../protocol/sources/index.ts';
-import { checkSql, checkTables, collectParts, hasResult, type Part, type QueryRun } from '../collect-parts.ts';
+import {
+  checkSql,
+  checkTables,
+  collectParts,
+  hasResult,
+  type Part,
+  type QueryRun,
+} from '../collect-parts.ts';
 import type { SelectedSource } from '../select-sources.ts';
 import type { Layout } from './plan.ts';
 
@@ -24,12 +31,17 @@ export async function findTables(run: QueryRun, tableNames: readonly string[], n
     const own = probed[at]!;
     checkSql(own);
     checkTables(run.selection, own, `The table ${name} does not exist.`);
-    return { name, owners: new Map(own.filter(hasResult).map(({ from, reply }) => [from, reply!.result!.columns])) };
+    return {
+      name,
+      owners: new Map(own.filter(hasResult).map(({ from, reply }) => [from, reply!.result!.columns])),
+    };
   });
   await Promise.all(tables.map((table) => markEmptyColumns(run, table, names)));
 
   // An owner reports its coverage with its rows, for the columns that are then read.
-  const parts = probed.flat().map((part): Part => (hasResult(part) ? { ...part, reply: undefined, rowCount: undefined } : part));
+  const parts = probed
+    .flat()
+    .map((part): Part => (hasResult(part) ? { ...part, reply: undefined, rowCount: undefined } : part));
   return { tables, parts };
 }
 
@@ -41,13 +53,15 @@ async function markEmptyColumns(run: QueryRun, { name, owners }: FoundTable, nam
       (names?.includes(key) ?? true) && columns.some(({ type }) => type !== columns[0]!.type) ? columns : [],
     ),
   );
-  const listDisputed = (source: SelectedSource) => owners.get(source)!.filter((column) => disputed.has(column));
+  const listDisputed = (source: SelectedSource) =>
+    owners.get(source)!.filter((column) => disputed.has(column));
   const sqlFor = (source: SelectedSource) =>
     `SELECT ${listDisputed(source).map((column) => `count(${quoteName(column.name)})`)} FROM ${quoteName(name)}`;
   const sources = [...owners.keys()].filter((source) => listDisputed(source).length > 0);
 
   for (const { from, reply } of (await collectParts(run, [{ sources, sqlFor }])).flat())
-    for (const [at, column] of listDisputed(from).entries()) column.isEmpty = reply?.result?.rows[0]?.[at] === '0';
+    for (const [at, column] of listDisputed(from).entries())
+      column.isEmpty = reply?.result?.rows[0]?.[at] === '0';
 }
 
 /** The distinct layouts, and the position of each owner's among them. */

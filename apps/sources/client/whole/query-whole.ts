@@ -61,7 +61,9 @@ async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | un
   while (tables.every(({ owners }) => owners.size > 0)) {
     const known = tables.map((table) => ({ name: table.name, layouts: listLayouts(table).layouts }));
     const request: PlanRequest = { sql, nowMs, tables: known, isAsTyped };
-    const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal).catch(explainOldNode);
+    const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal).catch(
+      explainOldNode,
+    );
     if ('plan' in reply) return reply.plan;
     if ('error' in reply) throw invalid(`${reply.error}.`);
 
@@ -102,10 +104,15 @@ function toQuery(run: WholeRun, { compared }: Plan, { table, queries, names }: P
     const { head, tail } = queries[positions?.get(source) ?? 0]!;
     const sql = head + names.map((name) => `${quoteText(source[name])} AS ${name}, `).join('') + tail;
     if (sql.length <= queryLimits.sqlCharsMax) return sql;
-    throw invalid(`The query for ${table} exceeds ${queryLimits.sqlCharsMax} characters.`, 'Name fewer columns.');
+    throw invalid(
+      `The query for ${table} exceeds ${queryLimits.sqlCharsMax} characters.`,
+      'Name fewer columns.',
+    );
   }
 
-  const sources = run.selection.sources.filter((source) => !silent.has(source) && (positions?.has(source) ?? true));
+  const sources = run.selection.sources.filter(
+    (source) => !silent.has(source) && (positions?.has(source) ?? true),
+  );
   // The values of `lines` are checked at the asker, because few of them have a mask.
   return { sources, sqlFor, ...(found && { compared }) };
 }
@@ -118,11 +125,16 @@ function listOwners({ tables }: WholeRun, { parts }: Plan): SelectedSource[] {
 
 /** A source that has all the tables can run the statement itself, and join more rows than it could send. */
 function findDirectQuery({ directSql: sql }: Plan, owners: readonly SelectedSource[]): PartQuery | undefined {
-  if (sql === undefined || sql.length > queryLimits.sqlCharsMax || new Set(owners).size !== 1) return undefined;
+  if (sql === undefined || sql.length > queryLimits.sqlCharsMax || new Set(owners).size !== 1)
+    return undefined;
   return { sources: owners.slice(0, 1), sqlFor: () => sql };
 }
 
-async function runDirectly(run: WholeRun, plan: Plan, owners: readonly SelectedSource[]): Promise<Computed | undefined> {
+async function runDirectly(
+  run: WholeRun,
+  plan: Plan,
+  owners: readonly SelectedSource[],
+): Promise<Computed | undefined> {
   const query = findDirectQuery(plan, owners);
   if (query === undefined) return undefined;
   const parts = (await collectParts(run, [query])).flat();
@@ -152,7 +164,11 @@ async function runPlan(run: WholeRun, plan: Plan): Promise<Attempt> {
 
   for (const [at, own] of collected.entries()) {
     checkSql(own);
-    checkTables(run.selection, [...run.settled, ...own], `The table ${plan.parts[at]!.table} does not exist.`);
+    checkTables(
+      run.selection,
+      [...run.settled, ...own],
+      `The table ${plan.parts[at]!.table} does not exist.`,
+    );
     refuseCopies(own);
   }
   if (collected.some((own) => !own.some(hasResult))) return { results: [], parts, gaps: [] };
@@ -190,10 +206,15 @@ async function assemble(run: WholeRun, plan: Plan, collected: readonly Part[][])
     })),
   };
 
-  const reply = await postToSources<AssemblyReply>(run.agent, 'assemble', assembly, run.access.signal).catch((error) => {
-    if (!(error instanceof AmpError) || error.code !== 'AMP-1502') throw error;
-    throw invalid(`The statement failed at the asker: ${error.what} ${fewerRowsAdvice}`, 'See docs/query.md.');
-  });
+  const reply = await postToSources<AssemblyReply>(run.agent, 'assemble', assembly, run.access.signal).catch(
+    (error) => {
+      if (!(error instanceof AmpError) || error.code !== 'AMP-1502') throw error;
+      throw invalid(
+        `The statement failed at the asker: ${error.what} ${fewerRowsAdvice}`,
+        'See docs/query.md.',
+      );
+    },
+  );
   if ('error' in reply) return reply;
 
   const isInvalid = ({ from }: Part) => reply.invalidSenders.includes(positions.get(from)!);

@@ -28,7 +28,11 @@ function toType({ type, declared }: RelationColumn): string {
   return Number(digits) <= 38 ? `DECIMAL(38,${scale})` : (types[type] ?? 'VARCHAR');
 }
 
-export async function openRelation(server: Server, relation: Relation, hints: TableHints): Promise<OpenTable> {
+export async function openRelation(
+  server: Server,
+  relation: Relation,
+  hints: TableHints,
+): Promise<OpenTable> {
   const { quoted, columns } = relation;
   const [time] = chooseTimeColumns(columns.filter(isTime));
   // A setting's value is masked by its name, which another column has.
@@ -39,13 +43,20 @@ export async function openRelation(server: Server, relation: Relation, hints: Ta
     isUsed(one) || one === time || labels.includes(at) ? quoteName(one.name) : 'NULL',
   );
 
-  const names = { table: relation.name.replace('.', '_'), columns: columns.map(({ name }) => name), unmask: hints.unmask };
+  const names = {
+    table: relation.name.replace('.', '_'),
+    columns: columns.map(({ name }) => name),
+    unmask: hints.unmask,
+  };
   const toColumn = (column: RelationColumn) => ({ name: column.name, type: toType(column) });
   const typed = columns.map(toColumn);
-  const selection = (await hints.selectRows?.(typed, listComparable(columns, names).map(toColumn))) ?? { anyOf: [[]] };
+  const selection = (await hints.selectRows?.(typed, listComparable(columns, names).map(toColumn))) ?? {
+    anyOf: [[]],
+  };
   // A column whose numbers are masked is text, also if no row is selected.
   if (!hints.isForCatalogue)
-    for (const { position } of createCellJudge(names)(columns.map(() => '4711'))) typed[position]!.type = 'VARCHAR';
+    for (const { position } of createCellJudge(names)(columns.map(() => '4711')))
+      typed[position]!.type = 'VARCHAR';
 
   const { values, bind, selectWindow } = createBindings();
   const window = time && hasBound(hints) ? selectWindow(time, hints) : 'true';
@@ -53,7 +64,9 @@ export async function openRelation(server: Server, relation: Relation, hints: Ta
   const firstRows = writeFirstRows(selection, columns);
   const isFew = firstRows !== undefined && selection.first!.count <= fetchedMax.rows;
   const refuse = (size: string) =>
-    new Error(`it has more than ${size}. Compare a column with a constant, give a shorter time window, or share a view that groups them`);
+    new Error(
+      `it has more than ${size}. Compare a column with a constant, give a shorter time window, or share a view that groups them`,
+    );
 
   return {
     columns: typed,
@@ -69,16 +82,24 @@ export async function openRelation(server: Server, relation: Relation, hints: Ta
       try {
         this.identities = [hash('sha256', `${await identifyDatabase(session, server)} ${quoted}`)];
         if (selection.needsOnlyCount) {
-          const rows = await select(`SELECT (SELECT count(*) ${from}), ${cells.join()} ${from} LIMIT 1`, values);
+          const rows = await select(
+            `SELECT (SELECT count(*) ${from}), ${cells.join()} ${from} LIMIT 1`,
+            values,
+          );
           this.copies = Number(rows[0]?.[0] ?? 0);
           yield rows.map((row) => row.slice(1));
           return;
         }
 
-        const beyond = isFew ? [] : await select(`SELECT 1 ${from} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
+        const beyond = isFew
+          ? []
+          : await select(`SELECT 1 ${from} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
         if (beyond.length > 0) throw refuse(`${fetchedMax.rows} rows`);
 
-        await select(`DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${from} ${firstRows ?? ''}`, values);
+        await select(
+          `DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${from} ${firstRows ?? ''}`,
+          values,
+        );
         for (let chars = 0; ; ) {
           const rows = await select(`FETCH ${batchRows} FROM wanted`);
           if (rows.length === 0) return;

@@ -25,18 +25,29 @@ const isExact = ({ type, declared }: RelationColumn) =>
 export function listComparable(columns: readonly RelationColumn[], names: TableNames): RelationColumn[] {
   const judge = createCellJudge(names);
   const neighbours: string[] = columns.map((column) => (isText(column) ? 'password' : ''));
-  const mayBeMasked = (at: number) => judge(neighbours.with(at, secretSample)).some(({ position }) => position === at);
+  const mayBeMasked = (at: number) =>
+    judge(neighbours.with(at, secretSample)).some(({ position }) => position === at);
   // DuckDB cannot tell names apart by their case.
-  const isUnique = (name: string) => names.columns.filter((one) => one.toLowerCase() === name.toLowerCase()).length === 1;
+  const isUnique = (name: string) =>
+    names.columns.filter((one) => one.toLowerCase() === name.toLowerCase()).length === 1;
   return columns.filter((column, at) => isExact(column) && isUnique(column.name) && !mayBeMasked(at));
 }
 
-export function writeCondition({ anyOf }: RowSelection, columns: readonly RelationColumn[], bind: Bind): string {
-  const write = (one: Comparison) => writeComparison(one, columns.find(({ name }) => name === one.column)!, bind);
+export function writeCondition(
+  { anyOf }: RowSelection,
+  columns: readonly RelationColumn[],
+  bind: Bind,
+): string {
+  const write = (one: Comparison) =>
+    writeComparison(one, columns.find(({ name }) => name === one.column)!, bind);
   return anyOf.map((all) => `(${all.map(write).join(' AND ') || 'true'})`).join(' OR ');
 }
 
-function writeComparison({ operator, values: given }: Comparison, column: RelationColumn, bind: Bind): string {
+function writeComparison(
+  { operator, values: given }: Comparison,
+  column: RelationColumn,
+  bind: Bind,
+): string {
   const name = quoteName(column.name);
   const type = boundTypes.get(column.type)!;
   if (operator === 'IS NULL' || operator === 'IS NOT NULL') return `${name} ${operator}`;
@@ -53,7 +64,10 @@ function writeComparison({ operator, values: given }: Comparison, column: Relati
 }
 
 /** ORDER BY and LIMIT, or `undefined` if all rows are needed. */
-export function writeFirstRows({ first }: RowSelection, columns: readonly RelationColumn[]): string | undefined {
+export function writeFirstRows(
+  { first }: RowSelection,
+  columns: readonly RelationColumn[],
+): string | undefined {
   if (first === undefined) return undefined;
   const terms: string[] = [];
   for (const key of first.keys) {

@@ -19,8 +19,16 @@ const splits = new Map<string | undefined, Split>([
   ['count', count],
   ['count_star', count],
   ['count_if', combineWith('sum')],
-  ['avg', { partials: ['sum', 'count'], combine: (sums, counts) => `sum(${sums})::DOUBLE / sum(${counts})::DOUBLE` }],
-  ...['sum', 'min', 'max', 'any_value', 'bool_and', 'bool_or'].map((name) => [name, combineWith(name)] as const),
+  [
+    'avg',
+    {
+      partials: ['sum', 'count'],
+      combine: (sums, counts) => `sum(${sums})::DOUBLE / sum(${counts})::DOUBLE`,
+    },
+  ],
+  ...['sum', 'min', 'max', 'any_value', 'bool_and', 'bool_or'].map(
+    (name) => [name, combineWith(name)] as const,
+  ),
 ]);
 const numberType = /^(?:\w*INT|U?INTEGER|DOUBLE|FLOAT|DECIMAL\(\d+,\d+\))$/;
 
@@ -30,7 +38,9 @@ const numberType = /^(?:\w*INT|U?INTEGER|DOUBLE|FLOAT|DECIMAL\(\d+,\d+\))$/;
  */
 export async function splitAggregates(scope: SelectScope): Promise<void> {
   const { select, lateClauses, aggregates } = scope;
-  const inLambdas = listAll(listOwn([select.select_list, lateClauses]).filter((node) => node.class === 'LAMBDA'));
+  const inLambdas = listAll(
+    listOwn([select.select_list, lateClauses]).filter((node) => node.class === 'LAMBDA'),
+  );
 
   for (const node of aggregates) {
     if (inLambdas.includes(node) || node.schema) continue;
@@ -42,7 +52,8 @@ export async function splitAggregates(scope: SelectScope): Promise<void> {
 async function splitAggregate(scope: SelectScope, node: Syntax): Promise<boolean> {
   const { function_name: name, children = [] } = node;
   const split = splits.get(name);
-  const isPlain = children.length <= 1 && !node.distinct && !node.export_state && !node.order_bys!.orders.length;
+  const isPlain =
+    children.length <= 1 && !node.distinct && !node.export_state && !node.order_bys!.orders.length;
   const owner = findOwner([children, node.filter], scope.movable, scope.only);
   if (split === undefined || !isPlain || owner === undefined) return false;
   if (name === 'avg') {

@@ -32,7 +32,10 @@ export async function isValidType(db: DuckDBConnection, type: string): Promise<b
 }
 
 /** Columns are matched by name, in any case. A column without values has no say in the type. */
-export async function agreeColumns(db: DuckDBConnection, layouts: readonly Layout[]): Promise<AgreedColumn[]> {
+export async function agreeColumns(
+  db: DuckDBConnection,
+  layouts: readonly Layout[],
+): Promise<AgreedColumn[]> {
   const agreed: AgreedColumn[] = [];
   for (const namesakes of Map.groupBy(layouts.flat(), ({ name }) => lower(name)).values()) {
     const filled = namesakes.filter(({ isEmpty }) => !isEmpty);

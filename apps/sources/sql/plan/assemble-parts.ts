@@ -11,7 +11,11 @@ import { isValidType } from './agree-columns.ts';
 
 type SentPart = Assembly['parts'][number];
 
-export async function assembleParts(db: DuckDBConnection, order: Assembly, scratch: string): Promise<AssemblyReply> {
+export async function assembleParts(
+  db: DuckDBConnection,
+  order: Assembly,
+  scratch: string,
+): Promise<AssemblyReply> {
   const { sql, columns, views, parts } = order;
   const files = parts.map((_, at) => join(scratch, `${at}.csv`));
   await lockDatabase(db, files);
@@ -21,13 +25,16 @@ export async function assembleParts(db: DuckDBConnection, order: Assembly, scrat
   for (const [at, part] of parts.entries())
     for (const sender of await loadPart(db, part, order, files[at]!)) invalid.add(sender);
   if (invalid.size > 0)
-    for (const { name } of parts) await db.run(`DELETE FROM ${quoteName(name)} WHERE sender IN (${[...invalid]})`);
+    for (const { name } of parts)
+      await db.run(`DELETE FROM ${quoteName(name)} WHERE sender IN (${[...invalid]})`);
 
   try {
-    for (const view of views) await db.run(`CREATE VIEW ${quoteName(view.name)} AS FROM query(${quoteText(view.sql)})`);
+    for (const view of views)
+      await db.run(`CREATE VIEW ${quoteName(view.name)} AS FROM query(${quoteText(view.sql)})`);
     const result = await readRows(db, sql, queryLimits.totalBytesMax);
     const listTypes = (all: typeof columns) => all.map(({ type }) => type).join();
-    if (listTypes(result.columns) !== listTypes(columns)) return { error: 'The types of the result depend on its rows' };
+    if (listTypes(result.columns) !== listTypes(columns))
+      return { error: 'The types of the result depend on its rows' };
     return { result: { ...result, columns }, invalidSenders: [...invalid] };
   } catch (cause) {
     const error = await explainFailure(undefined, cause);
@@ -37,10 +44,16 @@ export async function assembleParts(db: DuckDBConnection, order: Assembly, scrat
 }
 
 /** Returns the senders of values that do not have their cell's type. */
-async function loadPart(db: DuckDBConnection, { name, types, sent }: SentPart, { senders }: Assembly, file: string) {
+async function loadPart(
+  db: DuckDBConnection,
+  { name, types, sent }: SentPart,
+  { senders }: Assembly,
+  file: string,
+) {
   for (const type of new Set(types)) if (!(await isValidType(db, type))) throw new Error('a type is invalid');
   writeFileSync(file, '');
-  for (const { sender, rows } of sent) appendFileSync(file, toCsv(rows.map((row) => [String(sender), ...row])));
+  for (const { sender, rows } of sent)
+    appendFileSync(file, toCsv(rows.map((row) => [String(sender), ...row])));
 
   const texts = types.map((_, at) => ({ name: `t${at}`, type: 'VARCHAR' }));
   const fields = [{ name: 'sender', type: 'INTEGER' }, ...texts, { name: 'copies', type: 'BIGINT' }];

@@ -47,7 +47,9 @@ export async function bindStatement(
   }
 
   // `machine` and `source` are added only where they are missed, because they would beat an alias of that name.
-  const choices = [[], ['machine'], ['source'], senderNames].filter((names) => names.every((one) => named.has(one)));
+  const choices = [[], ['machine'], ['source'], senderNames].filter((names) =>
+    names.every((one) => named.has(one)),
+  );
   let failure: unknown;
   for (const added of choices) {
     const tables = agreed.map((table) => addSenders(table, added));
@@ -67,5 +69,8 @@ export async function bindStatement(
 
 function addSenders(table: AgreedTable, names: readonly string[]): AgreedTable {
   const missing = names.filter((name) => table.columns.every((column) => lower(column.name) !== name));
-  return { ...table, columns: [...table.columns, ...missing.map((name) => ({ name, type: 'VARCHAR', isSender: true }))] };
+  return {
+    ...table,
+    columns: [...table.columns, ...missing.map((name) => ({ name, type: 'VARCHAR', isSender: true }))],
+  };
 }

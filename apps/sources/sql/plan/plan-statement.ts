@@ -39,7 +39,11 @@ export async function planStatement(request: PlanRequest): Promise<PlanReply> {
   }
 }
 
-async function planInspected(db: DuckDBConnection, request: PlanRequest, names: SqlNames): Promise<PlanReply> {
+async function planInspected(
+  db: DuckDBConnection,
+  request: PlanRequest,
+  names: SqlNames,
+): Promise<PlanReply> {
   const named = collectNames(listAll(names.root));
   const unknownTables = [...names.tables].filter(
     (table) => !findFixedColumns(table, names) && !request.tables.some(({ name }) => name === table),
@@ -55,7 +59,9 @@ async function planInspected(db: DuckDBConnection, request: PlanRequest, names: 
   const planning = startPlanning(db, request, tables);
   const isAsTyped = request.isAsTyped || isDescribe(names.root) || tables.length === 0;
   // Whatever stops a rewrite, the statement as typed is still right.
-  const rewritten = isAsTyped ? undefined : await planRewritten(planning, request, names).catch(() => undefined);
+  const rewritten = isAsTyped
+    ? undefined
+    : await planRewritten(planning, request, names).catch(() => undefined);
   const { root, demands, sql, directSql } = rewritten ?? planAsTyped(request, tables, names);
 
   const holdingCount = listAll(root).filter((node) => holdingFunction.test(node.function_name ?? '')).length;
@@ -70,7 +76,9 @@ async function planInspected(db: DuckDBConnection, request: PlanRequest, names: 
     expandedRowsMax:
       holdingCount === 0 ? queryLimits.expandedRowsMax : Math.floor(queryLimits.heldValuesMax / holdingCount),
     notices: tables.flatMap((table) =>
-      table.columns.filter(({ name }) => names.usesColumn(name)).flatMap((one) => describeMixed(table.name, one)),
+      table.columns
+        .filter(({ name }) => names.usesColumn(name))
+        .flatMap((one) => describeMixed(table.name, one)),
     ),
   };
   return { plan };

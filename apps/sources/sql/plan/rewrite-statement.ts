@@ -39,7 +39,8 @@ export async function rewriteStatement(planning: Planning, root: Syntax): Promis
       const output = select.select_list[at]!;
       if (keyOf(output) !== keyOf(before)) output.alias ||= await printExpression(db, before);
     }
-    for (const { node, view } of scope.references) Object.assign(node, { alias: aliasOf(node), table_name: view });
+    for (const { node, view } of scope.references)
+      Object.assign(node, { alias: aliasOf(node), table_name: view });
     demands.push(...scope.references);
   }
   return demands;
@@ -49,7 +50,9 @@ export async function rewriteStatement(planning: Planning, root: Syntax): Promis
 export async function fixClocks({ db, tables }: Planning, root: Syntax, nowMs: number): Promise<boolean> {
   const nodes = listAll(root);
   const columns = [...tables.values()].flatMap((table) => table.columns.map(({ name }) => name));
-  const aliases = nodes.flatMap((node) => [node.alias ?? [], node.aliases ?? [], node.column_name_alias ?? []].flat());
+  const aliases = nodes.flatMap((node) =>
+    [node.alias ?? [], node.aliases ?? [], node.column_name_alias ?? []].flat(),
+  );
   const taken = new Set([...columns, ...aliases].map(lower));
   const typeOf = (node: Syntax) =>
     taken.has(bareNameOf(node)!) ? undefined : clockTypes.get(node.function_name ?? bareNameOf(node));

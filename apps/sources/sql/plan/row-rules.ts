@@ -112,5 +112,6 @@ export function dropColumns({ select, references }: SelectScope): void {
   const outputKeys = listOutputKeys(select);
   const names = collectNames(listAll(select).filter((node) => !outputKeys.includes(node)));
   for (const reference of references)
-    if (!reference.readsAll) reference.columns = reference.columns.filter(({ name }) => names.has(lower(name)));
+    if (!reference.readsAll)
+      reference.columns = reference.columns.filter(({ name }) => names.has(lower(name)));
 }

@@ -110,7 +110,8 @@ export function openScope(planning: Planning, select: Select, nodes: readonly Sy
     movable,
     only: movable.find(({ node }) => node === select.from_table),
     lateClauses,
-    isGrouped: aggregates.size > 0 || select.group_sets.length > 0 || groupsByAll(select) || select.having !== null,
+    isGrouped:
+      aggregates.size > 0 || select.group_sets.length > 0 || groupsByAll(select) || select.having !== null,
     aggregates,
   };
 }

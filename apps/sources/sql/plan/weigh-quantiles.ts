@@ -2,7 +2,15 @@
 import { quoteName } from '../../../../protocol/sources/index.ts';
 import { isAggregate } from '../syntax/functions.ts';
 import { parseExpression, printExpression } from '../syntax/parser.ts';
-import { columnNameOf, groupsByAll, isColumn, listAll, lower, replaceNode, type Syntax } from '../syntax/tree.ts';
+import {
+  columnNameOf,
+  groupsByAll,
+  isColumn,
+  listAll,
+  lower,
+  replaceNode,
+  type Syntax,
+} from '../syntax/tree.ts';
 import { listGroupKeys } from './row-rules.ts';
 import type { Reference, SelectScope } from './select-scope.ts';
 
@@ -13,7 +21,8 @@ interface Ranked {
   readonly total: string;
 }
 
-const valueAt = ({ value, rank }: Ranked, position: string) => `min(${value}) FILTER (${rank} >= ${position})`;
+const valueAt = ({ value, rank }: Ranked, position: string) =>
+  `min(${value}) FILTER (${rank} >= ${position})`;
 
 function selectDiscrete(ranked: Ranked, fraction: string): string {
   return valueAt(ranked, `ceil(${ranked.total} * ${fraction})`);
@@ -42,7 +51,11 @@ const formulas = new Map<string | undefined, typeof selectDiscrete>([
 const continuousType = /^(?:TINYINT|SMALLINT|INTEGER|BIGINT|DOUBLE)$/;
 
 /** Replaces all of `aggregates`, or returns false and changes nothing. */
-export async function weighQuantiles(scope: SelectScope, reference: Reference, aggregates: readonly Syntax[]) {
+export async function weighQuantiles(
+  scope: SelectScope,
+  reference: Reference,
+  aggregates: readonly Syntax[],
+) {
   const keys = findPartition(scope, reference);
   const quantiles = [];
   for (const node of aggregates) quantiles.push(await readQuantile(scope, reference, node));
@@ -89,7 +102,8 @@ function findViewColumn({ table, expressions, hasColumn }: Reference, node: Synt
 async function readQuantile({ db }: SelectScope, reference: Reference, node: Syntax) {
   const formula = formulas.get(node.function_name);
   const { orders } = node.order_bys!;
-  if (formula === undefined || node.filter || node.schema || orders[0]?.type === 'DESCENDING') return undefined;
+  if (formula === undefined || node.filter || node.schema || orders[0]?.type === 'DESCENDING')
+    return undefined;
 
   // WITHIN GROUP has the value in its ordering.
   const [argument, given, ...rest] = [...orders.map(({ expression }) => expression), ...node.children!];
@@ -99,7 +113,8 @@ async function readQuantile({ db }: SelectScope, reference: Reference, node: Syn
 
   const isList = given?.function_name === 'list_value';
   const fractions = given === undefined ? ['0.5'] : [];
-  for (const one of isList ? given.children! : given ? [given] : []) fractions.push(await printExpression(db, one));
+  for (const one of isList ? given.children! : given ? [given] : [])
+    fractions.push(await printExpression(db, one));
   if (!fractions.every((fraction) => /^0?\.\d{1,9}$/.test(fraction))) return undefined;
   return { node, formula, value: quoteName(column.name), fractions, isList };
 }

@@ -13,7 +13,8 @@ const looseTypes = ['DOUBLE', 'FLOAT', 'INTERVAL'];
 
 const findColumn = (layout: Layout, name: string) => layout.find((own) => lower(own.name) === lower(name));
 const listSent = ({ columns }: Demand) => columns.filter(({ isSender }) => !isSender);
-const writeWhere = (filters: readonly string[]) => (filters.length === 0 ? '' : ` WHERE ${filters.join(' AND ')}`);
+const writeWhere = (filters: readonly string[]) =>
+  filters.length === 0 ? '' : ` WHERE ${filters.join(' AND ')}`;
 
 /** Equal parts are sent once, so that their references see the same rows of a growing log. */
 export function writeParts(
@@ -57,16 +58,20 @@ function writeQuery(demand: Demand, layout: Layout): PlannedPart['queries'][numb
     scalarType.test(type) && !looseTypes.includes(type) ? sql : `(${sql})::VARCHAR`;
   // A source is not told the names of columns that only others have, unless the statement names them.
   const keys = [
-    ...sent.map((one) => (findColumn(layout, one.name) ? toKey({ ...one, sql: quoteName(one.name) }) : 'NULL')),
+    ...sent.map((one) =>
+      findColumn(layout, one.name) ? toKey({ ...one, sql: quoteName(one.name) }) : 'NULL',
+    ),
     ...demand.expressions.values().map(toKey),
   ];
   const read = table.columns.filter(
-    (one) => !one.isSender && (inputs.has(lower(one.name)) || (sent.includes(one) && findColumn(layout, one.name))),
+    (one) =>
+      !one.isSender && (inputs.has(lower(one.name)) || (sent.includes(one) && findColumn(layout, one.name))),
   );
 
   const cells = [...keys, ...demand.aggregates.values().map(({ sql }) => sql), firstRows ? '1' : 'count(*)'];
   // Without HAVING, an owner that has no rows would invent a group.
-  const groups = keys.length === 0 ? 'HAVING count(*) > 0' : `GROUP BY ${keys.map((_, at) => at + 1).join(', ')}`;
+  const groups =
+    keys.length === 0 ? 'HAVING count(*) > 0' : `GROUP BY ${keys.map((_, at) => at + 1).join(', ')}`;
   const columns = read.map((column) => writeAgreed(column, layout)).join(', ') || '1';
   const from = `FROM ${quoteName(table.name)}${table.isFixed ? '' : writeTypeCheck(read, layout)}`;
   return {

@@ -20,9 +20,19 @@ export const clockTypes: ReadonlyMap<string | undefined, string> = new Map([
   ['current_date', 'DATE'],
 ]);
 
-const pureClasses = ['CONSTANT', 'COLUMN_REF', 'CAST', 'COMPARISON', 'CONJUNCTION', 'OPERATOR', 'CASE', 'BETWEEN'];
+const pureClasses = [
+  'CONSTANT',
+  'COLUMN_REF',
+  'CAST',
+  'COMPARISON',
+  'CONJUNCTION',
+  'OPERATOR',
+  'CASE',
+  'BETWEEN',
+];
 /** DuckDB calls these consistent, but they read the clock, the session or the query's text, or make rows. */
-const impureName = /^(?:current_|(?:age|alias|version|getvariable|vector_type|typeof|get_type|unnest|unlist)$)/;
+const impureName =
+  /^(?:current_|(?:age|alias|version|getvariable|vector_type|typeof|get_type|unnest|unlist)$)/;
 
 /** Reading the catalogue takes a tenth of a second, so a process does it once. */
 let overloads: ReadonlyMap<string | undefined, readonly Overload[]> | undefined;
@@ -69,4 +79,5 @@ export function isPure(node: Syntax): boolean {
 export const isAggregate = (node: Syntax) =>
   node.class === 'FUNCTION' && overloadsOf(node).some(({ kind }) => kind === 'aggregate');
 
-export const isVolatile = (node: Syntax) => overloadsOf(node).some(({ stability }) => stability === 'VOLATILE');
+export const isVolatile = (node: Syntax) =>
+  overloadsOf(node).some(({ stability }) => stability === 'VOLATILE');

@@ -67,7 +67,11 @@ function listForms(node: Syntax): Form[] {
   const [operator, exchanged] = operators.get(node.type) ?? [];
   if (operator === undefined) return [];
   const [first, ...others] = node.children ?? [node.left!, node.right!];
-  return [node.class === 'COMPARISON' && isConstant(first!) ? [others[0]!, exchanged!, [first!]] : [first!, operator, others]];
+  return [
+    node.class === 'COMPARISON' && isConstant(first!)
+      ? [others[0]!, exchanged!, [first!]]
+      : [first!, operator, others],
+  ];
 }
 
 function isConstant(root: Syntax): boolean {
@@ -79,17 +83,28 @@ function isConstant(root: Syntax): boolean {
 }
 
 /** The constant in the column's type, if that changes nothing. */
-async function readConstant(db: DuckDBConnection, node: Syntax, { type }: Column): Promise<string | undefined> {
+async function readConstant(
+  db: DuckDBConnection,
+  node: Syntax,
+  { type }: Column,
+): Promise<string | undefined> {
   const family = families.find(({ types }) => types.test(type));
   if (family === undefined || !isConstant(node)) return undefined;
 
   const sql = await printExpression(db, node);
   const cast = `CAST(${sql} AS ${type})`;
-  const [value, ownType, isExact] = await readRow(db, `SELECT ${cast}::VARCHAR, typeof(${sql}), ${cast} = ${sql}`);
+  const [value, ownType, isExact] = await readRow(
+    db,
+    `SELECT ${cast}::VARCHAR, typeof(${sql}), ${cast} = ${sql}`,
+  );
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
-  const isLiteral = node.class === 'CONSTANT' && ownType === 'VARCHAR' && (type === 'TIMESTAMP' || node.value!.value === text);
-  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text)) return undefined;
+  const isLiteral =
+    node.class === 'CONSTANT' &&
+    ownType === 'VARCHAR' &&
+    (type === 'TIMESTAMP' || node.value!.value === text);
+  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text))
+    return undefined;
   // The server has the values before masking, so it could confirm a guessed credential.
   return hasMask(await maskCredentials(text)) ? undefined : text;
 }

@@ -42,7 +42,11 @@ interface Reader {
 export async function selectRows(
   db: DuckDBConnection,
   root: Syntax,
-  table: { readonly name: string; readonly columns: readonly Column[]; readonly comparable: readonly Column[] },
+  table: {
+    readonly name: string;
+    readonly columns: readonly Column[];
+    readonly comparable: readonly Column[];
+  },
 ): Promise<RowSelection> {
   await loadFunctions(db, root);
   const selects = listSelects(root);
@@ -76,7 +80,11 @@ function skipProjection(reader: Reader, selects: readonly Select[]): Reader {
   const outputs = select.select_list.filter((output) => output.alias || !readsNoValue(output));
   const nameOf = (output: Syntax) => lower(output.alias || (bareNameOf(output) ?? ''));
   const hasClearNames = new Set(['', ...outputs.map(nameOf)]).size === outputs.length + 1;
-  if (!hasClearNames || !listAll(outputs).every(isPure) || !listConjuncts(select.where_clause).every(readsNoValue))
+  if (
+    !hasClearNames ||
+    !listAll(outputs).every(isPure) ||
+    !listConjuncts(select.where_clause).every(readsNoValue)
+  )
     return reader;
 
   const unchanged = outputs.filter(({ alias }) => !alias).map(nameOf);
@@ -88,9 +96,13 @@ function skipProjection(reader: Reader, selects: readonly Select[]): Reader {
   };
 }
 
-async function selectForReader(db: DuckDBConnection, { select, from, columns, names }: Reader): Promise<RowSelection> {
+async function selectForReader(
+  db: DuckDBConnection,
+  { select, from, columns, names }: Reader,
+): Promise<RowSelection> {
   const isAlone = select.from_table === from && from.column_name_alias!.length === 0;
-  if (dependsOnContext(select) || !(isAlone || listUnpadded(select.from_table).includes(from))) return { anyOf: [[]] };
+  if (dependsOnContext(select) || !(isAlone || listUnpadded(select.from_table).includes(from)))
+    return { anyOf: [[]] };
 
   const isOwn = createColumnTest(select, from, names);
   const findColumn = (node: Syntax) =>
@@ -113,5 +125,8 @@ async function selectForReader(db: DuckDBConnection, { select, from, columns, na
   const skipped = [from, ...listOutputKeys(select)];
   const read = collectNames(listAll({ ...select, where_clause: rest }, (child) => !skipped.includes(child)));
   const isUnnamedRow = read.has('unnamed_subquery');
-  return { anyOf, needsOnlyCount: !readsAllColumns(select, from) && !isUnnamedRow && !names.some((name) => read.has(name)) };
+  return {
+    anyOf,
+    needsOnlyCount: !readsAllColumns(select, from) && !isUnnamedRow && !names.some((name) => read.has(name)),
+  };
 }

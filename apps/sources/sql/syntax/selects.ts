@@ -17,7 +17,11 @@ import {
 export interface FirstRows {
   /** The limit plus the offset. */
   readonly count: number;
-  readonly keys: readonly { readonly node: Syntax; readonly isDescending: boolean; readonly hasNullsFirst: boolean }[];
+  readonly keys: readonly {
+    readonly node: Syntax;
+    readonly isDescending: boolean;
+    readonly hasNullsFirst: boolean;
+  }[];
 }
 
 export const aliasOf = (table: Syntax) => table.alias || table.table_name!;
@@ -36,10 +40,12 @@ export function listSelects(root: Syntax): Map<Select, Syntax[]> {
 
     const select = isSelect(node) ? node : outer;
     if (isSelect(node)) found.set(node, []);
-    if (node.type === 'BASE_TABLE' && !hidden.includes(lower(node.table_name!))) found.get(select!)!.push(node);
+    if (node.type === 'BASE_TABLE' && !hidden.includes(lower(node.table_name!)))
+      found.get(select!)!.push(node);
     for (const child of listChildren(node)) {
       const isRecursion = node.cte_name !== undefined && child === node.right;
-      if (child !== node.cte_map) visit(child, isRecursion ? [...hidden, lower(node.cte_name!)] : hidden, select);
+      if (child !== node.cte_map)
+        visit(child, isRecursion ? [...hidden, lower(node.cte_name!)] : hidden, select);
     }
   }
 
@@ -83,7 +89,9 @@ export const namesNoAlias = (select: Select, node: Syntax) =>
 export function listOutputKeys(select: Select): Syntax[] {
   return listOrderings(select)
     .map(({ expression }) => expression)
-    .filter((key) => listAliased(select, key).length > 0 || (key.class === 'STAR' && key.columns && !key.expr));
+    .filter(
+      (key) => listAliased(select, key).length > 0 || (key.class === 'STAR' && key.columns && !key.expr),
+    );
 }
 
 /** Whether a star, a position or a whole row may read columns that the SELECT does not name. */
@@ -91,7 +99,9 @@ export function readsAllColumns(select: Select, table: Syntax): boolean {
   const outputKeys = listOutputKeys(select);
   const alias = lower(aliasOf(table) ?? '');
   const isWholeRow = (node: Syntax) =>
-    [node.column_names?.at(-1), node.schema, node.relation_name].some((word) => word && lower(word) === alias);
+    [node.column_names?.at(-1), node.schema, node.relation_name].some(
+      (word) => word && lower(word) === alias,
+    );
   return (
     table.column_name_alias!.length > 0 ||
     listOwn(select).some((node) => readsUnnamedColumns(node) && !outputKeys.includes(node)) ||
@@ -108,8 +118,10 @@ export function findFirstRows(select: Select): FirstRows | undefined {
   const { select_list: outputs, modifiers } = select;
   const { type, limit, offset } = modifiers.at(-1) ?? {};
   const count = (integerOf(limit) ?? Number.NaN) + (offset ? (integerOf(offset) ?? Number.NaN) : 0);
-  if (type !== 'LIMIT_MODIFIER' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;
-  if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify) return undefined;
+  if (type !== 'LIMIT_MODIFIER' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER')
+    return undefined;
+  if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify)
+    return undefined;
 
   const isPlainStar = (node: Syntax) =>
     node.class === 'STAR' && !node.columns && node.replace_list!.length + node.rename_list!.length === 0;
@@ -127,7 +139,9 @@ export function findFirstRows(select: Select): FirstRows | undefined {
 function resolveOrderKey(select: Select, key: Syntax): Syntax | undefined {
   const position = integerOf(key);
   if (position !== undefined)
-    return listAll(select.select_list).some(readsUnnamedColumns) ? undefined : select.select_list[position - 1];
+    return listAll(select.select_list).some(readsUnnamedColumns)
+      ? undefined
+      : select.select_list[position - 1];
 
   const aliased = listAliased(select, key);
   if (aliased.length === 1) return aliased[0];
