@@ -6,6 +6,7 @@ import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
 import type { MaskInit } from '../host/release/credentials.ts';
 import type { OpenText } from './kinds/log/open-text.ts';
 import type { TimeSettings } from './kinds/log/timestamps.ts';
+import type { RowSelection } from './kinds/row-selection.ts';
 import type { Scan } from './scan/scan.ts';
 
 /** One thing to read, such as a file. It is plain data, because it is sent to the thread or process that reads it. */
@@ -70,6 +71,8 @@ export interface TableHints extends TimeWindow, MaskInit {
   /** Only the columns are wanted. */
   readonly isForCatalogue?: boolean;
   readonly usesColumn?: (name: string) => boolean;
+  /** The rows that the query needs, for a table that can compare some of its columns itself. */
+  readonly selectRows?: (columns: readonly Column[], comparable: readonly Column[]) => Promise<RowSelection>;
   readonly deadlineAtMs: number;
 }
 
@@ -81,6 +84,10 @@ export interface OpenTable {
   readonly columns: readonly Column[];
   /** The column to which a time window applies. `read` returns Unix ms. */
   readonly time?: { readonly position: number; read(cell: string): number | undefined } | undefined;
+  /** Opaque texts, of which its copies at other sources have one too. `read` may set them. */
+  identities?: readonly string[];
+  /** Set by `read` if its one row stands for this many, which the query cannot tell apart. */
+  copies?: number;
   /** Nothing must be held open until this is called, because a catalogue reads no rows. */
   read(report: (gap: TableGap) => void): Iterable<readonly Row[]> | AsyncIterable<readonly Row[]>;
 }

@@ -1,10 +1,17 @@
 /** Finds the tables and columns that a query names, with DuckDB's own parser. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-
-/** A mistake in the asker's SQL. Its message may be sent to the asker. */
-export class SqlError extends Error {}
+import { isCompared, listComparedNames } from './syntax/compared-names.ts';
+import { parseStatement, SqlError } from './syntax/parser.ts';
+import { integerOf, isSelect, type Syntax } from './syntax/tree.ts';
 
 export interface SqlNames {
+  readonly root: Syntax;
+  /** It may read columns that it does not name. */
+  readonly usesAll: boolean;
+  /** It has `LIMIT 0`, as the question for a table's columns has. */
+  readonly isOnlyColumns: boolean;
+  /** Whether it joins on this column, or counts its distinct values. */
+  comparesColumn(name: string): boolean;
   /** In lower case, without the query's own common table expressions. */
   readonly tables: ReadonlySet<string>;
   /** Whether the result may depend on this column. */
@@ -25,6 +32,7 @@ interface SyntaxNode {
   readonly alias?: string;
   readonly table_name?: string;
   readonly schema_name?: string;
+  readonly schema?: string;
   readonly cte_name?: string;
   readonly ref_type?: string;
   readonly function_name?: string;
@@ -48,7 +56,8 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
 
   function visit(value: unknown, outer: readonly string[]): void {
     if (typeof value !== 'object' || value === null) return;
-    const { cte_map: expressions, ...node } = value as SyntaxNode;
+    const filled = Object.entries(value).filter(([, field]) => field !== null && field.length !== 0);
+    const { cte_map: expressions, ...node }: SyntaxNode = Object.fromEntries(filled);
     const own = node.cte_name === undefined ? [...outer] : [...outer, node.cte_name.toLowerCase()];
     for (const expression of expressions?.map ?? []) {
       visit(expression.value, own);
@@ -64,7 +73,7 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     for (const name of [...(node.column_names?.slice(-1) ?? []), ...(node.using_columns ?? [])])
       columns.add(name.toLowerCase());
     // In `text.lower()`, the column stands in the place of a schema.
-    if (node.schema_name !== undefined) columns.add(node.schema_name.toLowerCase());
+    if (node.schema !== undefined) columns.add(node.schema.toLowerCase());
     usesAll ||= readsUnnamedColumns(node);
 
     const field = node.function_name === 'num' && node.children?.[1]?.value?.value;
@@ -78,27 +87,20 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     if (alias !== undefined && !references.includes(alias, earlierCount)) defined.add(alias);
   }
 
-  visit(await parse(db, sql), []);
+  const root = await parseStatement(db, sql);
+  const compared = listComparedNames(root);
+  visit(root, []);
   const usesWholeRow = [...aliases].some((alias) => columns.has(alias));
   return {
+    root,
+    usesAll: usesAll || usesWholeRow,
+    isOnlyColumns: isSelect(root) && integerOf(root.modifiers.at(-1)?.limit) === 0,
+    comparesColumn: (name) => isCompared(compared, name),
     tables,
     numericFields,
     asksFor: (name) => columns.has(name) && !defined.has(name),
     usesColumn: (name) => usesAll || usesWholeRow || columns.has(name.toLowerCase()),
   };
-}
-
-async function parse(db: DuckDBConnection, sql: string): Promise<unknown> {
-  if (sql.includes('\0')) throw new SqlError('The query has a null character');
-  const reader = await db.runAndReadAll(
-    'SELECT json_serialize_sql($1::VARCHAR, skip_empty := true, skip_null := true)',
-    [sql],
-  );
-  const parsed = JSON.parse(String(reader.getRows()[0]![0]));
-
-  if (parsed.error_type === 'parser') throw new SqlError(parsed.error_message);
-  if (parsed.statements?.length !== 1) throw new SqlError('Only one SELECT statement is allowed');
-  return parsed.statements[0];
 }
 
 function checkNode(node: SyntaxNode): void {

@@ -42,7 +42,7 @@ export function writeParts(
         sql: cell.sql,
         type: cell.type,
         isAggregate: at >= values.length,
-        isCompared: isCompared(compared, cell.name) || equal?.cells[at]!.isCompared === true,
+        isCompared: isCompared(compared, cell.name) || equal?.cells[at]?.isCompared === true,
       })),
       isExpanded: demand.isExpanded || equal?.isExpanded === true,
     });
