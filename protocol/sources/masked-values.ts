@@ -2,8 +2,8 @@
 import { oneLine } from '../fence.ts';
 import type { Gap } from './coverage.ts';
 
-/** A query may have changed the mask's case. */
-export const hasMask = (value: string | null | undefined) => /\[credential\]/i.test(value ?? '');
+/** A query may have changed the mask's case, and `field` drops its last bracket. */
+export const hasMask = (value: string | null | undefined) => /\[credential(?:\]|$)/i.test(value ?? '');
 
 export function describeMaskedComparison(columns: readonly string[]): Gap[] {
   if (columns.length === 0) return [];

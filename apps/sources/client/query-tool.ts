@@ -27,7 +27,7 @@ export const readCharsMax = ({ passagesMax }: Pick<DocumentToolContext, 'passage
 const purpose =
   'Count, group, grep or join logs, databases, CSV files, code and git history on all machines, exactly. Without sql: list the tables.';
 const macros =
-  "Macros: field(text,'key') and num(text,'key') read JSON and key=value; num drops units, seconds('2m3s') and bytes('4 KiB') read them; pattern(text) blanks numbers and ids.";
+  "Macros: field(text,'key') and num(text,'key') read JSON and key=value; num drops units, seconds(text,'key') and bytes(text,'key') convert them; pattern(text) blanks numbers and ids.";
 
 function defineQueryTool(isWholeByDefault: boolean) {
   return tool({

@@ -3,7 +3,7 @@
  * everything up to its end. So an append costs one block, and no edit or rotation can leave a stale row. Small files share segments.
  */
 
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
 import { packedName } from '../../host/release/rotations.ts';
@@ -15,9 +15,13 @@ import { describeUnread } from '../scan/order.ts';
 import { addTimes, type LineFacts, type TimedLines, writeSegment } from './line-segments.ts';
 import { checkDeadline, type QueryContext } from './query-context.ts';
 import { createKey, LimitError } from './segment-cache.ts';
+import { covers, findNeededShape, fullShape, needsMasker, type SegmentShape } from './segment-shape.ts';
 
 export interface Segment {
   readonly key: string;
+  /** The key of its rows, which differs for each shape. */
+  readonly rowsKey: string;
+  readonly shape: SegmentShape;
   readonly path: string;
   readonly facts: readonly LineFacts[];
   readonly gaps?: readonly Gap[];
@@ -71,7 +75,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
     for (const pack of packs.values()) segments.push(await cachePack(kind, pack, context));
   }
 
-  context.cache.dropOutdated([...keys, ...segments.map(({ key }) => key)]);
+  context.cache.dropOutdated([...keys, ...segments.flatMap(({ key, rowsKey }) => [key, rowsKey])]);
   context.gaps.push(...segments.flatMap(({ gaps = [] }) => gaps));
   return segments;
 }
@@ -79,23 +83,32 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
 async function cacheFile(input: Input, listKey: string, context: QueryContext): Promise<Segment[]> {
   const { order } = context;
   const cache = input.path === undefined ? context.temporary : context.cache;
-  const isReady = (segment: Segment) => !isWanted(segment, context) || cache.has(segment.key);
+  const needed = findNeededShape(context);
+  const isReady = (segment: Segment) =>
+    !isWanted(segment, context) || (covers(segment.shape, needed) && cache.has(segment.rowsKey));
   const listed = cache.readFacts<Segment[]>(listKey);
   if (listed?.every(isReady)) return listed;
 
   const segments: Segment[] = [];
   const target = { kind: kindOf(input).lines!.kind, scratch: order.scratch };
 
-  async function readBlock(lines: OpenLines, block: Block, key: string): Promise<readonly LineFacts[]> {
+  async function readBlock(
+    lines: OpenLines,
+    block: Block,
+    key: string,
+    shape: SegmentShape,
+  ): Promise<readonly LineFacts[]> {
     const toTimed = (texts: readonly string[]) =>
       addTimes(input, texts, lines.format, segments.at(-1)?.facts[0]);
     // Masking and storing cost most, so a block that is probably not wanted gets only its times read.
     const isLikely = segments.length > 0 && isWanted(segments.at(-1)!, context);
-    if (!isLikely) {
-      const facts = [toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n')).facts];
-      if (!isWanted({ facts }, context)) return facts;
+    const isMasked = needsMasker(shape, context);
+    if (!isLikely || !isMasked) {
+      const unmasked = toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n'));
+      if (!isWanted({ facts: [unmasked.facts] }, context)) return [unmasked.facts];
+      if (!isMasked) return writeSegment(cache, key, { ...target, shape }, [unmasked]);
     }
-    return writeSegment(cache, key, target, [toTimed(await lines.mask(block))]);
+    return writeSegment(cache, key, { ...target, shape }, [toTimed(await lines.mask(block))]);
   }
 
   await withLines(input, order, async (lines) => {
@@ -109,7 +122,15 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
       );
       let segment = cache.readFacts<Segment>(key);
       if (segment === undefined || !isReady(segment)) {
-        segment = { key, path: cache.pathOf(key), facts: await readBlock(lines, block, key) };
+        const shape = segment !== undefined && existsSync(segment.path) ? fullShape : needed;
+        const rowsKey = createKey(input.file, key, shape);
+        segment = {
+          key,
+          rowsKey,
+          shape,
+          path: cache.pathOf(rowsKey),
+          facts: await readBlock(lines, block, rowsKey, shape),
+        };
         cache.writeFacts(key, segment);
       }
       segments.push(segment);
@@ -139,8 +160,8 @@ async function cachePack(kind: string, inputs: readonly Input[], context: QueryC
     }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, leftOut)));
   }
 
-  const facts = await writeSegment(cache, key, { kind, scratch: order.scratch }, parts);
-  const segment = { key, path: cache.pathOf(key), facts, gaps };
+  const facts = await writeSegment(cache, key, { kind, scratch: order.scratch, shape: fullShape }, parts);
+  const segment = { key, rowsKey: key, shape: fullShape, path: cache.pathOf(key), facts, gaps };
   cache.writeFacts(key, segment);
   return segment;
 }

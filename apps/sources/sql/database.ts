@@ -15,6 +15,9 @@ const usualLimits = { threads: '1', memory_limit: '400MB' };
 const rowBytesMax = 8 * 2 ** 20;
 const messageCharsMax = 400;
 
+const locked = new WeakSet<DuckDBConnection>();
+let spare: Awaited<ReturnType<typeof openDatabase>> | undefined;
+
 export async function openDatabase(limits = usualLimits) {
   const { DuckDBInstance } = await import('@duckdb/node-api');
   const instance = await DuckDBInstance.create(':memory:', {
@@ -43,6 +46,32 @@ export async function withDatabase<Result>(
   }
 }
 
+/**
+ * Opening an instance costs more than a small query. So one that was never locked, and thus has run no asker's query,
+ * serves the next order too, with a new schema. That is usual for a source that lacks a table.
+ */
+export async function withSpareDatabase<Result>(
+  use: (db: DuckDBConnection) => Promise<Result>,
+): Promise<Result> {
+  const opened = spare ?? (await openDatabase());
+  const { db, instance } = opened;
+  spare = undefined;
+  try {
+    await db.run('CREATE SCHEMA own; USE own');
+    const result = await use(db);
+    if (!locked.has(db)) {
+      await db.run('USE main; DROP SCHEMA own CASCADE');
+      spare = opened;
+    }
+    return result;
+  } finally {
+    if (spare === undefined) {
+      db.closeSync();
+      instance.closeSync();
+    }
+  }
+}
+
 /** The first field keeps a row of one null from being a blank line. */
 export function toCsv(rows: readonly (readonly (string | null)[])[]): string {
   const toField = (cell: string | null) => (cell === null ? '' : quoteName(cell));
@@ -67,7 +96,7 @@ export async function runLocked(
   sql: string,
   { files, bytesMax }: { readonly files: readonly string[]; readonly bytesMax: number },
 ): Promise<Rows> {
-  await lockDatabase(db, files);
+  await lockDatabase(db, files, sql);
   try {
     return await readRows(db, sql, bytesMax);
   } catch (error) {
@@ -75,8 +104,19 @@ export async function runLocked(
   }
 }
 
-export async function lockDatabase(db: DuckDBConnection, files: readonly string[]): Promise<void> {
-  for (const [name, body] of Object.entries(macros)) await db.run(`CREATE MACRO ${name}${body}`);
+/** With `sql`, it gets only the macros that this text may call. Each takes milliseconds to create. */
+export async function lockDatabase(
+  db: DuckDBConnection,
+  files: readonly string[],
+  sql?: string,
+): Promise<void> {
+  locked.add(db);
+  const definitions: string[] = [];
+  for (const [name, body] of Object.entries(macros).reverse())
+    if (sql === undefined || [sql.toLowerCase(), ...definitions].some((text) => text.includes(name)))
+      definitions.unshift(`CREATE MACRO ${name}${body}`);
+
+  for (const definition of definitions) await db.run(definition);
   await db.run(`SET allowed_paths = [${files.map(quoteText).join()}]::VARCHAR[];
     SET enable_external_access = false; SET lock_configuration = true`);
 }

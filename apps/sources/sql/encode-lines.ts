@@ -1,6 +1,7 @@
 /** Encodes lines as rows for DuckDB's CSV reader. It copies bytes, because a string for each row costs several times as much. */
-import { createRequest } from '../kinds/log/requests/fields.ts';
+import { createRequest, fields } from '../kinds/log/requests/fields.ts';
 import type { RequestReader } from '../kinds/log/requests/request-reader.ts';
+import { fullShape } from './segment-shape.ts';
 
 /** ASCII's unit separator. No field is quoted. */
 export const separator = 0x1f;
@@ -24,8 +25,13 @@ export interface NumberedLines {
 /** The text and the rows share a buffer, so that `copyWithin` can copy a line. */
 let shared = Buffer.alloc(0);
 
-/** `rows` is valid until the next call. */
-export function encodeLines({ fileNumber, firstLine, texts, times, requests }: NumberedLines) {
+/** A row has three numbers, a text, and the fields of the shape. `rows` is valid until the next call. */
+export function encodeLines(
+  { fileNumber, firstLine, texts, times, requests }: NumberedLines,
+  { columns, contains } = fullShape,
+) {
+  const hasText = columns.includes('text');
+  const positions = fields.flatMap((field, at) => (columns.includes(field) ? at : []));
   const joined = texts.join('\n');
   let text = joined;
   for (const mark of reserved)
@@ -39,23 +45,29 @@ export function encodeLines({ fileNumber, firstLine, texts, times, requests }: N
 
   const lines = text === joined ? texts : text.split('\n');
   const isAscii = textBytes === text.length;
-  let start = 0;
+  let end = -1;
   let to = textBytes + 1;
 
   for (let at = 0; at < texts.length; at += 1) {
-    const end = isAscii ? start + texts[at]!.length : bytes.indexOf(newline, start);
+    const start = end + 1;
+    end = isAscii ? start + texts[at]!.length : bytes.indexOf(newline, start);
+    // The reader also counts the lines that are left out.
+    const { values } = requests?.read(lines[at]!) ?? noRequest;
+    if (contains !== undefined && !lines[at]!.includes(contains)) continue;
+
     to = writeNumber(bytes, to, fileNumber);
     to = writeNumber(bytes, to, firstLine + at);
     to = writeNumber(bytes, to, times[at]);
-    bytes.copyWithin(to, start, end);
-    to += end - start;
+    if (hasText) {
+      bytes.copyWithin(to, start, end);
+      to += end - start;
+    }
 
-    for (const value of (requests?.read(lines[at]!) ?? noRequest).values) {
+    for (const position of positions) {
       bytes[to++] = separator;
-      to = writeText(bytes, to, value);
+      to = writeText(bytes, to, values[position]!);
     }
     bytes[to++] = newline;
-    start = end + 1;
   }
   return { text, rows: bytes.subarray(textBytes + 1, to) };
 }

@@ -15,6 +15,7 @@ import {
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
 import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
+import type { SegmentShape } from './segment-shape.ts';
 
 /** What is known about consecutive lines of one file. */
 export interface LineFacts extends TimeWindow, Readonly<RequestCounts> {
@@ -94,40 +95,51 @@ export function addTimes(
 export async function writeSegment(
   cache: SegmentCache,
   key: string,
-  { kind, scratch }: { readonly kind: string; readonly scratch: string },
+  { kind, scratch, shape }: { readonly kind: string; readonly shape: SegmentShape; readonly scratch: string },
   parts: readonly TimedLines[],
 ): Promise<LineFacts[]> {
   const path = join(scratch, 'lines');
   const fd = openSync(path, 'w');
   let facts: LineFacts[];
   try {
-    facts = parts.map((part, at) => writeRows(fd, at + 1, part));
+    facts = parts.map((part, at) => writeRows(fd, at + 1, part, shape));
   } finally {
     closeSync(fd);
   }
 
-  const types = Object.entries({ ...lineColumns, file: 'INTEGER' }).map(
-    ([name, type]) => `'${name}': '${type}'`,
-  );
+  const all = Object.entries({ ...lineColumns, file: 'INTEGER' });
+  const isStored = (name: string) => !(name in requestColumns) || shape.columns.includes(name);
+  const types = all.filter(([name]) => isStored(name)).map(([name, type]) => `'${name}': '${type}'`);
+  const cells = all
+    .slice(1)
+    .map(([name, type]) => (isStored(name) ? `"${name}"` : `NULL::${type} AS "${name}"`));
   const names = facts.map(({ file }) => quoteText(file));
   const file = names.length === 1 ? names[0] : `([${names.join()}]::VARCHAR[])[file]`;
   await cache.write(
     key,
-    `SELECT * REPLACE (${file} AS file), ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
+    `SELECT ${file} AS file, ${cells.join()}, ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
       auto_detect = false, header = false, delim = chr(${separator}), quote = '', escape = '', new_line = '\\n',
       max_line_size = 30000000, buffer_size = 32000000, force_not_null = ['text'], columns = {${types.join()}})`,
   );
   return facts;
 }
 
-function writeRows(fd: number, fileNumber: number, { texts, times, facts, requests }: TimedLines): LineFacts {
-  const { text, rows } = encodeLines({
-    fileNumber,
-    firstLine: facts.lastLine - facts.lineCount + 1,
-    texts,
-    times,
-    requests,
-  });
+function writeRows(
+  fd: number,
+  fileNumber: number,
+  { texts, times, facts, requests }: TimedLines,
+  shape: SegmentShape,
+): LineFacts {
+  const { text, rows } = encodeLines(
+    {
+      fileNumber,
+      firstLine: facts.lastLine - facts.lineCount + 1,
+      texts,
+      times,
+      requests,
+    },
+    shape,
+  );
   writeFileSync(fd, rows);
 
   const masked = text.includes(credentialMask) ? texts.filter((one) => one.includes(credentialMask)) : [];

@@ -4,6 +4,7 @@ import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type Column,
+  describeMaskedComparison,
   hasBound,
   joinWindows,
   quoteName,
@@ -23,8 +24,14 @@ import {
   selectWindow,
 } from './query-context.ts';
 import { createKey, LimitError } from './segment-cache.ts';
+import { isCompared } from './syntax/compared-names.ts';
+import { selectRows } from './syntax/select-rows.ts';
 
 interface TableFacts extends TimeWindow {
+  /** A dictionary of Parquet would store it as zero. */
+  readonly hasNegativeZero: boolean;
+  readonly identities: readonly string[];
+  readonly copies: number | undefined;
   readonly columns: readonly Column[];
   readonly timeColumn: string | undefined;
   readonly maskedColumns: readonly string[];
@@ -42,25 +49,29 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   const { order, names, gaps } = context;
   const { since, until } = order.request;
   let cache = table.version === undefined ? context.temporary : context.cache;
-  const skipped = names.usesColumn(table.costlyColumn ?? '') ? undefined : table.costlyColumn;
+  const skipped =
+    names.usesColumn(table.costlyColumn ?? '') && !names.isOnlyColumns ? undefined : table.costlyColumn;
   // The key lacks the version, so that new rows replace the old ones.
   const key = createKey(input.file, table.name, table.part?.position, order.unmask?.join(), skipped);
   let facts = cache.readFacts<TableFacts & { version?: string | undefined }>(key);
 
   if (facts === undefined || facts.version !== table.version || !cache.has(key)) {
+    const narrowRows = (columns: readonly Column[], comparable: readonly Column[]) =>
+      selectRows(context.db, names.root, { name, columns, comparable });
     const hints =
       table.version === undefined
-        ? { since, until, usesColumn: names.usesColumn }
+        ? { since, until, usesColumn: names.usesColumn, selectRows: narrowRows }
         : { usesColumn: (column: string) => column !== skipped };
     const narrow = hasBound(order.request) ? await table.openWindow?.({ since, until }) : undefined;
-    if (narrow !== undefined) cache = context.temporary;
+    // An older query may be reading the rows that these would replace.
+    if (narrow !== undefined || order.sharesCache) cache = context.temporary;
     const open =
       narrow ?? (await table.open({ ...hints, unmask: order.unmask, deadlineAtMs: order.deadlineAtMs }));
     const copy = join(order.scratch, 'rows');
     const copied = await writeCopy(copy, table.name, open, context);
     const { select, misfits } = await selectTyped(copy, copied.columns, context);
     facts = { ...copied, gaps: [...copied.gaps, ...misfits.map(describeMisfit)], version: table.version };
-    await cache.write(key, select);
+    await cache.write(key, select, !copied.hasNegativeZero);
     cache.writeFacts(key, facts);
     rmSync(copy);
   }
@@ -79,6 +90,12 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       severity: 'masked',
       text: `${name}: credentials in ${masked.join(', ')} are masked, so SQL cannot tell them apart.`,
     });
+  const compared = masked.filter(
+    (column) => names.comparesColumn(column) || isCompared(order.request.compared ?? [], column),
+  );
+  gaps.push(...describeMaskedComparison(compared.map((column) => `${name}.${column}`)));
+  for (const id of facts.identities)
+    context.identities.set(`${input.file} ${name} ${id}`, { table: name, id });
   if (hasBound(order.request) && !table.isStandard) {
     const effect = facts.timeColumn
       ? `was applied to ${facts.timeColumn}`
@@ -93,7 +110,8 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
 
   const columns = facts.columns.map((column, at) => `v${at} AS ${quoteName(column.name)}`);
   return `SELECT ${table.isStandard ? `${selectNames(context)},` : ''} ${columns.join()}
-    FROM ${selectParquet([cache.pathOf(key)])} WHERE ${facts.timeColumn ? selectWindow(context, 'at_ms') : 'true'}`;
+    FROM ${selectParquet([cache.pathOf(key)])}${facts.copies === undefined ? '' : `, range(${facts.copies})`}
+    WHERE ${facts.timeColumn ? selectWindow(context, 'at_ms') : 'true'}`;
 }
 
 async function writeCopy(
@@ -108,6 +126,7 @@ async function writeCopy(
   const gaps: TableGap[] = [];
   let times: TimeWindow = {};
   let chars = 0;
+  let hasNegativeZero = false;
   writeFileSync(copy, '');
 
   for await (const batch of open.read((gap) => gaps.push(gap))) {
@@ -120,13 +139,25 @@ async function writeCopy(
     const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
     times = joinWindows([times, ...ats.map((at) => ({ since: at, until: at }))]);
     const text = toCsv(rows.map((row, at) => [...row, ats[at]?.toString() ?? null]));
+    hasNegativeZero ||= /"-0(?:\.0+)?"/.test(text);
     chars += text.length;
     if (chars > copyCharsMax) throw new LimitError(`${table} is larger than ${copyCharsMax / 2 ** 30} GiB`);
     appendFileSync(copy, text);
   }
 
   const timeColumn = time && columns[time.position];
-  return { columns: open.columns, timeColumn, maskedColumns: [...masked], gaps, ...times };
+  const { identities = [], copies } = open;
+  if (copies !== undefined) times = {};
+  return {
+    hasNegativeZero,
+    identities,
+    copies,
+    columns: open.columns,
+    timeColumn,
+    maskedColumns: [...masked],
+    gaps,
+    ...times,
+  };
 }
 
 const describeMisfit = ({ name, type }: Column): TableGap => ({

@@ -41,6 +41,14 @@ export async function queryInputs(db: DuckDBConnection, order: QueryOrder): Prom
 
     const { isLoaded, tables } = await loadAll(context);
     if (!isLoaded) return { tables: tables.slice(0, tablesNamedMax), coverage: toCoverage([], context.gaps) };
+
+    // The first round of a whole statement asks only for the columns.
+    if ([...names.tables].some((table) => sql === `FROM ${quoteName(table)} LIMIT 0`))
+      return {
+        result: { columns: await describeResult(db, sql), rows: [] },
+        coverage: toCoverage(context.read, context.gaps),
+      };
+
     const result = await runLocked(db, sql, { files: context.files, bytesMax }).catch(async (error) => {
       if (!(error instanceof SqlError) || !(await untypeEmptyColumns(context))) throw error;
       return readRows(db, sql, bytesMax).catch(() => Promise.reject(error));
@@ -65,7 +73,7 @@ async function untypeEmptyColumns({ db, names }: QueryContext): Promise<boolean>
     const counts = await readRow(db, `SELECT ${texts.map((name) => `count(${name})`)} FROM ${table}`);
     const nulls = texts.filter((_, at) => counts[at] === 0n).map((name) => `NULL AS ${name}`);
     if (nulls.length === 0) continue;
-    await db.run(`CREATE TEMP VIEW ${table} AS SELECT * REPLACE (${nulls}) FROM memory.main.${table}`);
+    await db.run(`CREATE TEMP VIEW ${table} AS SELECT * REPLACE (${nulls}) FROM memory.own.${table}`);
     isChanged = true;
   }
   return isChanged;

@@ -24,8 +24,8 @@ export const cacheBytesMax = 2 * 2 ** 30;
 /** A query must not fill the disk of the host that it investigates. */
 const freeBytesMin = 256 * 2 ** 20;
 /** Larger dictionaries and Bloom filters cost more to write than they save. */
-const parquetOptions =
-  'FORMAT parquet, COMPRESSION lz4, WRITE_BLOOM_FILTER false, DICTIONARY_SIZE_LIMIT 4000';
+const parquetOptions = (hasDictionary: boolean) =>
+  `FORMAT parquet, COMPRESSION lz4, WRITE_BLOOM_FILTER false, DICTIONARY_SIZE_LIMIT ${hasDictionary ? 4_000 : 0}`;
 
 /** It ends the whole query, and not only the reading of one file. */
 export class LimitError extends Error {}
@@ -101,11 +101,11 @@ export function openSegmentCache(
     if (bavail * bsize < freeBytesMin) throw new LimitError('its disk is nearly full, so it runs no query');
   }
 
-  async function write(key: string, select: string): Promise<void> {
+  async function write(key: string, select: string, hasDictionary = true): Promise<void> {
     checkDisk();
     const unfinished = join(folder, `unfinished-${process.pid}`);
     try {
-      await db.run(`COPY (${select}) TO ${quoteText(unfinished)} (${parquetOptions})`);
+      await db.run(`COPY (${select}) TO ${quoteText(unfinished)} (${parquetOptions(hasDictionary)})`);
       makeRoom(key, statSync(unfinished).size);
       renameSync(unfinished, pathOf(key));
       touched.add(key);

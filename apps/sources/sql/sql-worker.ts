@@ -4,7 +4,7 @@ import * as z from 'zod';
 import type { TableQuery } from '../../documents/host/tables/load-table.ts';
 import { assemblySchema, planRequestSchema } from '../client/whole/plan.ts';
 import { lowerPriority } from '../scan/cpu-budget.ts';
-import { withDatabase } from './database.ts';
+import { withDatabase, withSpareDatabase } from './database.ts';
 import { mergeParts, mergeSchema } from './merge-parts.ts';
 import type { QueryOrder } from './query-context.ts';
 
@@ -29,7 +29,7 @@ function defineJsonTask<Body>(
 
 const tasks = {
   query: (order: QueryOrder) =>
-    withDatabase(async (db) => (await import('./query-inputs.ts')).queryInputs(db, order)),
+    withSpareDatabase(async (db) => (await import('./query-inputs.ts')).queryInputs(db, order)),
   merge: defineJsonTask(mergeSchema, (order, scratch) =>
     withDatabase((db) => mergeParts(db, order, scratch)),
   ),

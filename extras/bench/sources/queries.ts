@@ -70,7 +70,8 @@ export async function runQueriesBench({
     const request = { kind: 'query', sql: atSources, machine: 'web1', source: 'logs', timeoutMs } as const;
     const reply = await records.operate({ ...request, ...window, bytesMax: queryLimits.partBytesMax });
     if (!('result' in reply) || reply.result === undefined) throw new Error(JSON.stringify(reply));
-    const { rows } = await runSql('merge', { sql: merge, tables: { parts: [reply.result] } }, { timeoutMs });
+    const json = Buffer.from(JSON.stringify({ sql: merge, tables: { parts: [reply.result] } }));
+    const { rows } = JSON.parse(String(await runSql('merge', { json }, { timeoutMs })));
     return { rows, seconds: cpuSeconds(before.own) + readWorker().seconds - before.worker };
   }
 

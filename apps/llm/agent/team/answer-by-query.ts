@@ -13,7 +13,6 @@ import { askOwnersFor } from '../research/document-access.ts';
 import { readFirstCatalogue } from '../research/first-catalogue.ts';
 import { type Member, teamOf, think } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
-import type { Draft } from './write-answer.ts';
 
 const attemptsMax = 2;
 const shownCharsMax = 4_000;
@@ -30,11 +29,7 @@ Question: What does the handbook say about holidays?
 NONE`;
 
 /** Returns `undefined` if the question needs no statement, or none has given rows. */
-export async function answerByQuery(
-  member: Member,
-  gaps: readonly Gap[],
-  signal: AbortSignal,
-): Promise<Draft | undefined> {
+export async function answerByQuery(member: Member, gaps: readonly Gap[], signal: AbortSignal) {
   const schema = mayQuery(member) ? await readFirstCatalogue(member, describeSchema) : undefined;
   if (schema === undefined) return undefined;
 
@@ -81,7 +76,7 @@ function readStatement(reply: string): string | undefined {
   return /^\s*((?:SELECT\s|WITH\s+\w+\s+AS\b).*?)(?:;\s*\n|;?\s*$)/is.exec(code)?.[1];
 }
 
-function toDraft(sql: string, result: QueryResult, gaps: readonly Gap[]): Draft {
+function toDraft(sql: string, result: QueryResult, gaps: readonly Gap[]) {
   const source = citeResult(result, shownCharsMax);
   const { notes, limits } = noteCoverage(result.coverage);
   const text = [

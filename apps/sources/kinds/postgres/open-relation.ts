@@ -71,7 +71,7 @@ export async function openRelation(
   return {
     columns: typed,
     time: time && { position: columns.indexOf(time), read: readTime },
-    async *read(report) {
+    async *read(this: OpenTable, report) {
       for (const { name } of columns.filter(
         (one) => isUsed(one) && one.type === 'numeric' && toType(one) === 'DOUBLE',
       ))

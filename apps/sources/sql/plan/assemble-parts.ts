@@ -18,7 +18,7 @@ export async function assembleParts(
 ): Promise<AssemblyReply> {
   const { sql, columns, views, parts } = order;
   const files = parts.map((_, at) => join(scratch, `${at}.csv`));
-  await lockDatabase(db, files);
+  await lockDatabase(db, files, [order, ...views].map((one) => one.sql).join());
   for (const one of [order, ...views]) await inspectSql(db, one.sql);
 
   const invalid = new Set<number>();

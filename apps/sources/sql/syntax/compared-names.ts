@@ -24,15 +24,17 @@ export function listComparedNames(root: Syntax): string[] {
   const names = new Set(nodes.flatMap(listComparedValues).flatMap(listValueNames));
   if (nodes.some(({ ref_type }) => ref_type === 'NATURAL')) names.add(anyName);
 
-  const aliased = Map.groupBy(
-    nodes.filter((node) => node.class && node.alias),
-    ({ alias }) => lower(alias!),
+  const listAliases = (node: Syntax) =>
+    node.class && node.alias ? [node.alias] : (node.column_name_alias ?? node.aliases ?? []);
+  const definitions = Map.groupBy(
+    nodes.flatMap((node) => listAliases(node).map((alias) => ({ alias, node }))),
+    ({ alias }) => lower(alias),
   );
-  const renamed = nodes.flatMap((node) => node.column_name_alias ?? node.aliases ?? []).map(lower);
-  for (const name of names) {
-    for (const origin of aliased.get(name)?.flatMap(listValueNames) ?? []) names.add(origin);
-    if (renamed.includes(name)) names.add(anyName);
-  }
+  for (const name of names)
+    for (const { node } of definitions.get(name) ?? []) {
+      const origins = node.type === 'BASE_TABLE' ? [anyName] : listValueNames(node.subquery?.node ?? node);
+      for (const origin of origins) names.add(origin);
+    }
   return [...names];
 }
 
