@@ -71,9 +71,10 @@ test('a chain arrives whole with each of its facts in each kind of source, with 
 
   await startLlm('clerk', clerk);
   await askAll();
-  expect(prompts).toHaveLength(chains.length);
+  // An LLM without tools is first asked whether a statement answers the question.
+  expect(prompts).toHaveLength(2 * chains.length);
   for (const [at, chain] of chains.entries()) {
-    const { prompt } = prompts.find((one) => one.prompt.includes(`ord-${at}51?`))!;
+    const { prompt } = prompts.findLast((one) => one.prompt.includes(`ord-${at}51?`))!;
     for (const fact of chain) expect(prompt).toContain(fact);
   }
 });
@@ -101,7 +102,7 @@ test('four notes in four folders arrive whole, also if the question matches the 
 
   await startLlm('clerk', clerk);
   await ask(question);
-  for (const text of Object.values(notes)) expect(prompts[0]!.prompt).toContain(text);
+  for (const text of Object.values(notes)) expect(prompts.at(-1)!.prompt).toContain(text);
 });
 
 test('a ticket leads to its own lines, a window selects lines, and an offline source is named', async () => {
