@@ -1,5 +1,6 @@
 /** `ampmesh search` with `--grep`, `--regex`, `--tail` or `--open`. */
 
+import { aboutMasked } from '../apps/sources/client/about-masked.ts';
 import {
   describeGapLines,
   describeLack,
@@ -67,7 +68,7 @@ async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
     shownCount < total ? `The newest ${shownCount} of ${all}; see --limit.` : `${all}.`,
   );
   if (total > 0) return;
-  note(`Searched for ${JSON.stringify(filter.text ?? filter.pattern ?? '')}.`, otherSources);
+  note(`Searched for ${JSON.stringify(filter.text ?? filter.pattern ?? '')}.`, otherSources, aboutMasked);
   process.exitCode = exitCodes.failure;
 }
 
