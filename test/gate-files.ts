@@ -58,6 +58,7 @@ export const gateFiles = [
   'test/work/seeds.system.test.ts',
 
   // Privacy.
+  'test/graph/erasing-calls.system.test.ts',
   'test/graph/erasing.system.test.ts',
   'test/permissions/table.test.ts',
   'test/permissions/threats.test.ts',

@@ -279,3 +279,11 @@ test('a Responses stream that closes early is a failure', async () => {
   const model = await openModel({ ...choice, api: 'responses' }, 'own-key');
   await expect(model(question)).rejects.toMatchObject({ code: 'AMP-1507' });
 });
+
+test('a call to Claude asks for a modest output, unless its agent sets a limit', async () => {
+  const { choice, requests } = await serveEvents(streams.anthropic);
+  const claude = { ...choice, provider: 'anthropic', name: 'claude-opus-4-7' } as const;
+  for (const one of [claude, { ...claude, maxTokens: 50_000 }])
+    await (await openModel(one, 'own-key'))(question);
+  expect(JSON.stringify(requests)).toMatch(/max_tokens\W+16384.*max_tokens\W+50000/);
+});
