@@ -19,7 +19,7 @@ import {
   tableName,
 } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
-import { sourceTools } from '../../../sources/client/index.ts';
+import { leadQueryTool, sourceTools } from '../../../sources/client/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { canQuery } from '../documents/attached-files.ts';
 import { countTokens } from '../prompt.ts';
@@ -198,7 +198,7 @@ export async function createResearchTools(
   const window = await readWindow(member.init);
   const tools: Record<string, DocumentTool> = {
     ...documentTools,
-    ...(teamOf(member).research?.hasRecords && sourceTools),
+    ...(teamOf(member).research?.hasRecords && { ...sourceTools, query: leadQueryTool }),
     // Members that are asked by the lead do not occupy the whole team.
     ...(depth === 0 && { ask_each: createAskEach(member, notebook) }),
     calculate: {
@@ -225,6 +225,7 @@ export async function createResearchTools(
         const result = await run(input, context).catch((cause: unknown) => {
           const reason = cause instanceof AmpError ? cause.what : errorTextOf(cause);
           notebook.quotable.push(reason);
+          notebook.failedTools.push(name);
           throw new Error(`${reason.replace(/\.$/, '')}. ${afterFailure}`, { cause });
         });
         return record(notebook, name === 'search_documents' ? omitKnown(notebook, result, window) : result);
