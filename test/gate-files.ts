@@ -4,6 +4,8 @@
  */
 export const gateFiles = [
   // The core protocols.
+  'test/access/servers.system.test.ts',
+  'test/access/servers.test.ts',
   'test/calls/failover.test.ts',
   'test/calls/nodes.system.test.ts',
   'test/conformance/conformance.system.test.ts',

@@ -194,10 +194,11 @@ test('it gets no call of a skill, and calls no open one', async () => {
 });
 
 test('a private clue reaches its logs, and no prompt reaches its model', async () => {
+  await office.run('remove', 'payer');
   await web1.run('add', llm.url, '--only', 'citing');
   await web1.untilOutput(/citing/, 'models');
 
-  expect(await dana.run('ask', 'Why has the payroll OSPREY failed?')).toContain('KESTREL');
+  expect(await dana.run('ask', 'Why has OSPREY failed?')).toContain('KESTREL');
   expect(JSON.stringify(llm.calls)).not.toContain('OSPREY');
 });
 
