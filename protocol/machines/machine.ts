@@ -32,6 +32,8 @@ export interface Machine {
   /** No other machine of the list has this name. */
   readonly name: string;
   readonly labels: readonly string[];
+  /** It is another machine and serve-only, so its replies are checked more strictly. */
+  readonly isServeOnly?: boolean | undefined;
   /** Why it cannot answer, if the listing node knows that. */
   readonly absence?: string | undefined;
   /** The listing node gets none of its heartbeats, so only a request shows whether it runs. */

@@ -17,7 +17,7 @@ export interface Computed {
   readonly gaps: Gap[];
 }
 
-const integerType = /^U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)$/;
+export const integerType = /^U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)$/;
 /** A double holds every decimal number with this many digits. */
 const exactDigitsMax = 15;
 

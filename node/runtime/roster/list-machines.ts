@@ -63,6 +63,7 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
       labels: viewer.isGuest ? [] : roster.describe(node).labels,
       absence: sources.some(({ isOnline }) => isOnline) ? undefined : describeAbsence(roster, node),
       ...(isUnwatched && { isUnwatched }),
+      ...(node !== core.self && core.servers.has(node) && { isServeOnly: true }),
       sources,
     });
   }

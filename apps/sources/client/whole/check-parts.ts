@@ -7,8 +7,9 @@ import {
   queryLimits,
 } from '../../../../protocol/sources/index.ts';
 import { failed } from '../ask-sources.ts';
-import { describeLimit, hasResult, isCut, type Part } from '../collect-parts.ts';
+import { describeLimit, hasResult, isCut, type Part, rejectPart } from '../collect-parts.ts';
 import { listNames } from '../describe-coverage.ts';
+import { isServer } from '../server-parts.ts';
 import type { Plan, PlannedPart } from './plan.ts';
 
 export const fewerRowsAdvice =
@@ -16,13 +17,6 @@ export const fewerRowsAdvice =
 
 const rowsOf = ({ reply }: Part) => reply?.result?.rows ?? [];
 const countCopies = (part: Part) => rowsOf(part).reduce((sum, row) => sum + Number(row.at(-1)), 0);
-
-export const rejectPart = (part: Part, reason = 'its reply is invalid'): Part => ({
-  ...part,
-  reply: undefined,
-  rowCount: undefined,
-  gap: failed(reason),
-});
 
 /** Gives one source's part a gap if it is cut or malformed. The assembly checks the types of its values. */
 export function checkPart({ table, cells, isExpanded }: PlannedPart, part: Part): Part {
@@ -41,6 +35,24 @@ export function checkPart({ table, cells, isExpanded }: PlannedPart, part: Part)
       `its ${countCopies(part)} rows of ${table} are too many for this statement. ${fewerRowsAdvice}`,
     );
   return part;
+}
+
+/** A server whose parts alone would stop the statement is left out, so that the other machines still count. */
+export function leaveOutOversized(plan: Plan, collected: readonly Part[][]): readonly Part[][] {
+  if (findRefusal(plan, collected) === undefined) return collected;
+
+  const expanded = collected.filter((_, at) => plan.parts[at]!.isExpanded).flat();
+  const sizes = [...Map.groupBy(expanded, ({ from }) => from.machine)].map(([machine, own]) => ({
+    machine,
+    count: own.reduce((sum, part) => sum + countCopies(part), 0),
+  }));
+  const largest = collected.flat().find(isCut)?.from ?? sizes.sort((a, b) => b.count - a.count)[0]!;
+
+  const reason = `it has too many rows for this statement. ${fewerRowsAdvice}`;
+  const isLeftOut = (part: Part) =>
+    part.from.machine === largest.machine && isServer(part.from) && hasResult(part);
+  const rest = collected.map((own) => own.map((part) => (isLeftOut(part) ? rejectPart(part, reason) : part)));
+  return rest.every((own) => own.some(hasResult)) && findRefusal(plan, rest) === undefined ? rest : collected;
 }
 
 /** Why nothing may be computed. `collected` has the sources' parts for each part of the plan. */

@@ -7,8 +7,10 @@ import {
   hasResult,
   type Part,
   type QueryRun,
+  rejectPart,
 } from '../collect-parts.ts';
 import type { SelectedSource } from '../select-sources.ts';
+import { isMachineColumn, isServer } from '../server-parts.ts';
 import type { Layout } from './plan.ts';
 
 export interface FoundTable {
@@ -22,10 +24,11 @@ export interface FoundTable {
  */
 export async function findTables(run: QueryRun, tableNames: readonly string[], names?: readonly string[]) {
   const { sources } = run.selection;
-  const probed = await collectParts(
+  const received = await collectParts(
     run,
     tableNames.map((name) => ({ sources, sqlFor: () => `FROM ${quoteName(name)} LIMIT 0` })),
   );
+  const probed = received.map(rejectOwnMachineColumns);
 
   const tables = tableNames.map((name, at): FoundTable => {
     const own = probed[at]!;
@@ -43,6 +46,15 @@ export async function findTables(run: QueryRun, tableNames: readonly string[], n
     .flat()
     .map((part): Part => (hasResult(part) ? { ...part, reply: undefined, rowCount: undefined } : part));
   return { tables, parts };
+}
+
+/** A table's own column `machine` replaces the asker's. A server cannot bring that about for the other sources. */
+function rejectOwnMachineColumns(parts: readonly Part[]): readonly Part[] {
+  const hasColumn = ({ reply }: Part) => reply?.result?.columns.some(isMachineColumn);
+  if (parts.filter(hasResult).every(hasColumn)) return parts;
+
+  const reason = 'it is serve-only, and its table has a column machine that other sources lack';
+  return parts.map((part) => (isServer(part.from) && hasColumn(part) ? rejectPart(part, reason) : part));
 }
 
 /** Where sources disagree on a type, a column without values has no say. A source that cannot count keeps its say. */

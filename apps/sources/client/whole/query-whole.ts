@@ -14,12 +14,14 @@ import {
   type Part,
   type PartQuery,
   type QueryRun,
+  rejectPart,
 } from '../collect-parts.ts';
 import { describeSources } from '../describe-coverage.ts';
 import { describeCopies } from '../find-copies.ts';
 import type { Computed } from '../query-rows.ts';
 import type { SelectedSource } from '../select-sources.ts';
-import { checkPart, fewerRowsAdvice, findRefusal, listNotices, rejectPart } from './check-parts.ts';
+import { leaveOutFailing } from '../server-parts.ts';
+import { checkPart, fewerRowsAdvice, findRefusal, leaveOutOversized, listNotices } from './check-parts.ts';
 import { type FoundTable, findTables, listLayouts } from './find-tables.ts';
 import type { Assembly, AssemblyReply, Plan, PlannedPart, PlanReply, PlanRequest } from './plan.ts';
 
@@ -57,15 +59,21 @@ async function execute(run: WholeRun, plan: Plan): Promise<Computed> {
 
 /** Returns `undefined` if no source that has answered has one of the tables. */
 async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | undefined> {
-  const { sql, nowMs, tables, settled } = run;
+  const { tables, settled } = run;
   while (tables.every(({ owners }) => owners.size > 0)) {
-    const known = tables.map((table) => ({ name: table.name, layouts: listLayouts(table).layouts }));
-    const request: PlanRequest = { sql, nowMs, tables: known, isAsTyped };
-    const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal).catch(
-      explainOldNode,
+    const owners = tables.flatMap((table) => [...table.owners.keys()]);
+    const layouts = new Map(
+      owners.map((one) => [one, JSON.stringify(tables.map((table) => table.owners.get(one)))]),
     );
+    const { value: reply, reasons } = await leaveOutFailing(layouts, (sources) =>
+      askPlanner(run, sources, isAsTyped),
+    );
+    for (const [from, reason] of reasons) {
+      for (const table of tables) table.owners.delete(from);
+      settled.push(rejectPart({ from, bytesMax: 0 }, reason));
+    }
+    if (reasons.size > 0) continue;
     if ('plan' in reply) return reply.plan;
-    if ('error' in reply) throw invalid(`${reply.error}.`);
 
     if ('invalidTypes' in reply) rejectTypes(run, reply.invalidTypes);
     else {
@@ -75,6 +83,20 @@ async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | un
     }
   }
   return undefined;
+}
+
+/** Plans with the columns of these sources. A table that none of them has keeps all its owners. */
+async function askPlanner(run: WholeRun, sources: ReadonlySet<SelectedSource>, isAsTyped: boolean) {
+  const tables = run.tables.map(({ name, owners }) => {
+    const chosen = new Map([...owners].filter(([source]) => sources.has(source)));
+    return { name, layouts: listLayouts({ name, owners: chosen.size > 0 ? chosen : owners }).layouts };
+  });
+  const request: PlanRequest = { sql: run.sql, nowMs: run.nowMs, tables, isAsTyped };
+  const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal).catch(
+    explainOldNode,
+  );
+  if ('error' in reply) throw invalid(`${reply.error}.`);
+  return reply;
 }
 
 /** A planner returns its errors as values, so this refusal means that the node has none. */
@@ -154,7 +176,10 @@ async function runPlan(run: WholeRun, plan: Plan): Promise<Attempt> {
     run,
     plan.parts.map((part) => toQuery(run, plan, part)),
   );
-  const collected = received.map((own, at) => own.map((part) => checkPart(plan.parts[at]!, part)));
+  const collected = leaveOutOversized(
+    plan,
+    received.map((own, at) => own.map((part) => checkPart(plan.parts[at]!, part))),
+  );
   const parts = collected.flat();
   const error = findError(parts);
   if (error !== undefined && !plan.isAsTyped) {
