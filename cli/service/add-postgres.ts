@@ -7,7 +7,7 @@ import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
 import { databaseNameOf, openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
-import { readCatalogue } from '../../apps/sources/kinds/postgres/read-catalogue.ts';
+import { describeNarrowing, readCatalogue } from '../../apps/sources/kinds/postgres/read-catalogue.ts';
 import type { Server } from '../../apps/sources/kinds/postgres/session.ts';
 import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { reasonOf } from '../../client/internal.ts';
@@ -173,6 +173,8 @@ async function chooseTables(server: Server, wanted: readonly string[]): Promise<
   const names = relations.map(({ name }) => name);
   const chosen = wanted.join() === 'all' ? names : wanted.map((name) => name.replace(/^public\./, ''));
   const unknown = chosen.filter((name) => !names.includes(name));
+  for (const relation of relations.filter(({ name }) => chosen.includes(name)))
+    for (const text of describeNarrowing({ ...relation, standby: null })) note(`${relation.name}: ${text}`);
   if (chosen.length > 0 && unknown.length === 0) return chosen;
 
   const problem =

@@ -17,6 +17,8 @@ parts:
   journal:
     source: [journalctl, --no-pager, --output=short-iso, "--since=@{since:unix}", "--until=@{until:unix}"]
     include: [queries]
+    # A query of all sources counts an entry only in these files, if rsyslog has written it there. "logs" must share them.
+    copiedTo: [/var/log/syslog, /var/log/auth.log, /var/log/haproxy.log, /var/log/messages, /var/log/secure]
     onlyIf: /run/systemd/journal
   disks:
     source: [df, -P, -h, -l, -x, tmpfs, -x, devtmpfs, -x, squashfs]

@@ -65,8 +65,12 @@ test('every interface gives the same verdict, and exit codes depend only on the 
     await prepare?.();
     expect(await runAsk(query)).toMatchObject({ code: 0, stderr: expect.stringContaining(`${words} after`) });
 
-    for (const [name, askThrough] of Object.entries(interfaces)) {
-      const { verdict, end, text } = await askThrough(world, { query });
+    // Equal questions would share one job.
+    const replies = Object.entries(interfaces).map(async ([name, askThrough], at) => ({
+      name,
+      ...(await askThrough(world, { query: query + '?'.repeat(at) })),
+    }));
+    for (const { name, verdict, end, text } of await Promise.all(replies)) {
       expect(verdict, `${words} in ${name}: ${text}`).toMatchObject(expected);
       expect(text).not.toContain('Nothing relevant');
       // The others also have an exit code, a finish reason or a task state.

@@ -1,4 +1,4 @@
-/** What every kind of source must do. A new kind adds a row to `kinds` in `source-mesh.ts`, and one here. */
+/** What every kind of source must do. A new kind adds a row to `kinds` in `source-mesh.ts`, and one here. A kind of file also adds one in `accounting.system.test.ts`. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createPostgresKind } from '../../apps/launch/folder/postgres-kind.ts';
 import { searchSources, sourceTools } from '../../apps/sources/client/index.ts';
@@ -71,7 +71,7 @@ test('every kind is found, opened, listed, queried and masked, and is named when
     expect(coverage, kind).toMatchObject({
       isComplete: true,
       gaps: [{ severity: 'masked' }],
-      sources: [{ rowCount: 1 }],
+      sources: [{ rowCount: 1, readCount: kind === 'documents' ? 2 : 1 }],
     });
 
     await started?.close();

@@ -60,7 +60,28 @@ export async function startPostgres() {
   );
   psql(`ALTER ROLE app PASSWORD '${password}'`);
 
+  /** It has no TLS. */
+  async function startStandby() {
+    const [own] = await findFreePorts(1);
+    run('pg_basebackup', '-NR', '-c', 'fast', '-D', 'standby', '-h', folder, '-p', `${port}`, '-U', 'app');
+    run(
+      'pg_ctl',
+      'start',
+      '-D',
+      'standby',
+      '-l',
+      'standby.log',
+      '-o',
+      `-F -h 127.0.0.1 -p ${own} -k ${folder}`,
+    );
+    return {
+      server: { url: `postgres://app@127.0.0.1:${own}/postgres`, password },
+      stop: () => void run('pg_ctl', 'stop', '-D', 'standby', '-m', 'immediate'),
+    };
+  }
+
   return {
+    startStandby,
     server: { url: `postgres://app@127.0.0.1:${port}/postgres`, password },
     pid: Number.parseInt(readFileSync(join(folder, 'data/postmaster.pid'), 'utf8'), 10),
     certificatePath: join(folder, 'data/server.crt'),

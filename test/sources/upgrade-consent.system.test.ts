@@ -9,6 +9,7 @@ import { bin } from '../harness/command.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { makeFolder } from './local-share.ts';
+import { writeParquet } from './write-parquet.ts';
 
 const plant = `
   mkdir data; cd data
@@ -34,7 +35,7 @@ const markers = {
   '0.7.0': ['gzip', 'plain'],
   '0.8.0': ['empty', 'gzip', 'named', 'old', 'plain', 'renamed', 'xz'],
 };
-const newMarkers: string[] = [];
+const newMarkers = ['bak', 'parquet', 'tilde'];
 
 /** The markers that lookups, and queries if the release has them, return. */
 async function readMarkers(machine: ServiceMachine): Promise<string[]> {
@@ -65,6 +66,7 @@ test.each([
   const office = new ServiceMachine(join(folder, 'office'));
   onTestFinished(async () => void (await office.try('down')));
   execFileSync('sh', ['-ec', plant], { cwd: office.home });
+  await writeParquet(join(office.home, 'data/stock.parquet'), "SELECT 'crate-5501' item, 'MKparquet' note");
 
   office.command = unpackRelease(release, join(folder, 'release'));
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));

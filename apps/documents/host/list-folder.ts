@@ -1,7 +1,7 @@
 /** Lists the files of a folder that may be shared: not hidden, not ignored by git, and not behind a link. */
 
-import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
 import { listEnclosing, openExit, type SendingShare, toRealPath } from '../../host/release/exit.ts';
@@ -77,6 +77,15 @@ const excludedByDefault = [
   ],
 ];
 
+export const unlistedReasons = {
+  special: 'is not a regular file',
+  outerLink: 'is a link that leads out of the folder',
+} as const;
+
+/** Packages link to their manuals, as in /var/log/README. Small systems delete the targets. */
+const leadsToManual = (link: string) =>
+  resolve(dirname(link), readlinkSync(link)).includes('/usr/share/doc/');
+
 export interface IgnoreFile {
   readonly folder: string;
   readonly rules: Ignore;
@@ -106,7 +115,8 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     rules: ignore({ allowRelativePaths: true }).add(patterns),
   }));
 
-  const isOldLog = (name: string) => include.includes('logs') && hasLogName(name);
+  const isOldLog = (name: string) =>
+    name.endsWith('.journal~') ? include.includes('journal') : include.includes('logs') && hasLogName(name);
 
   function visit(folder: string, inherited: readonly IgnoreFile[]): void {
     const entries = readdirSync(folder, { withFileTypes: true });
@@ -156,8 +166,8 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         modifiedAtMs: info.mtimeMs,
         stamp: `${info.size} ${info.ctimeMs}`,
       });
-    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is not a regular file' });
-    else addLink(file, realpathSync(path));
+    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: unlistedReasons.special });
+    else if (!leadsToManual(path)) addLink(file, realpathSync(path));
   }
 
   function addLink(file: string, target: string): void {
@@ -170,7 +180,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
       include.includes('links') && hasLogName(file) && hasLogName(target) && lstatSync(target).isFile();
     if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true)))
       add(target, [], file);
-    else listing.unread.push({ file, reason: 'is a link that leads out of the folder' });
+    else listing.unread.push({ file, reason: unlistedReasons.outerLink });
   }
 
   function attempt(path: string, list: () => void): void {

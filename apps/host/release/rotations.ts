@@ -2,12 +2,15 @@
 import { basename, dirname, join } from 'node:path';
 
 export const packedName = /\.(?:gz|xz|zst|bz2|lz4)$/i;
+/** What an operator, an editor or a crash of journald appends. */
+export const backupName = /(?<=(?:[._-]|\bsys)log(?:\.\d{1,8})?)(?:\.(?:bak|orig|save)|~)$|(?<=\.journal)~$/i;
 const logName = /[._-]log$|^syslog$/i;
 const systemLogName = /\.(?:out|err|info|warn)$|^log\.[a-z]+d$|^(?:messages|secure|maillog|cron|dmesg)$/;
 
 /** The name of a log without the number, date and compression that rotation adds. */
 export const withoutRotation = (file: string) =>
   file
+    .replace(backupName, '')
     .replace(packedName, '')
     .replace(/@[\da-f-]+(?=\.journal$)/, '')
     .replace(/(?<=[._-]log)\.old$/i, '')

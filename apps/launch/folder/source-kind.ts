@@ -18,6 +18,7 @@ export interface SourceKindInit {
   readonly timeoutMs: number;
   readonly unmask?: readonly string[] | undefined;
   readonly allowsQueries?: boolean | undefined;
+  readonly copiedTo?: readonly string[] | undefined;
   readonly daily?: number | undefined;
   readonly rule: AudienceRule;
 }

@@ -1,7 +1,7 @@
 /** An upgrade never widens a share: a format that a release has learnt to read waits for the owner's consent. */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { backupName, withoutRotation } from '../../host/release/rotations.ts';
 
 /** Each is the minor version of a release. The formats of `first` need only their inclusions. */
 export const formatLevels = { first: 7, wholeHistory: 8, current: 9 } as const;
@@ -20,6 +20,8 @@ const firstLogName = /[._-]log$|^[^.]*$|\.(?:out|err|jsonl|ndjson|txt|[ct]sv)$/i
 /** A new reader adds a row. The newest come first. */
 const formats: readonly { readonly level: number; matches(file: ReadableFile): boolean }[] = [
   { level: 9, matches: ({ file }) => /\.parquet$|~$/i.test(file) },
+  // The share of one file, or a link, did not reach a backup even without its original.
+  { level: 9, matches: ({ file, path }) => backupName.test(file) || backupName.test(path) },
   { level: 9, matches: ({ file, kind }) => kind !== undefined && /\.(?:zip|tgz|tar(?:\.\w+)?)$/i.test(file) },
   {
     level: 9,

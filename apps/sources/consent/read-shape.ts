@@ -7,7 +7,7 @@ import { hasLogName } from '../../host/release/rotations.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import { readWhole } from '../kinds/read-file.ts';
 import { readSchema } from '../kinds/sqlite/read-schema.ts';
-import { tableKind } from '../kinds/table/index.ts';
+import { parquetName, tableKind } from '../kinds/table/index.ts';
 import type { ReadableFile } from './formats.ts';
 import type { FileShape, TableShape } from './judge-tables.ts';
 
@@ -23,7 +23,7 @@ const readMs = 30_000;
 export const isOrdinaryFile = (file: string) => proseOrCode.test(file) || hasLogName(file);
 
 export const hasTables = ({ file, kind }: ReadableFile) =>
-  kind === 'database' || kind === 'table' || tableName.test(file);
+  kind === 'database' || kind === 'table' || tableName.test(file) || parquetName.test(file);
 
 export const toHeader = (columns: readonly string[]) => normalizeField(columns.join());
 

@@ -36,7 +36,7 @@ type Kind = RecordFile['kind'] | 'untimed';
 const jobName = /\d{5}(?:_\d+)?\.(?:out|err)$|\.[oe]\d{5,}$/;
 /** Prose, code, settings and media are not opened. */
 const otherName =
-  /\.(?:mdx?|markdown|rst|org|adoc|tex|rtf|ipynb|[cm]?[jt]sx?|map|s?css|pyc?|go|rs|rb|php|java|class|kt|cs|[cho]|[ch]pp|sh|sql|ya?ml|toml|xml|svg|webp|heic|tiff?|mp[34]|mov|tar|tgz|msg)$/i;
+  /\.(?:mdx?|markdown|rst|org|adoc|tex|rtf|ipynb|[cm]?[jt]sx?|map|s?css|pyc?|go|rs|rb|php|java|class|kt|cs|[cho]|[ch]pp|sh|sql|ya?ml|toml|xml|svg|webp|heic|tiff?|mp[34]|mov|tar|tgz|msg|parquet)$/i;
 /** PostgreSQL's csvlog has no header. */
 const csvLogStart = /^\d{4}-\d\d-\d\d [\d:.]{12} [\w+-]+,/;
 /** Other names need several lines with times. */
@@ -114,7 +114,7 @@ function judgeContent(name: string, text: OpenText, listed: Listed): Kind | unde
 
   const format = chooseLogFormat(text, listed);
   if (hasLogName(name) || jobName.test(name))
-    return format === undefined && /[^\s\0]/.test(head) ? 'untimed' : 'log';
+    return !format?.share && /[^\s\0]/.test(head) ? 'untimed' : 'log';
   return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
 }
 

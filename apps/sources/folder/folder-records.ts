@@ -30,8 +30,9 @@ import type { Input } from '../kinds/index.ts';
 import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
 import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
+import { createAcceptance, findUnread } from './find-unread.ts';
 import { openFolderHistories } from './folder-histories.ts';
-import { type FolderInputsInit, findUnread, openFolderInputs } from './folder-inputs.ts';
+import { type FolderInputsInit, openFolderInputs } from './folder-inputs.ts';
 import { type Inclusion, inclusionWords } from './inclusions.ts';
 import { listReadable } from './list-readable.ts';
 
@@ -43,7 +44,7 @@ export function openFolderRecords(
   init: Omit<FolderHistoryInit, 'wantsDeleted'> &
     ClassifierInit &
     FolderConsentInit &
-    Pick<FolderInputsInit, 'converters' | 'isFile'> & {
+    Pick<FolderInputsInit, 'converters' | 'isFile' | 'accept'> & {
       readonly onMasked?: () => void;
       /** Gets all that waits for consent, whenever that is judged. */
       readonly onWaiting?: (names: readonly string[]) => void;
@@ -64,6 +65,7 @@ export function openFolderRecords(
     {
       unmask,
       allowsQueries: include.includes('queries'),
+      readVersion: () => `${current.readVersion()} ${JSON.stringify(init.consent?.read())}`,
       async listInputs(request, scope) {
         const listing = await (isSourceRequest(request)
           ? listRecords(request, scope)
@@ -74,10 +76,11 @@ export function openFolderRecords(
     exitInit,
   );
   const histories = openFolderHistories(init, init.isFile ? [] : include);
+  const isAccepted = createAcceptance(init.accept);
   const reported = new Set<Inclusion>();
   let files: readonly ClassifiedFile[] = [];
   let inPlace: ReadonlySet<string> = new Set();
-  let listGaps: ReturnType<typeof findUnread> = () => [];
+  let listGaps: ReturnType<typeof findUnread>['listGaps'] = () => [];
   let stamps = new Map<string, string>();
   let screened: ReadonlyMap<string, ReadableFile> = new Map();
   let waiting: readonly string[] = [];
@@ -118,7 +121,7 @@ export function openFolderRecords(
     histories.update(listing);
     // The index cannot read what lacks consent either, and would advise a converter.
     inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
-    listGaps = findUnread(listing, found, include);
+    listGaps = findUnread(listing, found, { ...init, include }).listGaps;
     forgetChanged(listing);
 
     for (const { needs, file } of found) {
@@ -161,6 +164,7 @@ export function openFolderRecords(
       .filter(({ kind, isIndexed }) => !request.skipsLogs || kind !== 'log' || isIndexed)
       .map((file) => ({
         ...file,
+        isAccepted: isAccepted(file.file),
         modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now(),
       }))
       .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);

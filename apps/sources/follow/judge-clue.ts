@@ -35,11 +35,19 @@ export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table '
 export const hasValue = ({ text }: SourceRecord, value: string) =>
   !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
 
-/** Whether a row has a foreign key to the parent's row. Names decide: `user_id=1042` refers to the key 1042 of `users`. */
+/** Whether a row has a foreign key to the parent's row. */
 export function refersTo(record: SourceRecord, { fact }: Find, key: string): boolean {
   const table = /\btable (?:\w+\.)?(\w+)/.exec(fact.place ?? '')?.[1]?.toLowerCase();
   if (table === undefined || !isRow(record)) return false;
 
+  if (record.foreignKeys !== undefined)
+    return Object.entries(record.foreignKeys).some(
+      ([column, target]) =>
+        target.toLowerCase() === table &&
+        [key, JSON.stringify(key)].some((cell) => ` ${record.text} `.includes(` ${column}=${cell} `)),
+    );
+
+  // Without a declaration, names decide: `user_id=1042` refers to the key 1042 of `users`.
   const cells = record.text.toLowerCase().matchAll(/\b(\w{3,40}?)_?id=(\d+)\b/g);
   return cells.some(([, name, value]) => value === key && table.startsWith(name!));
 }

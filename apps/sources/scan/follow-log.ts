@@ -8,7 +8,7 @@ import { readTimes } from '../kinds/log/read-log.ts';
 import type { Position } from './follow-cursor.ts';
 import { type LogFile, locatePositions, statLog, tailBytes, toHead, toTail } from './locate-positions.ts';
 import { type OpenLines, readBefore, withLines } from './open-lines.ts';
-import { describeUnread } from './order.ts';
+import { describeUnreadInput } from './order.ts';
 
 /** The reply that is being filled. */
 export interface Batch extends MaskInit {
@@ -50,7 +50,7 @@ export async function followLogs(
     positions.push(...(await followLog(log, logs.get(log)?.sort(byAge) ?? [], batch)));
 
   const failed = files.filter(({ error }) => error !== undefined);
-  for (const { input, error } of failed) batch.report(describeUnread(input.file, error));
+  for (const { input, error } of failed) batch.report(describeUnreadInput(input, error));
 
   // A file that is still being compressed may have a lost position.
   const isAnyUnsettled = failed.some(({ modifiedAtMs }) => Date.now() - modifiedAtMs < settleMs);

@@ -1,8 +1,10 @@
 /** Gives each table of a share the name that SQL knows it by. */
+
 import type { Gap } from '../../../protocol/sources/index.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
+import { parquetName } from '../kinds/table/index.ts';
 import type { Table } from '../source.ts';
-import { describeUnread } from './order.ts';
+import { describeUnreadInput } from './order.ts';
 
 export interface NamedTable {
   /** Standard tables of several inputs have the same name, and are stacked. */
@@ -22,14 +24,18 @@ export async function listTables(inputs: readonly Input[]): Promise<{ tables: Na
     try {
       for (const table of (await kindOf(input).listTables?.(input)) ?? []) found.push({ table, input });
     } catch (error) {
-      gaps.push(describeUnread(input.file, error, 'was not read'));
+      gaps.push(describeUnreadInput(input, error, 'was not read'));
     }
 
   const namesakes = Map.groupBy(found, ({ table }) => table.name.toLowerCase());
   const taken = new Set([...standardNames, ...namesakes.keys()]);
   const tables = found.map(({ table, input }) => {
     const lower = table.name.toLowerCase();
-    const isUnique = namesakes.get(lower)!.length === 1 && !standardNames.includes(lower);
+    // A Parquet export does not take the name from the table beside it.
+    const rivals = namesakes
+      .get(lower)!
+      .filter((one) => parquetName.test(input.file) || !parquetName.test(one.input.file));
+    const isUnique = rivals.length === 1 && !standardNames.includes(lower);
     if (table.isStandard || isUnique) return { name: table.name, table, input };
 
     const long = input.kind === 'table' ? input.file : `${input.file}_${table.name}`;

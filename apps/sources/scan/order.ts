@@ -10,6 +10,8 @@ export interface Order<Request> extends MaskInit {
   readonly gaps?: readonly Gap[] | undefined;
   /** The columns that are masked until their owner consents, as `table.column`. */
   readonly waitingColumns?: readonly string[] | undefined;
+  /** The same for a table that a query names, and that no input has. Names are in lower case. */
+  readonly unreadTables?: ReadonlyMap<string, readonly Gap[]> | undefined;
   /** The owner has consented to queries. */
   readonly allowsQueries?: boolean | undefined;
   /** Unix ms. What is unread by then is named in the coverage. */
@@ -24,9 +26,11 @@ export const noConsent = ({ file }: Input): Gap => ({
   text: `${file} gives only samples. Its owner can add it again with --include queries.`,
 });
 
+class TimeError extends Error {}
+
 /** @throws Error once the order's time is used up */
 export function checkTime({ deadlineAtMs }: Order<unknown>): void {
-  if (Date.now() > deadlineAtMs) throw new Error('the time ran out. A shorter time window is faster');
+  if (Date.now() > deadlineAtMs) throw new TimeError('the time ran out. A shorter time window is faster');
 }
 
 export function describeUnread(name: string, error: unknown, effect = 'was not read completely'): Gap {
@@ -34,4 +38,12 @@ export function describeUnread(name: string, error: unknown, effect = 'was not r
   const { code, message } = error as NodeJS.ErrnoException;
   const reason = code === undefined || code === 'ERR_SQLITE_ERROR' ? message.split('\n', 1)[0] : code;
   return { severity: 'unread', text: `${name} ${effect}: ${reason}.` };
+}
+
+/** The same for a whole input. Its owner can accept damage, but not that the time has run out. */
+export function describeUnreadInput(input: Input, error: unknown, effect?: string): Gap {
+  const gap = describeUnread(input.file, error, effect);
+  if (input.path === undefined || error instanceof TimeError) return gap;
+  if (input.isAccepted) return { ...gap, severity: 'assumed' };
+  return { ...gap, text: `${gap.text} If that lasts, its owner can repair the file, or use --accept.` };
 }

@@ -34,6 +34,16 @@ export function unmaskFor({ file = '', place = '' }: SourceRecord, { unmask = []
   return { unmask: [...unmask, ...own.map((field) => field.slice(prefix.length))] };
 }
 
+/** `undefined` for a table that declares none. A table that is not shared stays unnamed. */
+export function toForeignKeys(
+  declared: readonly (readonly [column: string, table: string])[],
+  isShared: (table: string) => boolean,
+): Entry['foreignKeys'] {
+  return declared.length === 0
+    ? undefined
+    : Object.fromEntries(declared.filter(([, table]) => isShared(table)));
+}
+
 /** The column to which a window applies, and after it those that say when a row was edited. */
 export function chooseTimeColumns<Column extends { readonly name: string }>(
   timed: readonly Column[],

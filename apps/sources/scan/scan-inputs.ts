@@ -17,7 +17,7 @@ import { collectChanges } from './collectors/collect-changes.ts';
 import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { collectLookup } from './collectors/collect-lookup.ts';
 import { collectMatch } from './collectors/collect-match.ts';
-import { checkTime, describeUnread, type Order } from './order.ts';
+import { checkTime, describeUnreadInput, type Order } from './order.ts';
 import { describeRow } from './rows.ts';
 import type { Collector, Scan } from './scan.ts';
 import { yieldTurn } from './turns.ts';
@@ -69,7 +69,7 @@ export async function scanWith(
       });
       read.push(part);
     } catch (error) {
-      gaps.push(describeUnread(input.file, error));
+      gaps.push(describeUnreadInput(input, error));
     }
     if (gaps.slice(earlierCount).some(lacksData)) unfinished.add(withoutRotation(input.file));
   }

@@ -2,10 +2,12 @@
 
 import type { Severity, SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
+import type { Input } from '../kinds/index.ts';
 import type { TimeSettings } from '../kinds/log/timestamps.ts';
 
 /** One log record, row or commit. Its credentials are not masked yet. */
-export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'at' | 'isLog'> {
+export interface Entry
+  extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'at' | 'isLog' | 'foreignKeys'> {
   readonly file: string;
   /** The table in a database. */
   readonly table?: string | undefined;
@@ -52,7 +54,7 @@ export interface Scan extends MaskInit {
 }
 
 export interface RecordFile {
-  readonly kind: 'log' | 'table' | 'database';
+  readonly kind: Extract<Input, { readonly path: string }>['kind'];
   /** The name under which it is cited. */
   readonly file: string;
   readonly path: string;
@@ -60,8 +62,8 @@ export interface RecordFile {
   readonly times?: TimeSettings | undefined;
 }
 
-export function toRecord({ text, file, line, place, at, isLog }: Entry): SourceRecord {
-  return { text, file, line, place, at, isLog };
+export function toRecord({ text, file, line, place, at, isLog, foreignKeys }: Entry): SourceRecord {
+  return { text, file, line, place, at, isLog, foreignKeys };
 }
 
 /** The first and the last time of all entries that match, of which a reply may have only some. */

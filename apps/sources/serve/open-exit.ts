@@ -25,12 +25,14 @@ import type { Order } from '../scan/order.ts';
 import type { Found } from '../scan/scan-inputs.ts';
 import { keepGroups } from '../sql/segment-cache.ts';
 import { runSql } from '../sql/sql-process.ts';
+import { rememberIdlePolls } from './idle-polls.ts';
 import { releaseRecords } from './release-records.ts';
 
 export interface Listing {
   readonly inputs: readonly Input[];
   /** The logs that could not be listed, and what the listing assumed. */
   readonly gaps?: readonly Gap[];
+  readonly unreadTables?: Order<unknown>['unreadTables'];
   /** Whether a log has been rotated since. */
   hasChanged?(): boolean;
   /** Further columns to mask in this request, as `table.column`. */
@@ -49,6 +51,8 @@ export type ShareScope = RecordScope & { readonly deadlineAtMs: number };
 export interface Share extends MaskInit {
   readonly allowsQueries: boolean;
   listInputs(request: SourceRequest | OperationRequest, scope: ShareScope): Listing | Promise<Listing>;
+  /** Changes whenever a follower could get new lines or gaps. */
+  readVersion?(): string;
   /** Its own lookup, match or comparison. With `undefined`, its inputs are scanned. */
   collect?(request: SourceRequest, scope: RecordScope, scanner: Scanner): Promise<Found | undefined>;
 }
@@ -82,6 +86,7 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   const { unmask, allowsQueries } = share;
   const stopped = new AbortController();
   const running = new Set<Promise<unknown>>();
+  const idlePolls = rememberIdlePolls();
   let kept: readonly string[] | undefined;
 
   function clearCache(): void {
@@ -99,7 +104,14 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
 
   async function list<Request extends SourceRequest | OperationRequest>(request: Request, scope: ShareScope) {
     const { path, deadlineAtMs } = scope;
-    const { inputs: all, gaps, mask, waitingColumns, ...checks } = await share.listInputs(request, scope);
+    const {
+      inputs: all,
+      gaps,
+      mask,
+      waitingColumns,
+      unreadTables,
+      ...checks
+    } = await share.listInputs(request, scope);
     const inputs = all.filter((input) => matchesFilter(input, { path }));
     const order: Order<Request> = {
       request,
@@ -107,6 +119,7 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
       gaps,
       ...toMaskInit({ unmask, mask }),
       waitingColumns,
+      unreadTables,
       allowsQueries,
       deadlineAtMs,
     };
@@ -135,8 +148,15 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   /** A rotation during the read could count a line twice, or not at all. */
   async function runUntilStable(given: OperationRequest, signal: AbortSignal): Promise<OperationReply> {
     const scope = { path: given.path, deadlineAtMs: Date.now() + (given.timeoutMs ?? queryLimits.timeoutMs) };
+    const version = given.kind === 'follow' ? share.readVersion?.() : undefined;
+    const idle = given.kind === 'follow' && version !== undefined && idlePolls.find(given, version);
+    if (idle) return idle;
+
     // A command must print again from the last line that was read.
-    const lastAt = given.kind === 'follow' ? openCursor(given.cursor, cursorKey)?.[0]?.at : undefined;
+    const lastAt =
+      given.kind === 'follow' && version === undefined
+        ? openCursor(given.cursor, cursorKey)?.[0]?.at
+        : undefined;
     const request = lastAt ? { ...given, since: lastAt } : given;
 
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
@@ -144,7 +164,12 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
       const reply = await run(order, signal);
       if ((await isStillAllowed?.()) === false) continue;
       reply.coverage.gaps.unshift(...tableGaps);
-      if (hasChanged?.() !== true) return reply;
+      if (hasChanged?.()) continue;
+
+      const hasOwnGaps = reply.coverage.gaps.length > (order.gaps?.length ?? 0);
+      if (given.kind === 'follow' && version !== undefined && !hasOwnGaps)
+        idlePolls.add(given, version, reply as OperationReply<'follow'>);
+      return reply;
     }
     throw new Error('its logs kept rotating while they were read');
   }

@@ -21,6 +21,8 @@ const schema = z
     unmask: z.array(z.string().min(1)).optional(),
     daily: partRuleFields.daily,
     include: z.array(z.literal('queries')).optional(),
+    /** Shared logs that get its lines too. A query of all sources counts such a line only there. */
+    copiedTo: z.array(z.string().min(1)).max(16).optional(),
     hosted: z.boolean().optional(),
   })
   .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
@@ -45,6 +47,7 @@ export async function openSourceKind(name: string, settings: SourceSettings, war
       timeoutMs: sourceTimeoutMs(settings),
       unmask: settings.unmask,
       allowsQueries: settings.include?.includes('queries'),
+      copiedTo: settings.copiedTo?.map((path) => resolveStatePath(path)),
       daily: settings.daily,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },
     });

@@ -1,7 +1,9 @@
 /** Applies a profile to this machine's state file. The service then restarts only the parts that have changed. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Document, isMap, isScalar } from 'yaml';
+import { lacksJournalAccess, partialJournal } from '../../../apps/sources/kinds/command/journal-access.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../../node/local/private-file.ts';
 import { removePart } from '../manage-parts.ts';
@@ -70,6 +72,10 @@ function selectParts(profile: Profile) {
   for (const [name, { onlyIf, ...entry }] of Object.entries(profile.parts))
     if (onlyIf === undefined || isPresent(String(onlyIf))) parts[name] = entry;
     else skipped.push(`${name} is left out, because there is no ${onlyIf}.`);
+
+  for (const [name, { source }] of Object.entries(parts))
+    if (Array.isArray(source) && lacksJournalAccess(source.map(String)))
+      skipped.push(`${name}: ${partialJournal}`);
   return { parts, skipped };
 }
 

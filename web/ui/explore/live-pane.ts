@@ -1,10 +1,10 @@
 /** New lines as they arrive. It keeps only the newest, and the sources stop when it is closed. */
 import { useEffect, useState } from 'preact/hooks';
+import { errorPattern, isErrorLine } from '../../../protocol/sources/failures.ts';
 import type { FollowResult, FoundRecord, MeshCoverage } from '../../../protocol/sources/index.ts';
 import { counted } from '../parts/format.ts';
 import { div, failure, loading, para, tag } from '../parts/tags.ts';
 import { drawCoverage } from './draw-coverage.ts';
-import { failureForm, failurePattern } from './log-queries.ts';
 import { drawRecords } from './record-list.ts';
 import { callSources } from './source-calls.ts';
 import type { View } from './view.ts';
@@ -53,9 +53,9 @@ async function follow(
   const { on, owner, path, q, regex, only, has = [] } = view;
   // A source takes one text and one pattern. The page applies any further filter.
   const filter =
-    q && regex ? { text: has[0], pattern: q } : { text: q ?? has[0], pattern: only && failurePattern };
+    q && regex ? { text: has[0], pattern: q } : { text: q ?? has[0], pattern: only && errorPattern };
   const isWanted = ({ text }: FoundRecord) =>
-    has.every((one) => text.includes(one)) && (!only || failureForm.test(text));
+    has.every((one) => text.includes(one)) && (!only || isErrorLine(text));
   let cursor: string | undefined;
 
   while (!signal.aborted) {

@@ -1,5 +1,10 @@
 /** The SQL behind the Logs tab. The machines count and choose, so little travels however many lines match. */
 import {
+  errorPattern,
+  failedRequestPattern,
+  healthyLevelPattern,
+} from '../../../protocol/sources/failures.ts';
+import {
   type FileScope,
   type FoundRecord,
   type QueryValue,
@@ -8,11 +13,9 @@ import {
 } from '../../../protocol/sources/index.ts';
 import type { View } from './view.ts';
 
-/** The levels and the HTTP statuses of a failure, in the syntax that RE2 and JavaScript share. */
-export const failurePattern = String.raw`\b(?:error|err|fatal|panic|crit|critical|emerg|severe)\b|(?:exception|error):|"level": ?[56]0\b|(?:HTTP/[\d.]+"? |status"?[=:] ?"?)5\d\d\b`;
-export const failureForm = new RegExp(failurePattern, 'i');
-
-const isFailure = `regexp_matches(text, ${quoteText(failurePattern)}, 'i')`;
+const matches = (pattern: string) => `regexp_matches(text, ${quoteText(pattern)}, 'i')`;
+/** `isErrorLine` in SQL. */
+const isFailure = `(${matches(errorPattern)} AND (NOT ${matches(healthyLevelPattern)} OR ${matches(failedRequestPattern)}))`;
 const shownChars = 500;
 const shownText = `if(length(text) > ${shownChars}, left(text, ${shownChars}) || ' …', text)`;
 const template = 'left(pattern(text), 200)';

@@ -1,9 +1,9 @@
 /** Records as rows that open them, and amounts as bars. */
 import type { ComponentChildren } from 'preact';
+import { isErrorLine } from '../../../protocol/sources/failures.ts';
 import type { FoundRecord } from '../../../protocol/sources/index.ts';
 import { shortly } from '../parts/format.ts';
 import { div, li, span, tag, ul } from '../parts/tags.ts';
-import { failureForm } from './log-queries.ts';
 import { showMoment } from './time-chart.ts';
 import { linkTo, type View, viewOfRecord } from './view.ts';
 
@@ -37,7 +37,7 @@ export function drawRecords(view: View, records: readonly FoundRecord[], label =
           ),
         ),
       ];
-      const look = failureForm.test(text) ? 'record failure' : 'record';
+      const look = isErrorLine(text) ? 'record failure' : 'record';
       const canOpen = file !== undefined && (line ?? place) !== undefined;
       return li('', canOpen ? viewLink({ ...view, ...viewOfRecord(record) }, look, cells) : div(look, cells));
     }),

@@ -22,6 +22,7 @@ import { decodeLines } from '../log/open-text.ts';
 import { readTimes, sampleLines } from '../log/read-log.ts';
 import { chooseTimeFormat } from '../log/timestamps.ts';
 import { fillTemplate, isSafeValue, takesIdentifier, takesTime } from './command-template.ts';
+import { isPartialJournal, partialJournal } from './journal-access.ts';
 import { keepSnapshots, snapshotCharsMax } from './keep-snapshots.ts';
 import type { RunWords } from './run-command.ts';
 
@@ -31,6 +32,8 @@ export interface CommandInit extends MaskInit {
   /** For all runs of one request. */
   readonly timeoutMs: number;
   readonly allowsQueries?: boolean | undefined;
+  /** The paths of logs that get its lines too. */
+  readonly copiedTo?: readonly string[] | undefined;
 }
 
 interface Output {
@@ -60,7 +63,7 @@ const withoutRecords = (severity: Gap['severity'], text: string): Found => ({
 
 /** `onResult` gets the reason of each failed run, and `undefined` after each other one. */
 export function openCommandShare(
-  { words, run, timeoutMs, unmask, allowsQueries = false }: CommandInit,
+  { words, run, timeoutMs, unmask, copiedTo, allowsQueries = false }: CommandInit,
   store: AgentStore,
   onResult: (problem: string | undefined) => void,
 ) {
@@ -87,10 +90,12 @@ export function openCommandShare(
       const mask = (text: string) => maskFile(file, decodeLines(Buffer.from(text)), { unmask });
       // Many lines with times are a log, as `docker logs` prints it.
       const isWarning = stderr !== '' && !(isLog(stderr) && sampleLines(stderr).length > warningLinesMax);
-      const warnings: Gap[] = isWarning
-        ? [{ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` }]
-        : [];
-      onResult(undefined);
+      const warnings: Gap[] = [];
+      const isPartial = isWarning && isPartialJournal(stderr);
+      if (isPartial) warnings.push({ severity: 'unread', text: partialJournal });
+      else if (isWarning)
+        warnings.push({ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` });
+      onResult(isPartial ? partialJournal : undefined);
       return { text: await mask(output), warnings };
     } catch (error) {
       if (!stopped.signal.aborted)
@@ -144,7 +149,7 @@ export function openCommandShare(
 
     const output = await read(request, Math.min(scope.deadlineAtMs, Date.now() + timeoutMs));
     return {
-      inputs: [{ kind: 'output', file, text: output.text }],
+      inputs: [{ kind: 'output', file, text: output.text, copiedTo }],
       gaps: request.kind === 'follow' ? output.warnings : listGaps(request, output),
     };
   }

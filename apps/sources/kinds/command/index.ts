@@ -6,6 +6,8 @@ import { wrapText } from '../log/open-text.ts';
 export interface Output extends SourceInput {
   readonly kind: 'output';
   readonly text: string;
+  /** The paths of logs that get its lines too, and that another source shares. */
+  readonly copiedTo?: readonly string[] | undefined;
 }
 
 /** An output that is already split into records. */

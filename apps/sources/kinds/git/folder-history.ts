@@ -76,11 +76,11 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
   let index: { readonly key: string; readonly find: ReturnType<typeof createWordIndex> } | undefined;
   let selected: Selection | undefined;
   let nextHead: Promise<Head> | undefined;
-  let latest: readonly Commit[] = [];
+  let latest = { mailmap: '', all: [] as readonly Commit[] };
 
   async function load(head: Head) {
-    const all = await readHistory(repository, head, latest);
-    latest = all;
+    const all = await readHistory(repository, head, latest.mailmap === head.mailmap ? latest.all : []);
+    latest = { mailmap: head.mailmap, all };
     const { commits, moves } = await readArrivals(repository, all);
     return {
       commits: commits.filter(({ changes }) => !head.isSubfolder || changes.length > 0),
@@ -121,7 +121,10 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
       commits.length < history.commits.length ||
       (!isWhole && leftOut.keys().some((file) => history.paths.get(file)));
 
-    const rules = hash('sha256', JSON.stringify([[...leftOut].sort(), head.boundaries, isWhole]));
+    const rules = hash(
+      'sha256',
+      JSON.stringify([[...leftOut].sort(), head.boundaries, head.mailmap, isWhole]),
+    );
     const shared = earlier?.rules === rules ? earlier.shared : selectShared(commits, leftOut);
     selected = { commits: history.commits, listed, rules, shared, isWaiting, judgedAtMs: performance.now() };
     return selected;

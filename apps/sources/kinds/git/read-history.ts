@@ -1,6 +1,8 @@
 /** Lists a repository's commits with the names of their files. It reads no changed line. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { readStamp } from '../read-file.ts';
 import { type Repository, runGit, splitOutput, streamGit } from './run-git.ts';
 
 /** The list is kept in memory. */
@@ -34,6 +36,8 @@ export interface Head {
   readonly hash: string;
   readonly isSubfolder: boolean;
   readonly boundaries: readonly string[];
+  /** Changes with `.mailmap`, which renames the authors of all commits. */
+  readonly mailmap: string;
 }
 
 /** @throws Error unless git can read a repository there */
@@ -42,7 +46,12 @@ export async function readHead(repository: Repository): Promise<Head> {
   const [up, shallow = '', hash = ''] = (await runGit(repository, words)).split('\n');
   const path = resolve(repository.folder, shallow);
   const boundaries = existsSync(path) ? readFileSync(path, 'utf8').trim().split('\n') : [];
-  return { hash, isSubfolder: up !== '', boundaries };
+  return {
+    hash,
+    isSubfolder: up !== '',
+    boundaries,
+    mailmap: readStamp(resolve(repository.folder, `${up}.mailmap`)),
+  };
 }
 
 /** Children come before their parents. Only the commits that `earlier` lacks are read. */
@@ -78,7 +87,7 @@ async function readCommits(repository: Repository, head: Head, hashes: readonly 
     '-z',
     '--name-status',
     '--diff-merges=first-parent',
-    '--format=%H %ct %P%x00%an%x00%B',
+    '--format=%H %ct %P%x00%aN%x00%B',
   ];
   const fields = (await Array.fromAsync(splitOutput(streamGit(repository, words, hashes), '\0')))
     .flat()

@@ -7,9 +7,18 @@ import {
   listKeySpellings,
   readRowTime,
   toCellNeedles,
+  toForeignKeys,
 } from '../../scan/rows.ts';
 import type { Scan } from '../../scan/scan.ts';
-import { createBindings, isTime, type Relation, type RelationColumn, readTime } from './read-catalogue.ts';
+import { selectCell } from './column-types.ts';
+import {
+  createBindings,
+  describeNarrowing,
+  isTime,
+  type Relation,
+  type RelationColumn,
+  readTime,
+} from './read-catalogue.ts';
 import { openSession, type Server, type Session } from './session.ts';
 
 /** About a second of the server's time. */
@@ -34,13 +43,14 @@ export async function scanRelations(
   relations: readonly Relation[],
   scan: Scan,
 ): Promise<void> {
+  const shared = new Set(relations.map(({ name }) => name.replace('.', '_')));
   const session = await openSession(server, scan.deadlineAtMs);
   try {
     // A view has no size, and may be slow.
     for (const relation of relations.toSorted((a, b) => Number(a.bytes === 0) - Number(b.bytes === 0))) {
       scan.checkTime();
       scan.collector.begin?.(file, false);
-      await scanRelation(file, session, relation, scan).catch((error: Error) =>
+      await scanRelation(file, session, relation, shared, scan).catch((error: Error) =>
         scan.notify(`${file}: ${relation.name} was not read completely: ${error.message}.`, 'unread'),
       );
       await session.rollBack();
@@ -54,6 +64,7 @@ async function scanRelation(
   file: string,
   { select }: Session,
   relation: Relation,
+  shared: ReadonlySet<string>,
   scan: Scan,
 ): Promise<void> {
   const table = relation.name.replace('.', '_');
@@ -61,6 +72,8 @@ async function scanRelation(
   const times = chooseTimeColumns(relation.columns.filter(isTime));
   const condition = selectRows({ ...relation, name: table }, times, bindings, scan);
   if (condition === undefined) return;
+  for (const text of describeNarrowing(relation)) scan.notify(`${table}: ${text}`);
+  const foreignKeys = toForeignKeys(relation.foreignKeys, (name) => shared.has(name));
 
   const columns = relation.columns.map(({ name }) => name);
   const timeColumns = times.map((one) => ({
@@ -68,7 +81,7 @@ async function scanRelation(
     format: { read: readTime },
   }));
   const key = relation.columns.findIndex(({ isKey }) => isKey);
-  const cells = columns.map((name) => `left(${quoteName(name)}::text, ${cellCharsMax})`);
+  const cells = relation.columns.map((one) => `left(${selectCell(one)}::text, ${cellCharsMax})`);
   const time = times.length === 0 ? '1' : `greatest(${times.map(({ name }) => quoteName(name)).join()})`;
   // The newest rows are kept, and a comparison needs them in the order of time.
   const newest = `SELECT ${columns.map(quoteName).join()} FROM ${relation.quoted} WHERE ${condition} ${times.length === 0 ? '' : `ORDER BY ${time} DESC NULLS LAST`} LIMIT ${rowsMax}`;
@@ -88,6 +101,7 @@ async function scanRelation(
         file,
         table,
         place,
+        foreignKeys,
       });
     }
     if (batch.length < batchRows) return;
@@ -143,7 +157,7 @@ function selectRows(
 function selectKeys(columns: readonly RelationColumn[], keys: readonly string[], { bind }: Bindings): string {
   const tests = columns.flatMap(({ name, type }) => {
     const known = keyForms.find(({ types }) => types.includes(type));
-    if (known === undefined) return `${quoteName(name)}::text = ANY(${bind(keys, 'text[]')})`;
+    if (known === undefined) return `${selectCell({ name, type })}::text = ANY(${bind(keys, 'text[]')})`;
     const own = keys.filter((key) => known.form.test(key));
     return own.length === 0 ? [] : `${quoteName(name)} = ANY(${bind(own, known.cast)})`;
   });
@@ -167,7 +181,7 @@ function selectTexts(
   { bind }: Bindings,
 ): string {
   if (needles === undefined) return 'true';
-  const text = `array_to_string(ARRAY[${columns.map(({ name }) => `${quoteName(name)}::text`).join()}], ' ')`;
+  const text = `array_to_string(ARRAY[${columns.map((one) => `${selectCell(one)}::text`).join()}], ' ')`;
   // The server's locale may not know the case of other letters.
   const patterns = needles.map(
     (one) =>

@@ -33,27 +33,54 @@ function hideDetails(cause: { readonly code?: string }): never {
   });
 }
 
-export async function openSession({ url, password }: Server, deadlineAtMs: number): Promise<Session> {
+/** As psql does, it tries TLS first unless the URL decides. The library would try only one way. */
+async function connect({ url, password }: Server, timeoutMs: number) {
   const { default: pg } = await import('pg');
-  const leftMs = () => Math.ceil(Math.max(1, deadlineAtMs - Date.now()));
   const address = new URL(url);
-  if (password !== undefined) address.searchParams.set('password', password);
+  const settings = address.searchParams;
+  if (password !== undefined) settings.set('password', password);
   // `sslmode` then means what it does for psql.
-  address.searchParams.set('uselibpqcompat', 'true');
-  const client = new pg.Client({
-    connectionString: address.href,
-    application_name: 'ampmesh',
-    connectionTimeoutMillis: connectMs,
-    query_timeout: leftMs() + lockMs,
-    types: { getTypeParser: () => String },
+  settings.set('uselibpqcompat', 'true');
+
+  async function attempt(mode: string | null) {
+    if (mode !== null) settings.set('sslmode', mode);
+    const client = new pg.Client({
+      connectionString: address.href,
+      application_name: 'ampmesh',
+      connectionTimeoutMillis: connectMs,
+      query_timeout: timeoutMs,
+      types: { getTypeParser: () => String },
+    });
+    // The next query reports a lost connection.
+    client.on('error', () => undefined);
+    try {
+      await client.connect();
+      return client;
+    } catch (error) {
+      await client.end();
+      throw error;
+    }
+  }
+
+  const mode =
+    settings.get('sslmode') ?? (settings.keys().some((key) => key.startsWith('ssl')) ? null : 'prefer');
+  if (mode !== 'prefer' && mode !== 'allow') return attempt(mode);
+
+  const startMs = Date.now();
+  return attempt('prefer').catch((error) => {
+    // Another way helps neither a silent server, nor a wrong password or database.
+    if (Date.now() - startMs >= connectMs || ['28P01', '3D000', '53300'].includes(error.code)) throw error;
+    return attempt('disable');
   });
-  // The next query reports a lost connection.
-  client.on('error', () => undefined);
+}
+
+export async function openSession(server: Server, deadlineAtMs: number): Promise<Session> {
+  const leftMs = () => Math.ceil(Math.max(1, deadlineAtMs - Date.now()));
+  const client = await connect(server, leftMs() + lockMs).catch(hideDetails);
 
   try {
-    await client.connect();
-    // Local settings also pass through a connection pooler.
-    await client.query(`BEGIN READ ONLY; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO';
+    // Local settings also pass through a connection pooler. The zone stays, because views depend on it.
+    await client.query(`BEGIN READ ONLY; SET LOCAL DateStyle = 'ISO';
       SET LOCAL lock_timeout = ${lockMs}; SET LOCAL idle_in_transaction_session_timeout = ${leftMs() + lockMs};
       SAVEPOINT opened`);
   } catch (error) {
@@ -67,6 +94,11 @@ export async function openSession({ url, password }: Server, deadlineAtMs: numbe
       return (await client.query({ text, values: [...values], rowMode: 'array' }).catch(hideDetails)).rows;
     },
     rollBack: () => client.query('ROLLBACK TO opened').catch(hideDetails),
-    close: () => client.end(),
+    async close() {
+      // A pooler discards a connection that ends inside a transaction. A lost one has no transaction to end.
+      const rollBack = { text: 'ROLLBACK', query_timeout: lockMs };
+      await Promise.allSettled([client.query(rollBack)]);
+      await client.end();
+    },
   };
 }

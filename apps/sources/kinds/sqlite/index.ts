@@ -101,7 +101,7 @@ async function openView(input: Database, { name, zone }: SqliteTable, hints: Tab
     type: one.type || (hints.isForCatalogue ? 'TEXT' : ''),
   }));
 
-  return toOpenTable(input, { columns, zone, version }, sample, async function* (report) {
+  return toOpenTable(input, { ...view, columns, zone, version }, sample, async function* (report) {
     try {
       yield sample;
       yield* batches;
@@ -114,7 +114,12 @@ async function openView(input: Database, { name, zone }: SqliteTable, hints: Tab
 
 function toOpenTable(
   input: Database,
-  { columns, zone, version }: Pick<SqliteTable, 'columns' | 'zone'> & { readonly version: string },
+  {
+    columns,
+    collated,
+    zone,
+    version,
+  }: Pick<SqliteTable, 'columns' | 'collated' | 'zone'> & { readonly version: string },
   sample: SqliteBatch['rows'],
   readRows: (report: (gap: TableGap) => void) => AsyncIterable<SqliteBatch['rows']>,
 ): OpenTable {
@@ -142,6 +147,12 @@ function toOpenTable(
         report({
           severity: 'assumed',
           text: 'it was written during the query, so its rows are no snapshot.',
+        });
+      for (const name of collated)
+        report({
+          severity: 'assumed',
+          text: `${name} is compared exactly, and not by its collation. For NOCASE, use lower().`,
+          columns: [name],
         });
       if (columns.some(({ type }) => /BLOB/i.test(type)))
         report({ severity: 'assumed', text: 'its blobs are not shared, and are null.' });

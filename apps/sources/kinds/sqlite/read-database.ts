@@ -7,6 +7,7 @@ import {
   listKeySpellings,
   readRowTime,
   toCellNeedles,
+  toForeignKeys,
 } from '../../scan/rows.ts';
 import type { RecordFile, Scan } from '../../scan/scan.ts';
 import { yieldTurn } from '../../scan/turns.ts';
@@ -66,6 +67,7 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
   if (time === undefined && collector.pastBytes > 0) return undefined;
   if (hasBound(scan.window) && time?.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
   collector.begin?.(file, false);
+  const foreignKeys = toForeignKeys(source.foreignKeys, (name) => isSharedTable(input, name));
 
   /** Returns the masked rows. */
   async function add(batch: SqliteBatch) {
@@ -80,6 +82,7 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
         file,
         table,
         place,
+        foreignKeys,
       });
     }
     return rows;

@@ -34,6 +34,9 @@ export interface SqliteTable {
   readonly kind: 'table' | 'view' | 'virtual';
   /** `type` is the declared one, which a cell need not have. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
+  readonly foreignKeys: readonly (readonly [column: string, table: string])[];
+  /** The columns that SQLite compares without their case, or without trailing spaces. */
+  readonly collated: readonly string[];
   /** Each batch is a transaction of its own. A row that exists throughout, with the same key, is read exactly once. */
   batches(init?: BatchInit): AsyncGenerator<SqliteBatch>;
   /** UTC, if the schema shows that SQLite itself or a known framework writes the times. */
@@ -124,7 +127,27 @@ function readLayout(db: DatabaseSync, table: Record<string, unknown>) {
         column: quote(one.name),
         collation: `COLLATE ${quote(one.coll)}`,
       }));
-  return { name, kind, columns, hasRowid, keys };
+  const foreignKeys = list('SELECT "from", "table" FROM pragma_foreign_key_list(?)').map(
+    (one) => [String(one.from), String(one.table)] as const,
+  );
+  const mayBeCollated =
+    list("SELECT 1 FROM sqlite_schema WHERE name = ? AND sql LIKE '%collate%'").length > 0;
+  const collated = mayBeCollated ? listCollated(db, name, columns) : [];
+  return { name, kind, columns, hasRowid, keys, foreignKeys, collated };
+}
+
+/** No pragma tells a column's collation, but a union compares by that of its first part. No row is read. */
+function listCollated(db: DatabaseSync, table: string, columns: SqliteTable['columns']): string[] {
+  function isCollated(column: string): boolean {
+    const none = `SELECT ${quote(column)} FROM ${quote(table)} WHERE 0`;
+    try {
+      return db.prepare(`${none} UNION SELECT 'a' UNION SELECT 'A' UNION SELECT 'a '`).all().length < 3;
+    } catch {
+      // Only the file's application has its collation.
+      return true;
+    }
+  }
+  return columns.map(({ name }) => name).filter(isCollated);
 }
 
 const listCells = ({ columns }: Layout) =>

@@ -27,9 +27,16 @@ export function inspectView(path: string, name: string) {
       .map(({ p2 }) => p2);
     const used = schema.filter(({ rootpage }) => pages.includes(rootpage)).map((one) => one.tbl_name);
     const columns = db.prepare('SELECT name, type FROM pragma_table_xinfo(?)').all(name);
+    // Probing a column of the view would run it.
+    const mayBeCollated = schema.some(
+      (one) => [name, ...used].includes(one.name) && /\bcollate\b/i.test(String(one.sql)),
+    );
 
     return {
       name,
+      collated: columns
+        .filter(({ type }) => mayBeCollated && /CHAR|CLOB|TEXT|^$/i.test(String(type)))
+        .map((one) => String(one.name)),
       columns: columns.map((one) => ({ name: String(one.name), type: String(one.type) })),
       views: schema.filter(({ type }) => type === 'view').map(({ sql }) => String(sql)),
       tables: schema
