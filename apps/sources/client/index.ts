@@ -3,8 +3,8 @@
  *
  * @example
  * const { rows, coverage } = await connectSources(agent).query({
- *   sql: 'SELECT count(*) AS n FROM requests WHERE status = 500',
- *   merge: 'SELECT sum(n) FROM parts',
+ *   sql: 'SELECT count(*) FROM requests WHERE status = 500',
+ *   whole: true,
  * });
  */
 export { askSource, type SourceAnswer } from './ask-source.ts';
@@ -12,6 +12,7 @@ export { admitRequester } from './call-code-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
 export { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
+export { describeSchema } from './describe-schema.ts';
 export { fanOut } from './fan-out.ts';
 export { foldPeers } from './fold-peers.ts';
 export { listOpenAssistants } from './list-assistants.ts';
@@ -24,6 +25,7 @@ export {
   type Unanswered,
 } from './list-sources.ts';
 export { connectSources } from './operations.ts';
+export { citeResult, leadQueryTool, noteCoverage } from './query-tool.ts';
 export { rankChanges } from './rank-changes.ts';
 export { searchSources } from './search-sources.ts';
 export { sourceTools } from './source-tools.ts';
