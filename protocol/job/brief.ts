@@ -165,6 +165,8 @@ export const checkedSchema = z.object({
   notices: lines,
   /** Those of the notices that mean missing data. Release 0.7.0 does not tell them apart. */
   gaps: lines.optional(),
+  /** Whether a source that answered has left data unread. Earlier releases have only `gaps`. */
+  hasUnread: z.boolean().optional(),
   /** Set if a source has logs, rows or commits, which a query can count. */
   hasRecords: z.boolean().optional(),
   /** The clues that were not followed, or that led to a holder that gave nothing. */

@@ -75,7 +75,7 @@ export function judgeAnswer({
 }: AnswerFacts): AnswerVerdict {
   const lacks: Lack[] = [];
   if (checked?.unanswered.length) lacks.push('unanswered');
-  if (checked?.gaps?.length) lacks.push('unread');
+  if (checked?.hasUnread ?? checked?.gaps?.length) lacks.push('unread');
   if (checked?.shortfall && isEvidenceOnly) lacks.push('weak-match');
 
   if (hasFailed) return { outcome: 'failed', lacks, open };

@@ -26,6 +26,7 @@ export {
   type ReadPart,
   toCoverage,
 } from './coverage.ts';
+export { failureMark } from './failures.ts';
 export {
   findIdentifiers,
   hasPart,
@@ -78,7 +79,7 @@ export type {
   Sources,
 } from './results.ts';
 export { lacksData, type Severity } from './severities.ts';
-export { failureMark, toTemplate } from './template.ts';
+export { toTemplate } from './template.ts';
 export {
   describeWindow,
   hasBound,

@@ -127,6 +127,8 @@ export const operationSchemas = {
     {
       sql: sqlSchema,
       contains: text.optional(),
+      /** The machine's other sources get the query too, so lines that they have may be left out. */
+      asksAll: z.boolean().optional(),
       /** The columns on which the asker will join, or whose distinct values it will count. */
       compared: z.array(z.string()).max(queryLimits.sqlCharsMax).readonly().optional(),
       /** The values of the columns `machine` and `source`. */

@@ -42,7 +42,3 @@ function unwrapJson(text: string): string {
     return text;
   }
 }
-
-/** The levels and statuses by which logs mark a failure. */
-export const failureMark =
-  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b|"level": ?[456]0\b| 5\d\d$/i;

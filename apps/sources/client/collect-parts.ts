@@ -87,7 +87,17 @@ async function askOnce(
   bytesMax: number,
 ): Promise<Part[]> {
   const { path, contains, timeoutMs = queryLimits.timeoutMs } = run.request;
-  const common = { kind: 'query', ...run.window, path, contains, compared, timeoutMs, bytesMax } as const;
+  const asksAll = (run.request.owner ?? path ?? run.access.owners ?? run.access.among) === undefined;
+  const common = {
+    kind: 'query',
+    asksAll,
+    ...run.window,
+    path,
+    contains,
+    compared,
+    timeoutMs,
+    bytesMax,
+  } as const;
   const outcomes = await askSources(
     run.agent,
     { ...run.selection, sources },

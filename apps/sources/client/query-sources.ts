@@ -28,6 +28,9 @@ import { queryWhole } from './whole/query-whole.ts';
 
 const sizeAdvice =
   'Group at the sources, or if the query does, make fewer groups: give a shorter time window, a filter or a coarser key.';
+const zonelessConversion = /(?<!TIMESTAMPTZ\)? |'UTC'\)? )\bAT TIME ZONE(?! 'UTC')/i;
+const zoneAdvice =
+  'Times are in UTC and have no zone, so AT TIME ZONE takes them for local times. To convert one, write time::TIMESTAMPTZ AT TIME ZONE.';
 const tablesProblem =
   'A table of this query does not exist, or its tables are in different sources. The option "whole" joins across sources.';
 
@@ -61,6 +64,8 @@ export async function querySources(
       : queryEach(run, request));
     if (results.length === 0 && gaps.length === 0)
       gaps.push(failed('Nothing was computed, because no source sent a usable result'));
+    if (zonelessConversion.test(JSON.stringify([sql, merge])))
+      gaps.push({ severity: 'assumed', text: zoneAdvice });
     return {
       ...stackRows(results),
       query: { ...request, ...toIsoWindow(window) },

@@ -75,7 +75,15 @@ export async function followSources(
   }));
 
   function describe(shown: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined {
-    const { answered, unanswered, notices, gaps = [], hasRecords, machines } = sources.describe(inJob);
+    const {
+      answered,
+      unanswered,
+      notices,
+      gaps = [],
+      hasUnread,
+      hasRecords,
+      machines,
+    } = sources.describe(inJob);
     const isTimed = hasBound(sources.window);
     const hasFollowed = shown.some(({ link, by }) => link !== undefined || by === graphName);
     if (!hasFollowed && !sources.hasRecords && !isTimed && unanswered.length === 0) return undefined;
@@ -92,6 +100,7 @@ export async function followSources(
       unanswered,
       notices: [...held, ...notices, ...limitLines(omitted), ...untimed],
       gaps: [...held, ...untimed, ...gaps],
+      hasUnread,
       hasRecords,
       ...(machines && { machines }),
       dropped: limitLines(dropped, droppedShownMax),

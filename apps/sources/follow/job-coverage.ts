@@ -79,6 +79,7 @@ export class JobCoverage {
       ]),
       notices: limitLines([...toLines(reported), ...omissions]),
       gaps: limitLines([...unreadLines, ...toLines(other), ...omissions]),
+      hasUnread: reported.some(lacksData),
       ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total } }),
     };
   }

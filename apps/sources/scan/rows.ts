@@ -1,5 +1,6 @@
 /** Turns the rows of a table or a database into entries. */
 
+import { countOf } from '../../../protocol/count-of.ts';
 import {
   isInWindow,
   listSpellings,
@@ -50,6 +51,9 @@ export function chooseTimeColumns<Column extends { readonly name: string }>(
 ): Column[] {
   return timed.filter(({ name }, at) => at === 0 || /creat|updat|modif|changed/i.test(name));
 }
+
+export const describeUntimed = (count: number, column: string) =>
+  `${countOf(count, 'row')} without a time in ${column}, left out of the window.`;
 
 /** The same among the columns whose cells have a date and a time of day. */
 export function findTimeColumns(

@@ -11,7 +11,7 @@ import { type Input, kindOf } from '../kinds/index.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readStamp } from '../kinds/read-file.ts';
 import { type Block, type OpenLines, withLines } from '../scan/open-lines.ts';
-import { describeUnread } from '../scan/order.ts';
+import { describeUnreadInput } from '../scan/order.ts';
 import { addTimes, type LineFacts, type TimedLines, writeSegment } from './line-segments.ts';
 import { checkDeadline, type QueryContext } from './query-context.ts';
 import { createKey, LimitError } from './segment-cache.ts';
@@ -62,7 +62,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
       keys.push(listKey);
     } catch (error) {
       if (error instanceof LimitError) throw error;
-      context.gaps.push(describeUnread(input.file, error, leftOut));
+      context.gaps.push(describeUnreadInput(input, error, leftOut));
     }
 
   for (const [kind, small] of Map.groupBy(sized.filter(isSmall), ({ input }) => kindOf(input).lines!.kind)) {
@@ -157,7 +157,7 @@ async function cachePack(kind: string, inputs: readonly Input[], context: QueryC
       for await (const block of lines.readBlocks())
         own.push(addTimes(input, await lines.mask(block), lines.format, own.at(-1)?.facts));
       parts.push(...own);
-    }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, leftOut)));
+    }).catch((error: unknown) => gaps.push(describeUnreadInput(input, error, leftOut)));
   }
 
   const facts = await writeSegment(cache, key, { kind, scratch: order.scratch, shape: fullShape }, parts);

@@ -11,6 +11,7 @@ import { cacheLines, isWanted, type Segment } from './cache-lines.ts';
 import { reportDroppedUnits } from './dropped-units.ts';
 import { type LineFacts, lineColumns } from './line-segments.ts';
 import { type QueryContext, selectNames, selectParquet, selectWindow } from './query-context.ts';
+import { compareFacilities, selectUncopied, withoutCopies } from './repeated-lines.ts';
 import { listRequestGaps } from './request-gaps.ts';
 
 const noRows = `(SELECT '' AS kind, ${Object.entries(lineColumns).map(([name, type]) => `NULL::${type} AS "${name}"`)} LIMIT 0)`;
@@ -20,8 +21,11 @@ const filesNamedMax = 3;
 /** Returns false if the share lacks a view that the query names. */
 export async function loadLines(context: QueryContext): Promise<boolean> {
   const { db, order, names } = context;
-  const inputs = await chooseInputs(context);
-  const segments = await cacheLines(inputs, context);
+  const inputs = await withoutCopies(await chooseInputs(context), context);
+  const selectUnrepeated = compareFacilities(inputs, context);
+  const usesColumn = (name: string) =>
+    names.usesColumn(name) || (name === 'text' && selectUnrepeated !== undefined);
+  const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
   if (names.tables.has('requests'))
     context.gaps.push(
@@ -35,7 +39,9 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const paths = segments.filter((one) => isWanted(one, context)).map(({ path }) => path);
   const { contains } = order.request;
   const columns = `${selectNames(context)}, kind, file, line, epoch_ms(at_ms) AS time, text`;
-  const from = `FROM ${paths.length === 0 ? noRows : selectParquet(paths)} WHERE ${selectWindow(context, 'at_ms')}
+  const table = paths.length === 0 ? noRows : selectParquet(paths);
+  const from = `FROM ${table} WHERE ${selectWindow(context, 'at_ms')}
+    AND ${selectUnrepeated?.(table) ?? 'true'} AND ${await selectUncopied(inputs, context)}
     ${contains === undefined ? '' : `AND contains(text, ${quoteText(contains)})`}`;
 
   if (names.tables.has('lines')) await db.run(`CREATE VIEW lines AS SELECT ${columns} ${from}`);

@@ -14,6 +14,7 @@ import { credentialMask } from '../../host/release/credentials.ts';
 import { maskRows } from '../../host/release/mask-rows.ts';
 import { toWaitingGaps } from '../consent/describe-waiting.ts';
 import type { NamedTable } from '../scan/list-tables.ts';
+import { describeUntimed } from '../scan/rows.ts';
 import type { OpenTable, TableGap } from '../source.ts';
 import { selectCsv, toCsv } from './database.ts';
 import {
@@ -34,6 +35,7 @@ interface TableFacts extends TimeWindow {
   readonly copies: number | undefined;
   readonly columns: readonly Column[];
   readonly timeColumn: string | undefined;
+  readonly untimedCount: number;
   readonly maskedColumns: readonly string[];
   readonly gaps: readonly TableGap[];
 }
@@ -101,6 +103,11 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       ? `was applied to ${facts.timeColumn}`
       : 'does not apply, because it has no times';
     gaps.push({ severity: 'assumed', text: `${name}: the window ${effect}.` });
+    if (facts.timeColumn && facts.untimedCount > 0)
+      gaps.push({
+        severity: 'assumed',
+        text: `${name}: ${describeUntimed(facts.untimedCount, facts.timeColumn)}`,
+      });
   }
   const read = { name: `${input.file}, table ${name}`, since: facts.since, until: facts.until };
   const earlier = context.read.find((one) => one.name === read.name);
@@ -126,6 +133,7 @@ async function writeCopy(
   const gaps: TableGap[] = [];
   let times: TimeWindow = {};
   let chars = 0;
+  let untimedCount = 0;
   let hasNegativeZero = false;
   writeFileSync(copy, '');
 
@@ -137,6 +145,7 @@ async function writeCopy(
       if (rows.some((row) => row[at]?.includes(credentialMask))) masked.add(name);
 
     const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
+    untimedCount += ats.filter((at) => at === undefined).length;
     times = joinWindows([times, ...ats.map((at) => ({ since: at, until: at }))]);
     const text = toCsv(rows.map((row, at) => [...row, ats[at]?.toString() ?? null]));
     hasNegativeZero ||= /"-0(?:\.0+)?"/.test(text);
@@ -154,6 +163,7 @@ async function writeCopy(
     copies,
     columns: open.columns,
     timeColumn,
+    untimedCount,
     maskedColumns: [...masked],
     gaps,
     ...times,

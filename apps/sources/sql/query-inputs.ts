@@ -82,7 +82,10 @@ async function untypeEmptyColumns({ db, names }: QueryContext): Promise<boolean>
 async function loadAll(context: QueryContext) {
   const { order, names, gaps } = context;
   const wanted = [...names.tables].filter((name) => !lineTables.includes(name));
-  const listed = await listTables(wanted.length === 0 ? [] : order.inputs);
+  const listed = await listTables(
+    order.inputs.filter((input) => wanted.length > 0 || !lacksConsent(input, order)),
+  );
+  reportRenamed(listed.tables, context);
   const byName = Map.groupBy(listed.tables, ({ name }) => name.toLowerCase());
   const hasLines = order.inputs.some((input) => kindOf(input).lines !== undefined);
   const allowed = listed.tables.filter(({ input }) => !lacksConsent(input, order)).map(({ name }) => name);
@@ -90,6 +93,7 @@ async function loadAll(context: QueryContext) {
 
   const lacking = wanted.filter((name) => !byName.has(name));
   for (const name of lacking) refuseAmbiguous(name, listed.tables);
+  gaps.push(...lacking.flatMap((name) => order.unreadTables?.get(name) ?? []));
   // A file that could not be opened may have the table.
   if (lacking.length > 0 || wanted.some((name) => byName.get(name)![0]!.table.isStandard))
     gaps.push(...listed.gaps);
@@ -102,6 +106,16 @@ async function loadAll(context: QueryContext) {
 
   for (const name of wanted) if (!(await loadView(byName.get(name)!, context))) return absent;
   return { ...absent, isLoaded: wanted.length === names.tables.size || (await loadLines(context)) };
+}
+
+/** A built-in table takes its name from the owner's own. */
+function reportRenamed(tables: readonly NamedTable[], { order, names, gaps }: QueryContext): void {
+  for (const { name, table, input } of tables)
+    if (name !== table.name && names.tables.has(table.name.toLowerCase()) && !lacksConsent(input, order))
+      gaps.push({
+        severity: 'assumed',
+        text: `The table ${table.name} of ${input.file} was not read. Its name in SQL is ${name}.`,
+      });
 }
 
 function refuseAmbiguous(name: string, tables: readonly NamedTable[]): void {

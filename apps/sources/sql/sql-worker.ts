@@ -39,6 +39,8 @@ const tasks = {
   assemble: defineJsonTask(assemblySchema, (order, scratch) =>
     withDatabase(async (db) => (await import('./plan/assemble-parts.ts')).assembleParts(db, order, scratch)),
   ),
+  parquetColumns: async ({ path }: { readonly path: string }) =>
+    (await import('../kinds/table/open-parquet.ts')).readParquetColumns(path),
   table: (order: TableQuery) =>
     withDatabase(
       async (db) => (await import('../../documents/host/tables/query-table.ts')).runTableQuery(db, order),

@@ -2,31 +2,22 @@
 import { hash } from 'node:crypto';
 import { hasBound, quoteName } from '../../../../protocol/sources/index.ts';
 import { createCellJudge, findSettingColumns } from '../../../host/release/masker/secret-cells.ts';
-import { chooseTimeColumns } from '../../scan/rows.ts';
+import { chooseTimeColumns, describeUntimed } from '../../scan/rows.ts';
 import type { OpenTable, TableHints } from '../../source.ts';
-import { createBindings, isTime, type Relation, type RelationColumn, readTime } from './read-catalogue.ts';
+import { describeConversions, isUtc, selectCell, toType } from './column-types.ts';
+import {
+  createBindings,
+  describeNarrowing,
+  isTime,
+  type Relation,
+  type RelationColumn,
+  readTime,
+} from './read-catalogue.ts';
 import { openSession, type Server, type Session } from './session.ts';
 import { listComparable, writeCondition, writeFirstRows } from './write-selection.ts';
 
 export const fetchedMax = { rows: 1_000_000, chars: 256 * 2 ** 20 } as const;
 const batchRows = 2_000;
-const types: Readonly<Record<string, string>> = {
-  int2: 'BIGINT',
-  int4: 'BIGINT',
-  int8: 'BIGINT',
-  float4: 'DOUBLE',
-  float8: 'DOUBLE',
-  numeric: 'DOUBLE',
-  bool: 'BOOLEAN',
-  date: 'DATE',
-  timestamp: 'TIMESTAMP',
-  timestamptz: 'TIMESTAMP',
-};
-
-function toType({ type, declared }: RelationColumn): string {
-  const [, digits, scale] = /^numeric\((\d+),(\d+)\)$/.exec(declared) ?? [];
-  return Number(digits) <= 38 ? `DECIMAL(38,${scale})` : (types[type] ?? 'VARCHAR');
-}
 
 export async function openRelation(
   server: Server,
@@ -34,13 +25,16 @@ export async function openRelation(
   hints: TableHints,
 ): Promise<OpenTable> {
   const { quoted, columns } = relation;
-  const [time] = chooseTimeColumns(columns.filter(isTime));
+  const time = chooseTimeColumns(columns.filter(isTime))[0] ?? columns.find(({ type }) => type === 'date');
+  // The server has chosen the days that touch the window.
+  const readDay = (cell: string) =>
+    Math.min(hints.until ?? Infinity, Math.max(hints.since ?? -Infinity, Date.parse(cell))) || undefined;
   // A setting's value is masked by its name, which another column has.
   const settings = findSettingColumns(columns.map(({ name }) => name));
   const labels = [...settings.labels, ...settings.values.map((at) => at - 1)];
   const isUsed = ({ name }: RelationColumn) => hints.usesColumn?.(name) ?? true;
   const cells = columns.map((one, at) =>
-    isUsed(one) || one === time || labels.includes(at) ? quoteName(one.name) : 'NULL',
+    isUsed(one) || one === time || labels.includes(at) ? selectCell(one) : 'NULL',
   );
 
   const names = {
@@ -70,17 +64,27 @@ export async function openRelation(
 
   return {
     columns: typed,
-    time: time && { position: columns.indexOf(time), read: readTime },
+    time: time && { position: columns.indexOf(time), read: time.type === 'date' ? readDay : readTime },
     async *read(this: OpenTable, report) {
-      for (const { name } of columns.filter(
-        (one) => isUsed(one) && one.type === 'numeric' && toType(one) === 'DOUBLE',
-      ))
-        report({ severity: 'assumed', text: `${name} has no fixed scale, and is rounded to 15 digits.` });
+      for (const gap of describeConversions(columns.filter(isUsed), relation)) report(gap);
+      for (const text of describeNarrowing(relation)) report({ severity: 'assumed', text });
+      if (time?.type === 'timestamp' && hasBound(hints) && !isUtc(relation.zone))
+        report({
+          severity: 'assumed',
+          text: `${time.name} has no zone, and counts as UTC. Its server has ${relation.zone}.`,
+        });
 
       const session = await openSession(server, hints.deadlineAtMs);
       const { select, close } = session;
       try {
         this.identities = [hash('sha256', `${await identifyDatabase(session, server)} ${quoted}`)];
+        if (time?.isNullable && hasBound(hints)) {
+          const [untimed] = await select(
+            `SELECT count(*) FROM ${quoted} WHERE ${quoteName(time.name)} IS NULL`,
+          );
+          if (Number(untimed) > 0)
+            report({ severity: 'assumed', text: describeUntimed(Number(untimed), time.name) });
+        }
         if (selection.needsOnlyCount) {
           const rows = await select(
             `SELECT (SELECT count(*) ${from}), ${cells.join()} ${from} LIMIT 1`,
