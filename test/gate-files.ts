@@ -26,6 +26,9 @@ export const gateFiles = [
   'test/python/wheel.system.test.ts',
 
   // One end-to-end test of each feature.
+  'apps/sources/scan/follow-rotations.system.test.ts',
+  'test/sources/accounting.system.test.ts',
+  'test/sources/requests.system.test.ts',
   'sim/programs/programs.system.test.ts',
   'test/agents/dev.system.test.ts',
   'test/agents/on-call.test.ts',

@@ -163,8 +163,11 @@ async function noteLeftOut(name: string, settings: FolderSettings): Promise<void
   for (const line of describeWithheld(listing.withheld)) note(`${name} ${line}`);
 
   const { createClassifier } = await import('../../apps/sources/folder/classify-file.ts');
-  const { findUnread } = await import('../../apps/sources/folder/folder-inputs.ts');
-  const listGaps = findUnread(listing, createClassifier(settings)(listing.files), settings.include ?? []);
+  const { findUnread } = await import('../../apps/sources/folder/find-unread.ts');
+  const { listGaps } = findUnread(listing, createClassifier(settings)(listing.files), {
+    ...settings,
+    include: settings.include ?? [],
+  });
   for (const { text } of listGaps(undefined)) note(`Not read: ${text}`);
 }
 

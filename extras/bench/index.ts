@@ -82,6 +82,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ifTiny(flags, { megabytes: 1, growth: 2, roundCount: 1 }),
       ),
   },
+  following: {
+    about: "CPU time of a follower's poll over 20,000 logs, against a stat of each",
+    run: async (flags) =>
+      (await import('./sources/following.ts')).runFollowingBench({ ...ifTiny(flags, { logCount: 50 }) }),
+  },
   masking: {
     about: 'CPU time of masking credentials in logs, or the lines of a folder that are masked (--data)',
     run: async (flags) =>

@@ -23,7 +23,7 @@ export interface QueryRun {
   readonly agent: Agent;
   readonly access: AskAccess;
   readonly selection: Selection;
-  readonly request: Pick<SourceQuery, 'path' | 'contains' | 'timeoutMs'>;
+  readonly request: Pick<SourceQuery, 'owner' | 'path' | 'contains' | 'timeoutMs'>;
   readonly window: TimeWindow;
 }
 
