@@ -5,7 +5,13 @@ import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
 import { connectAgent } from '../../client/index.ts';
-import { queryLimits, type Rows, type SourceQuery, toCoverage } from '../../protocol/sources/index.ts';
+import {
+  type QueryResult,
+  queryLimits,
+  type Rows,
+  type SourceQuery,
+  toCoverage,
+} from '../../protocol/sources/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -79,9 +85,11 @@ test('a malformed reply is a gap under its machine’s name, and the others stil
   await until(async () => (await listSources(asker, {})).sources.length === 3);
 
   const sources = connectSources(asker);
+  const withoutBad = new Map<SourceQuery, QueryResult>();
   for (const [name, [query, sent]] of Object.entries(cases)) {
     result = sent;
-    const expected = await sources.query({ ...query, on: 'web*' });
+    const expected = withoutBad.get(query) ?? (await sources.query({ ...query, on: 'web*' }));
+    withoutBad.set(query, expected);
     const { rows, coverage } = await sources.query(query);
 
     expect(expected.rows, name).not.toEqual([]);
@@ -111,7 +119,10 @@ test('a server that ignores its limits gets no broadcast, file or stream over li
     const { did } = await mesh.attach(0, 'later');
     await until(() => gossiped.join().includes(did));
 
-    const fetching = onServer.blobs.fetch(await asker.blobs.keep(Buffer.from(word)), asker.did);
+    const fetching = onServer.blobs.get(
+      await asker.blobs.put(Buffer.from(word), { name: 'note.txt' }),
+      asker.did,
+    );
     const opening = office.transport.openStream(server.did, `/amp/${asker.mesh}/channel/1`);
     const settled = await Promise.allSettled([fetching, opening]);
     return [gossiped.join().includes(word), ...settled.map(({ status }) => status === 'fulfilled')];

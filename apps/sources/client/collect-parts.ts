@@ -42,6 +42,13 @@ export const isCut = ({ reply }: Part) => reply?.result?.isCut === true;
 export const hasResult = ({ reply }: Part) => reply?.result !== undefined;
 export const findError = (parts: readonly Part[]) => parts.find(({ reply }) => reply?.error)?.reply?.error;
 
+export const rejectPart = (part: Part, reason = 'its reply is invalid'): Part => ({
+  ...part,
+  reply: undefined,
+  rowCount: undefined,
+  gap: failed(reason),
+});
+
 export const describeLimit = ({ bytesMax }: Part) =>
   `${countOf(queryLimits.rowsMax, 'row')} or ${Math.floor(bytesMax / 1_024)} KiB`;
 

@@ -16,14 +16,17 @@ import {
   checkTables,
   collectParts,
   describeLimit,
+  hasResult,
   invalid,
   isCut,
   type Part,
   type QueryRun,
+  rejectPart,
 } from './collect-parts.ts';
 import { describeCopies } from './find-copies.ts';
 import { type Computed, nameRows, stackRows } from './query-rows.ts';
-import { selectSources } from './select-sources.ts';
+import { type SelectedSource, selectSources } from './select-sources.ts';
+import { checkServerPart, leaveOutFailing } from './server-parts.ts';
 import { queryWhole } from './whole/query-whole.ts';
 
 const sizeAdvice =
@@ -79,10 +82,11 @@ export async function querySources(
 async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Computed> {
   const queries = Object.entries(typeof sql === 'string' ? { parts: sql } : sql);
   const { sources } = run.selection;
-  const collected = await collectParts(
+  const received = await collectParts(
     run,
     queries.map(([, text]) => ({ sources, sqlFor: () => text })),
   );
+  const collected = received.map((own) => own.map(checkServerPart));
   for (const own of collected) {
     checkSql(own);
     checkTables(run.selection, own, tablesProblem);
@@ -94,17 +98,30 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
   if (usable.some(({ length }) => length === 0)) return { results: [], parts, gaps: [] };
   if (!isMerged) return { results: usable[0]!, parts, gaps: [] };
 
-  const body = { sql: merge, tables: Object.fromEntries(queries.map(([name], at) => [name, usable[at]])) };
-  const { gaps = [], ...merged } = await postToSources<Rows & { gaps?: Gap[] }>(
-    run.agent,
-    'merge',
-    body,
-    run.access.signal,
-  );
+  /** A table that none of these sources has keeps its columns. */
+  function mergeSome(chosen: ReadonlySet<SelectedSource>) {
+    const tables = queries.map(([name], at) => {
+      const own = listUsable(
+        collected[at]!.filter(({ from }) => chosen.has(from)),
+        true,
+      );
+      return [name, own.length > 0 ? own : [{ ...usable[at]![0], rows: [] }]];
+    });
+    const body = { sql: merge, tables: Object.fromEntries(tables) };
+    return postToSources<Rows & { gaps?: Gap[] }>(run.agent, 'merge', body, run.access.signal);
+  }
+
+  const sent = parts.filter((part) => hasResult(part) && !isCut(part));
+  const layouts = new Map(sent.map(({ from, reply }) => [from, JSON.stringify(reply!.result!.columns)]));
+  const { value, reasons } = await leaveOutFailing(layouts, mergeSome);
+  const { gaps = [], ...merged } = value;
   if (merged.isCut)
     gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
   for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
-  return { results: [merged], parts, gaps };
+  const checked = parts.map((part) =>
+    reasons.has(part.from) ? rejectPart(part, reasons.get(part.from)) : part,
+  );
+  return { results: [merged], parts: checked, gaps };
 }
 
 function noteCut(part: Part, isMerged: boolean): Part {
