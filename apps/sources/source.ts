@@ -70,6 +70,8 @@ export interface Table {
 export interface TableHints extends TimeWindow, MaskInit {
   /** Only the columns are wanted. */
   readonly isForCatalogue?: boolean;
+  /** Set outside the SQL process, where DuckDB must not be loaded. */
+  readonly describeParquet?: (path: string) => Promise<Column[]>;
   readonly usesColumn?: (name: string) => boolean;
   /** The rows that the query needs, for a table that can compare some of its columns itself. */
   readonly selectRows?: (columns: readonly Column[], comparable: readonly Column[]) => Promise<RowSelection>;

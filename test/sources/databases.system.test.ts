@@ -203,11 +203,9 @@ describe.runIf(hasPostgres)('PostgreSQL', () => {
     }
 
     const verified = `${url}?sslmode=verify-full&sslrootcert=${postgres.certificatePath}`;
-    expect(await Array.fromAsync([url, `${url}?sslmode=require`, verified], isEncrypted)).toEqual([
-      false,
-      true,
-      true,
-    ]);
+    expect(
+      await Array.fromAsync([`${url}?sslmode=disable`, `${url}?sslmode=require`, verified], isEncrypted),
+    ).toEqual([false, true, true]);
     await expect(isEncrypted(`${url}?sslmode=verify-full`)).rejects.toThrow('SELF_SIGNED');
     await expect(isEncrypted(verified.replace('127.0.0.1', 'localhost'))).rejects.toThrow('ALTNAME');
   });

@@ -35,7 +35,7 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
     .flatMap((one, position) => [one.slice(0, position % 35), one.slice(position % 35)]);
   const files = {
     'a.log': plain,
-    'a.log.old': plain,
+    'a.log.old': `${stamp} started\n${plain}`,
     'b.log.1.gz': pack('gzip', plain),
     'c.log.1.xz': pack('xz', plain),
     'd.log.1.zst': pack('zstd', plain),

@@ -1,4 +1,5 @@
 /** Reads the columns of a file in a share with chosen masks or tables, and recognises dumps. */
+
 import { lstatSync } from 'node:fs';
 import { tableName } from '../../documents/client/index.ts';
 import { tableOfFile } from '../../host/release/mask-file.ts';
@@ -8,6 +9,7 @@ import { openText } from '../kinds/log/open-text.ts';
 import { readWhole } from '../kinds/read-file.ts';
 import { readSchema } from '../kinds/sqlite/read-schema.ts';
 import { parquetName, tableKind } from '../kinds/table/index.ts';
+import { describeParquet } from '../sql/describe-parquet.ts';
 import type { ReadableFile } from './formats.ts';
 import type { FileShape, TableShape } from './judge-tables.ts';
 
@@ -55,7 +57,11 @@ async function readColumns({ file, path }: ReadableFile): Promise<TableShape[]> 
   }
 
   const [table] = await tableKind.listTables!({ kind: 'table', file, path, modifiedAtMs: 0 });
-  const { columns } = await table!.open({ isForCatalogue: true, deadlineAtMs: Date.now() + readMs });
+  const { columns } = await table!.open({
+    isForCatalogue: true,
+    describeParquet,
+    deadlineAtMs: Date.now() + readMs,
+  });
   return [{ name, columns: columns.map((column) => column.name) }];
 }
 

@@ -5,12 +5,15 @@ import { fileBytesMax } from '../../documents/client/attachment-reader.ts';
 import { isPlainText } from '../../documents/host/extract/is-plain-text.ts';
 import { isTranscript } from '../../documents/host/extract/read-transcript.ts';
 import { hasLogName, packedName, withoutRotation } from '../../host/release/rotations.ts';
+import type { Input } from '../kinds/index.ts';
 import { type OpenText, openText } from '../kinds/log/open-text.ts';
 import { chooseLogFormat, timedShareMin } from '../kinds/log/read-log.ts';
 import type { TimeSettings } from '../kinds/log/timestamps.ts';
 import { readTableLayout } from '../kinds/table/read-table.ts';
-import type { RecordFile } from '../scan/scan.ts';
+import type { FileInput } from '../source.ts';
 import type { Inclusion } from './inclusions.ts';
+
+type RecordFile = FileInput<Extract<Input, FileInput>['kind']>;
 
 export interface ClassifiedFile extends RecordFile {
   readonly bytes: number;

@@ -16,6 +16,7 @@ import { type Input, kindOf } from '../kinds/index.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';
 import { createRequestReader } from '../kinds/log/requests/request-reader.ts';
+import { describeParquet } from '../sql/describe-parquet.ts';
 import { listTables, type NamedTable } from './list-tables.ts';
 import { readBefore, withLines } from './open-lines.ts';
 import { checkTime, describeUnread, lacksConsent, noConsent, type Order } from './order.ts';
@@ -94,7 +95,12 @@ async function describeTable(
   gaps: Gap[],
 ) {
   try {
-    const { columns, time } = await table.open({ unmask, deadlineAtMs, isForCatalogue: true });
+    const { columns, time } = await table.open({
+      unmask,
+      deadlineAtMs,
+      isForCatalogue: true,
+      describeParquet,
+    });
     return { columns: [...columns], timeColumn: time && columns[time.position]!.name };
   } catch (error) {
     gaps.push(describeUnread(name, error, 'was not read'));

@@ -30,7 +30,7 @@ type Log = { readonly input: Input; readonly content: Content };
 
 /** Two programs can write the same lines in one second, but hardly in three. */
 const uniqueTimesMin = 3;
-const uniqueCharsMin = 2_048;
+const uniqueCharsMin = 16_000;
 const sampledLinesMax = 200;
 /** Of logs that begin alike, only the longest are tried as originals. */
 const originalsMax = 16;

@@ -2,8 +2,6 @@
 
 import type { Severity, SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
 import type { MaskInit } from '../../host/release/credentials.ts';
-import type { Input } from '../kinds/index.ts';
-import type { TimeSettings } from '../kinds/log/timestamps.ts';
 
 /** One log record, row or commit. Its credentials are not masked yet. */
 export interface Entry
@@ -51,15 +49,6 @@ export interface Scan extends MaskInit {
   readonly deadlineAtMs: number;
   /** @throws Error once the request's time is used up */
   checkTime(): void;
-}
-
-export interface RecordFile {
-  readonly kind: Extract<Input, { readonly path: string }>['kind'];
-  /** The name under which it is cited. */
-  readonly file: string;
-  readonly path: string;
-  readonly modifiedAtMs: number;
-  readonly times?: TimeSettings | undefined;
 }
 
 export function toRecord({ text, file, line, place, at, isLog, foreignKeys }: Entry): SourceRecord {

@@ -9,9 +9,9 @@ import {
   toCellNeedles,
   toForeignKeys,
 } from '../../scan/rows.ts';
-import type { RecordFile, Scan } from '../../scan/scan.ts';
+import type { Scan } from '../../scan/scan.ts';
 import { yieldTurn } from '../../scan/turns.ts';
-import { isSharedTable } from '../../source.ts';
+import { type FileInput, isSharedTable } from '../../source.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 import { findTimeRange, scannedRowsMax } from './time-range.ts';
 
@@ -21,7 +21,7 @@ const pastMsMin = 86_400_000;
 
 const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ?? ''));
 
-export async function readDatabase(input: RecordFile, scan: Scan): Promise<void> {
+export async function readDatabase(input: FileInput, scan: Scan): Promise<void> {
   const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
     if (!isSharedTable(input, table.name)) continue;
@@ -47,7 +47,7 @@ export async function readDatabase(input: RecordFile, scan: Scan): Promise<void>
 }
 
 /** Returns `undefined` if the table has nothing for this request. */
-async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
+async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
   const { file } = input;
   const { collector, unmask } = scan;
   const table = source.name;

@@ -27,9 +27,5 @@ async function openFile(path: string, hints: TableHints): Promise<OpenTable> {
   if (!parquetName.test(path)) return (await import('./open-sheet.ts')).openSheet(path, hints);
 
   const { openParquet, readParquetColumns } = await import('./open-parquet.ts');
-  if (!hints.isForCatalogue) return openParquet(path, await readParquetColumns(path));
-  // A catalogue is made outside the SQL process, and must not load DuckDB.
-  const { runSql } = await import('../../sql/sql-process.ts');
-  const timeoutMs = Math.max(1, hints.deadlineAtMs - Date.now());
-  return openParquet(path, await runSql('parquetColumns', { path }, { timeoutMs }));
+  return openParquet(path, await (hints.describeParquet ?? readParquetColumns)(path));
 }
