@@ -120,7 +120,7 @@ test('a server that ignores its limits gets no broadcast, file or stream over li
     await until(() => gossiped.join().includes(did));
 
     const fetching = onServer.blobs.get(
-      await asker.blobs.put(Buffer.from(word), { name: 'note.txt' }),
+      await asker.blobs.put('note.txt', 'text/plain', Buffer.from(word)),
       asker.did,
     );
     const opening = office.transport.openStream(server.did, `/amp/${asker.mesh}/channel/1`);
