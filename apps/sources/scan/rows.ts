@@ -1,5 +1,6 @@
 /** Turns the rows of a table or a database into entries. */
 
+import { countOf } from '../../../protocol/count-of.ts';
 import {
   isInWindow,
   listSpellings,
@@ -34,12 +35,25 @@ export function unmaskFor({ file = '', place = '' }: SourceRecord, { unmask = []
   return { unmask: [...unmask, ...own.map((field) => field.slice(prefix.length))] };
 }
 
+/** `undefined` for a table that declares none. A table that is not shared stays unnamed. */
+export function toForeignKeys(
+  declared: readonly (readonly [column: string, table: string])[],
+  isShared: (table: string) => boolean,
+): Entry['foreignKeys'] {
+  return declared.length === 0
+    ? undefined
+    : Object.fromEntries(declared.filter(([, table]) => isShared(table)));
+}
+
 /** The column to which a window applies, and after it those that say when a row was edited. */
 export function chooseTimeColumns<Column extends { readonly name: string }>(
   timed: readonly Column[],
 ): Column[] {
   return timed.filter(({ name }, at) => at === 0 || /creat|updat|modif|changed/i.test(name));
 }
+
+export const describeUntimed = (count: number, column: string) =>
+  `${countOf(count, 'row')} without a time in ${column}, left out of the window.`;
 
 /** The same among the columns whose cells have a date and a time of day. */
 export function findTimeColumns(
