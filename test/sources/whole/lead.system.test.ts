@@ -9,14 +9,15 @@ const sql = "SELECT count(*) AS failures FROM lines WHERE text LIKE '%pool%'";
 const question = 'How often was the pool exhausted?';
 
 async function startLead(tools: boolean) {
-  const { share, mesh, asker, ask } = await startSourceMesh();
+  const { share, connect, asker, ask } = await startSourceMesh();
   const log = Array.from({ length: 30 }, (_, at) => `${time(at)} ERROR pool exhausted\n`).join('');
   await Promise.all(['web1', 'web2'].map((name) => share(name, { 'app.log': log })));
 
   const prompts: string[] = [];
   /** An object is a call of the tool. */
   const replies: (string | object)[] = [];
-  async function call({ prompt, system, turns }: ModelRequest) {
+  async function call({ prompt, system, turns, schema }: ModelRequest) {
+    if (schema !== undefined) return { text: JSON.stringify({ notes: [1], plan: { action: 'answer' } }), tokenCount: 1 };
     prompts.push(prompt + (turns?.flatMap(({ results }) => results) ?? ''));
     const isAsked = system?.includes('into SQL') || (tools && !turns?.length);
     const reply = isAsked ? replies.shift()! : 'The pool was exhausted [1].';
@@ -24,7 +25,7 @@ async function startLead(tools: boolean) {
     return { text: '', tokenCount: 1, calls: [{ id: 'call', name: 'query', input: reply }] };
   }
   const can = 'answers questions';
-  const agent = await mesh.attach(1, 'clerk', [{ text: can }]);
+  const agent = await connect('clerk', { capabilities: [{ text: can }] });
   onTestFinished(serveModel(agent, { can, models: [{ name: 'scripted', tools, call }] }));
   await until(async () => (await asker.listAgents([agent.did]))[0]?.bid !== undefined);
   asker.directory.clear();
