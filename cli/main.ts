@@ -85,7 +85,7 @@ function createRoot(): Command {
   ampmesh up                                  create a mesh, and keep this machine in it
   ampmesh add /var/log                        share logs, documents, a repository or a database
   ampmesh ask "what failed?" --since 1h       ask all machines
-  ampmesh query "SELECT count(*) FROM lines"  compute an exact answer on all machines
+  ampmesh query --whole "SELECT …"            compute an exact answer on all machines
   ampmesh agent new my-agents --typescript    write an agent
 `,
   );

@@ -9,13 +9,8 @@ import {
 import type { Agent } from '../client/connection/index.ts';
 import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';
-import {
-  describeWindow,
-  type FoundRecord,
-  hasBound,
-  type LineFilter,
-  type Sources,
-} from '../protocol/sources/index.ts';
+import type { FoundRecord, LineFilter, Sources } from '../protocol/sources/index.ts';
+import { describeWindow, hasBound } from '../protocol/sources/window.ts';
 import { exitCodes } from './exit.ts';
 import { readWhole } from './number-flags.ts';
 import { flushOutput, json, note, print } from './screen.ts';

@@ -1,14 +1,8 @@
 /** What `ampmesh query` and `ampmesh search --grep` share: their connection, their progress and their last lines. */
 
 import { describeGapLines, describeMachines } from '../apps/sources/client/describe-coverage.ts';
-import {
-  type FileScope,
-  type MeshCoverage,
-  readWindow,
-  type SourceEvent,
-  type Sources,
-  toIsoWindow,
-} from '../protocol/sources/index.ts';
+import type { FileScope, MeshCoverage, SourceEvent, Sources } from '../protocol/sources/index.ts';
+import { readWindow, toIsoWindow } from '../protocol/sources/window.ts';
 import type { AgentFlags } from './as-agent.ts';
 import { exitCodes } from './exit.ts';
 import { findNodes } from './find-nodes.ts';

@@ -41,6 +41,8 @@ export const gateFiles = [
   'test/deploy/deploy.system.test.ts',
   'test/documents/search.system.test.ts',
   'test/fleet/real-nodes.system.test.ts',
+  'test/sources/whole/equality.system.test.ts',
+  'test/sources/whole/limits.system.test.ts',
   'test/improve/search.test.ts',
   'test/integrations/a2a.test.ts',
   'test/integrations/openai-api.system.test.ts',

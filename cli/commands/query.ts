@@ -4,13 +4,8 @@ import { describeLack } from '../../apps/sources/client/describe-coverage.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import {
-  describeWindow,
-  hasBound,
-  type QueryResult,
-  readWindow,
-  type SourceQuery,
-} from '../../protocol/sources/index.ts';
+import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
+import { describeWindow, hasBound, readWindow } from '../../protocol/sources/window.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';

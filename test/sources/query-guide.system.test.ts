@@ -88,10 +88,10 @@ test('each command of the guide works, and --tail continues through a restart an
   await office.untilPart('web', ({ summary }) => summary);
   const expected = [
     /customers\(login, country\)/,
-    /web\W+1\b/,
     /192.0.2.7\W+2/,
     /items\/N\W+1.7/,
     /Ghana\W+1/,
+    /web\W+1\b/,
     /-1- .*:2: /s,
     /rt=1.7/,
     /:2: .*pool/,
@@ -130,7 +130,12 @@ test('Python joins the tables of the guide’s two sources in code', async () =>
 import asyncio
 from ampmesh import Agent
 sql = {"c": "FROM costs", "r": "FROM racks"}
-print(asyncio.run(Agent("asker").sources.query(sql, merge="SELECT cents, slot FROM c JOIN r USING (host)"))["rows"])`;
+print(asyncio.run(Agent("asker").sources.query(sql, merge="SELECT cents, slot FROM c JOIN r USING (host)"))["rows"])
+whole = "SELECT cents, slot FROM costs JOIN racks USING (host)"
+print(asyncio.run(Agent("asker").sources.query(whole, whole=True))["rows"])`;
   const child = office.spawnProgram([venv.python, '-c', program]);
-  expect(await Promise.all([text(child.stdout!), text(child.stderr!)])).toEqual(['[[4200, 17]]\n', '']);
+  expect(await Promise.all([text(child.stdout!), text(child.stderr!)])).toEqual([
+    '[[4200, 17]]\n'.repeat(2),
+    '',
+  ]);
 });

@@ -214,5 +214,19 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     });
   }
 
-  return { request, mesh, asker, prompts, kinds, connect, host, share, command, run, startLlm, ask, folderOf };
+  return {
+    request,
+    mesh,
+    asker,
+    prompts,
+    kinds,
+    connect,
+    host,
+    share,
+    command,
+    run,
+    startLlm,
+    ask,
+    folderOf,
+  };
 }

@@ -1,8 +1,10 @@
-/** A result's coverage in sentences, for people and LLMs. */
+/** A result's coverage in sentences, for people and LLMs. It imports no schema, so that a command loads it quickly. */
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import { foldNames, withoutMachine } from '../../../protocol/machines/index.ts';
-import { lacksData, type MeshCoverage, type SourceName } from '../../../protocol/sources/index.ts';
+import { foldNames } from '../../../protocol/machines/fold-names.ts';
+import { withoutMachine } from '../../../protocol/machines/fold-sources.ts';
+import type { MeshCoverage, SourceName } from '../../../protocol/sources/index.ts';
+import { lacksData } from '../../../protocol/sources/severities.ts';
 
 const gapLinesMax = 8;
 

@@ -17,8 +17,9 @@ const blockLines = 1_000;
 const routes = ['/api/search', '/api/items/N', '/api/cart', '/api/checkout'];
 const timeoutMs = 1_800_000;
 
-const atSources = "SELECT pattern(path) route, num(text, 'rt') rt, count(*) n FROM requests GROUP BY ALL";
-const merge = 'SELECT route, weighted_quantile(rt, n, 0.95) FROM parts GROUP BY route ORDER BY route';
+export const atSources =
+  "SELECT pattern(path) route, num(text, 'rt') rt, count(*) n FROM requests GROUP BY ALL";
+export const merge = 'SELECT route, weighted_quantile(rt, n, 0.95) FROM parts GROUP BY route ORDER BY route';
 
 /** The usual way to read a log in DuckDB, and a faster one that needs every line to have the same fields. */
 const baselines = {
@@ -31,7 +32,7 @@ const baselines = {
     FROM read_csv(${quoteText(path)}, delim = ' ', header = false) GROUP BY route ORDER BY route`,
 };
 
-function writeLine(line: number): string {
+export function writeLine(line: number): string {
   const id = hash('md5', String(line));
   const below = (count: number, at: number) => Number.parseInt(id.slice(at, at + 4), 16) % count;
   const time = new Date(startMs + line * lineEveryMs).toISOString();

@@ -25,7 +25,8 @@ const logs = {
   'app.log': "SELECT format('{} {} ms={}', strftime(time, '%Y-%m-%dT%H:%M:%SZ'), message, ms) FROM events",
 };
 
-const top = (key: string, from: string, by = 'count(*)') => `SELECT ${key} FROM ${from} GROUP BY 1 ORDER BY ${by} DESC LIMIT 1`;
+const top = (key: string, from: string, by = 'count(*)') =>
+  `SELECT ${key} FROM ${from} GROUP BY 1 ORDER BY ${by} DESC LIMIT 1`;
 
 /** Each with the query that gives its answer on the central tables. */
 export const questions = [
@@ -34,28 +35,52 @@ export const questions = [
   ['How many different users appear in the access logs?', 'SELECT count(DISTINCT username) FROM requests'],
   ['How many bytes did we serve for /cart in total?', "SELECT sum(bytes) FROM requests WHERE path = '/cart'"],
   ['What is the median response size?', 'SELECT median(bytes) FROM requests'],
-  ['How many POST requests did web2 handle?', "SELECT count(*) FROM requests WHERE method = 'POST' AND machine = 'web2'"],
+  [
+    'How many POST requests did web2 handle?',
+    "SELECT count(*) FROM requests WHERE method = 'POST' AND machine = 'web2'",
+  ],
   ['Which path has the most server errors?', top('path', 'requests WHERE status >= 500')],
-  ['How many requests came in on 10 March 2026?', "SELECT count(*) FROM requests WHERE time::DATE = '2026-03-10'"],
+  [
+    'How many requests came in on 10 March 2026?',
+    "SELECT count(*) FROM requests WHERE time::DATE = '2026-03-10'",
+  ],
   ['What percentage of requests got a 404?', 'SELECT 100 * avg((status = 404)::INT) FROM requests'],
   ['How many log lines mention a timeout?', "SELECT count(*) FROM events WHERE message LIKE '%timeout'"],
   ['Which machine logged "disk full" most often?', top('machine', "events WHERE message LIKE '%disk full'")],
   ['How many customers live in Peru?', "SELECT count(*) FROM customers WHERE country = 'Peru'"],
-  ['What is the total amount of the refunded orders?', "SELECT sum(amount) FROM orders WHERE state = 'refunded'"],
+  [
+    'What is the total amount of the refunded orders?',
+    "SELECT sum(amount) FROM orders WHERE state = 'refunded'",
+  ],
   ['Which product has the highest average order amount?', top('product', 'orders', 'avg(amount)')],
   ['Who has spent the most on orders?', top('login', 'orders', 'sum(amount)')],
-  ['How many orders were placed by customers from Norway?', "SELECT count(*) FROM orders JOIN customers USING (login) WHERE country = 'Norway'"],
-  ['How many requests were made by customers on the pro plan?', "SELECT count(*) FROM requests JOIN customers ON username = login WHERE plan = 'pro'"],
+  [
+    'How many orders were placed by customers from Norway?',
+    "SELECT count(*) FROM orders JOIN customers USING (login) WHERE country = 'Norway'",
+  ],
+  [
+    'How many requests were made by customers on the pro plan?',
+    "SELECT count(*) FROM requests JOIN customers ON username = login WHERE plan = 'pro'",
+  ],
   ['How many customers have never ordered?', 'SELECT count(*) FROM customers ANTI JOIN orders USING (login)'],
-  ['How large was the largest response to user7?', "SELECT max(bytes) FROM requests WHERE username = 'user7'"],
-  ['How many clients made more than 200 requests?', 'SELECT count(*) FROM (SELECT client FROM requests GROUP BY 1 HAVING count(*) > 200)'],
+  [
+    'How large was the largest response to user7?',
+    "SELECT max(bytes) FROM requests WHERE username = 'user7'",
+  ],
+  [
+    'How many clients made more than 200 requests?',
+    'SELECT count(*) FROM (SELECT client FROM requests GROUP BY 1 HAVING count(*) > 200)',
+  ],
 ] as const;
 
 export const createMachines = (folder: string) =>
   new Map(['office', 'web1', 'web2'].map((name) => [name, new ServiceMachine(join(folder, name))]));
 
 /** Fills `central`, and shares its rows as files. The caller stops the machines. */
-export async function startQuestionMesh(machines: ReadonlyMap<string, ServiceMachine>, central: Pick<DuckDBConnection, 'run'>) {
+export async function startQuestionMesh(
+  machines: ReadonlyMap<string, ServiceMachine>,
+  central: Pick<DuckDBConnection, 'run'>,
+) {
   const office = machines.get('office')!;
   await central.run(createTables);
 
@@ -63,10 +88,13 @@ export async function startQuestionMesh(machines: ReadonlyMap<string, ServiceMac
     const data = join(machine.home, 'data');
     mkdirSync(data);
     if (machine === office)
-      for (const table of ['customers', 'orders']) await central.run(`COPY ${table} TO '${data}/${table}.csv'`);
+      for (const table of ['customers', 'orders'])
+        await central.run(`COPY ${table} TO '${data}/${table}.csv'`);
     else
       for (const [file, sql] of Object.entries(logs))
-        await central.run(`COPY (${sql} WHERE machine = '${name}') TO '${data}/${file}' (FORMAT csv, HEADER false, QUOTE '')`);
+        await central.run(
+          `COPY (${sql} WHERE machine = '${name}') TO '${data}/${file}' (FORMAT csv, HEADER false, QUOTE '')`,
+        );
 
     const link = machine === office ? [] : [(await office.run('invite', name)).trim()];
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));
