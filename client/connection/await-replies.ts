@@ -5,9 +5,11 @@
 import type { Did } from '../../protocol/brand.ts';
 import { crowdDelayMs } from '../../protocol/crowds.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeSilence, type LivenessVerdict } from '../../protocol/liveness.ts';
 import type { Agent } from './agent-types.ts';
 import type { AttachedAgent } from './queries.ts';
 import { sleep } from './wait.ts';
+import { watchIfSlow } from './watch-liveness.ts';
 
 /** An agent whose reply was expected and did not come. */
 export interface MissingAgent {
@@ -15,6 +17,8 @@ export interface MissingAgent {
   readonly name: string;
   /** `unreachable`: the agent or its node is offline, or unknown. */
   readonly reason: 'late' | 'unreachable';
+  /** Set if its whole machine is silent. */
+  readonly machine?: string;
 }
 
 /** Returns the longest travel time to these agents in ms, or without them, that to an agent of an unconnected node. */
@@ -40,12 +44,18 @@ export class Replies {
   readonly #agent: Agent;
   readonly #open: Set<Did>;
   readonly #startedAtMs = Date.now();
+  readonly #verdicts = new Map<Did, LivenessVerdict>();
+  readonly #suffices: () => boolean;
   #expectedCount: number;
   #repliedAtMs = 0;
   #wake: (() => void) | undefined;
 
-  /** The time counts from now. Create it before sending the request. */
-  constructor(agent: Agent, expected: readonly Did[]) {
+  /**
+   * The time counts from now. Create it before sending the request.
+   * @param suffices whether the replies so far are enough, so that no suspect machine is waited for
+   */
+  constructor(agent: Agent, expected: readonly Did[], suffices = () => false) {
+    this.#suffices = suffices;
     this.#agent = agent;
     this.#open = new Set(expected);
     this.#expectedCount = expected.length;
@@ -60,13 +70,13 @@ export class Replies {
   }
 
   /**
-   * Resolves when all have replied, or have had `workMs` plus their travel time.
+   * Resolves when all have replied, are on lost machines, or have had `workMs` plus their travel time.
    * @param hasOthers whether unknown agents may reply too, so that the wait cannot end early
    * @throws the reason of `signal`
    */
   async wait(workMs: number, signal?: AbortSignal, hasOthers = false): Promise<void> {
     const until = async (travel: Travel) => {
-      while (hasOthers || this.#open.size > 0) {
+      while (hasOthers || this.#isAnyAwaited()) {
         const travelMs = Math.max(travel(this.#open), hasOthers ? travel() : 0);
         const leftMs = this.#startedAtMs + workMs + travelMs - Date.now();
         if (leftMs <= 0) return;
@@ -76,9 +86,28 @@ export class Replies {
         });
       }
     };
-    // The node is asked only if somebody is slow.
-    await until(() => 0);
-    if (hasOthers || this.#open.size > 0) await until(await findTravel(this.#agent, [...this.#open]));
+    const unwatch = watchIfSlow(
+      this.#agent,
+      () => (hasOthers ? [] : [...this.#open]),
+      ({ agent, verdict }) => {
+        this.#verdicts.set(agent, verdict);
+        if (verdict !== 'alive') this.#wake?.();
+      },
+    );
+    try {
+      // The node is asked only if somebody is slow.
+      await until(() => 0);
+      if (hasOthers || this.#isAnyAwaited()) await until(await findTravel(this.#agent, [...this.#open]));
+    } finally {
+      unwatch();
+    }
+  }
+
+  #isAnyAwaited(): boolean {
+    return this.#open.values().some((did) => {
+      const verdict = this.#verdicts.get(did);
+      return verdict === 'suspect' ? !this.#suffices() : verdict !== 'lost';
+    });
   }
 
   /** Stops expecting all but these agents. */
@@ -91,7 +120,7 @@ export class Replies {
   async waitForCrowd(workMs: number, signal?: AbortSignal): Promise<void> {
     const delayMs = crowdDelayMs(this.#expectedCount);
     await this.wait(workMs + delayMs, signal);
-    while (delayMs > 0 && this.#open.size > 0 && Date.now() < this.#repliedAtMs + workMs)
+    while (delayMs > 0 && this.#isAnyAwaited() && Date.now() < this.#repliedAtMs + workMs)
       await this.wait(this.#repliedAtMs + workMs - this.#startedAtMs, signal);
   }
 
@@ -101,7 +130,12 @@ export class Replies {
     const open = [...this.#open].filter((did) => wanted.has(did));
     const known = open.length === 0 ? [] : await this.#agent.listAgents(open).catch(() => []);
     return open.map((agent) => {
-      const { name = agent.slice(-8), isOnline = false } = known.find(({ did }) => did === agent) ?? {};
+      const {
+        name = agent.slice(-8),
+        isOnline = false,
+        machine,
+      } = known.find(({ did }) => did === agent) ?? {};
+      if (machine !== undefined) return { agent, name, reason: 'unreachable', machine };
       return { agent, name, reason: isOnline ? 'late' : 'unreachable' };
     });
   }
@@ -115,6 +149,7 @@ export function readMissingReason(error: unknown): MissingAgent['reason'] | unde
 }
 
 /** One clause for people, such as "writer did not answer in time". */
-export function describeMissing({ name, reason }: MissingAgent): string {
+export function describeMissing({ name, reason, machine }: MissingAgent): string {
+  if (machine !== undefined) return `${name} cannot be reached: ${describeSilence({ machine })}`;
   return `${name} ${reason === 'late' ? 'did not answer in time' : 'cannot be reached'}`;
 }

@@ -34,6 +34,7 @@ export type { Query } from './directory-cache.ts';
 export { discoverAll } from './discover-all.ts';
 export { type FindAgentsInit, findAgents, type Peer, type Peers } from './find-agents.ts';
 export { findLocalNodes } from './find-local-nodes.ts';
+export { holdDeadline } from './hold-deadline.ts';
 export {
   actOnlyForOthers,
   hasIdentities,
@@ -53,3 +54,4 @@ export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './ru
 export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';
+export { watchIfSlow, watchLiveness } from './watch-liveness.ts';

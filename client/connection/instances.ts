@@ -25,7 +25,9 @@ export function listServing(instances: readonly AttachedAgent[]): AttachedAgent[
 /** Keeps one instance of each agent. It is drawn at random, which balances their work. */
 export function onePerAgent(agents: readonly AttachedAgent[]): AttachedAgent[] {
   return [...Map.groupBy(agents, identityOf).values()].map((instances) => {
-    const serving = listServing(instances);
+    const able = listServing(instances);
+    const answering = able.filter(({ verdict }) => verdict === undefined);
+    const serving = answering.length > 0 ? answering : able;
     return serving[serving.length === 1 ? 0 : Math.floor(Math.random() * serving.length)]!;
   });
 }

@@ -71,6 +71,9 @@ export interface AttachedAgent {
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
   readonly isOnline: boolean;
+  /** Both are set while the agent's machine is silent. */
+  readonly verdict?: 'suspect' | 'lost';
+  readonly machine?: string;
   readonly capabilities: readonly string[];
   /** The versions of the capabilities that declare one. */
   readonly versions?: readonly string[];

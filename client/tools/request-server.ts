@@ -3,7 +3,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
-import { requestTask } from '../work/index.ts';
+import { onceGone, requestTask } from '../work/index.ts';
 import {
   type ToolProgress,
   type ToolRequest,
@@ -51,12 +51,7 @@ export async function requestServer(
 
   async function byMail({ did }: { readonly did: Did }): Promise<unknown> {
     const lost = new AbortController();
-    let missedCount = 0;
-    const timer = setInterval(async () => {
-      const [known] = await agent.listAgents([did]).catch(() => []);
-      missedCount = known?.isOnline === true ? 0 : missedCount + 1;
-      if (missedCount >= 2) lost.abort(lostError());
-    }, checkMs);
+    const unwatch = onceGone(agent, { did, awayMs: 2 * checkMs }, () => lost.abort(lostError()));
     const signal = AbortSignal.any([lost.signal, ...(init.signal === undefined ? [] : [init.signal])]);
     const content = { [toolRequestMark]: JSON.stringify(request) };
     const task = requestTask(agent, did, content, {
@@ -64,7 +59,7 @@ export async function requestServer(
       signal,
       onPartial: onItem,
     });
-    return JSON.parse(String((await task.finally(() => clearInterval(timer))).content));
+    return JSON.parse(String((await task.finally(unwatch)).content));
   }
 
   const isIdempotent = asked.call === undefined;

@@ -111,7 +111,10 @@ export async function gatherBids(
   const bids: ReceivedBid[] = [];
   const announced = await findAnnouncedSkills(agent, call.skills, call.to);
   const voice = createMessenger(agent, { called: call.skills, announced });
-  let replies = new Replies(agent, asked);
+  const listOpen = () =>
+    call.skills.filter((skill) => !bids.some(({ offer }) => offer.skills.includes(skill)));
+  const isCovered = () => listOpen().length === 0;
+  let replies = new Replies(agent, asked, isCovered);
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
     if ((word?.type !== 'bid' && word?.type !== 'refuse') || word.body.task !== call.coalition) return;
@@ -127,9 +130,8 @@ export async function gatherBids(
   await replies.waitForCrowd(call.bidMs);
   const first = replies;
 
-  const open = call.skills.filter((skill) => !bids.some(({ offer }) => offer.skills.includes(skill)));
-  const reserves = call.to === undefined ? ratings.reserves(open) : [];
-  replies = new Replies(agent, reserves);
+  const reserves = call.to === undefined ? ratings.reserves(listOpen()) : [];
+  replies = new Replies(agent, reserves, isCovered);
   if (reserves.length > 0) {
     voice.say(reserves, { type: 'cfp', body: writeCall(call, reserves) });
     await replies.waitForCrowd(call.bidMs);

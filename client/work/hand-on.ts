@@ -7,8 +7,8 @@ import { amountKinds } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type Agent, type AgentStore, createMemoryStore, type TeamContent } from '../connection/index.ts';
 import { type HandedTask, type HandoffInit, serveHandoffs } from './handoff.ts';
-import { watchPresence } from './presence.ts';
 import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
+import { onceGone } from './watch-departure.ts';
 import { createMessenger } from './work-messenger.ts';
 
 /** The context to send with the work, and how long the recipient has to accept it. */
@@ -105,7 +105,7 @@ export function openHanding(agent: Agent, { store = createMemoryStore(), conside
       const given = { task: id, content, fencing, path, grant: left(), ...init };
       const end = await handoffs.handOff(to, given);
       if (end.kind === 'kept') fail(end.reason);
-      unwatch = watchPresence(agent, to, lookMs, (awayMs) => awayMs > awayMsMax && fail('went away'));
+      unwatch = onceGone(agent, { did: to, awayMs: awayMsMax }, (reason) => fail(`went away: ${reason}`));
       signal.addEventListener('abort', cancel, { once: true });
       if (signal.aborted) cancel();
       return await answer.promise;

@@ -8,9 +8,9 @@ import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toAmount } from '../../protocol/work/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
-import { watchPresence } from './presence.ts';
 import { requestTask } from './tasks.ts';
 import type { ItemWork } from './team-seat.ts';
+import { onceGone } from './watch-departure.ts';
 
 export interface Hired {
   /** The plain agents for each skill, the best first. */
@@ -45,6 +45,7 @@ export interface WorkersInit {
   readonly itemMs: number;
   /** A worker that is offline for this long loses its part, in ms. */
   readonly leaseMs: number;
+  readonly replaceWhen?: 'suspect' | 'lost' | undefined;
   readonly onDone: (task: MessageId, worker: Did) => void;
 }
 
@@ -52,13 +53,20 @@ export interface WorkersInit {
  * Creates the proxy's work function: it gives each item to the best worker for the skill, and to the next if that one
  * fails.
  */
-export function giveToWorkers(agent: Agent, { workers }: Hired, { itemMs, leaseMs, onDone }: WorkersInit) {
+export function giveToWorkers(
+  agent: Agent,
+  { workers }: Hired,
+  { itemMs, leaseMs, replaceWhen, onDone }: WorkersInit,
+) {
   async function give(worker: Did, item: ItemWork): Promise<TeamContent> {
     const away = new AbortController();
-    const unwatch = watchPresence(agent, worker, leaseMs / 3, (awayMs) => {
-      if (awayMs > leaseMs)
-        away.abort(new AmpError('AMP-1408', 'The worker disconnected.', { agent: worker }));
-    });
+    const isLast = workers[item.skill]?.at(-1) === worker;
+    const unwatch = onceGone(
+      agent,
+      { did: worker, awayMs: leaseMs, endsOn: isLast ? 'lost' : replaceWhen },
+      (reason) =>
+        away.abort(new AmpError('AMP-1408', `The worker disconnected: ${reason}.`, { agent: worker })),
+    );
     try {
       const { goal, content = goal, revise, signal } = item;
       const { content: result, spent } = await requestTask(

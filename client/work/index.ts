@@ -47,7 +47,6 @@ export {
   wakeShare,
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
-export { watchPresence } from './presence.ts';
 export { repeatedTaskNotice, truncationNote, unknownOutcomeReason, type WorkHand } from './run-work.ts';
 export {
   type ServeWorkInit,

@@ -4,8 +4,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Award, Cfp } from '../../protocol/contract-net/index.ts';
-import type { Agent } from '../connection/index.ts';
-import { watchPresence } from './presence.ts';
+import { type Agent, watchLiveness } from '../connection/index.ts';
 
 export interface PlainWorkersInit {
   readonly cfp: Cfp;
@@ -14,13 +13,26 @@ export interface PlainWorkersInit {
   readonly onSign: (winner: Did, fencing: number) => void;
 }
 
-/** Presence checks per lease period. */
-const looksPerLease = 3;
+const heartbeatsPerLease = 3;
 
 export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWorkersInit) {
   const plain = new Set(known);
   let holder: Did | undefined;
   let stop = (): void => undefined;
+
+  function sendHeartbeats(winner: Did, fencing: number): () => void {
+    let isOnline = false;
+    const beat = () => isOnline && onSign(winner, fencing);
+    const timer = setInterval(beat, cfp.leaseMs / heartbeatsPerLease);
+    const unwatch = watchLiveness(agent, [winner], (event) => {
+      isOnline = event.isOnline;
+      beat();
+    });
+    return () => {
+      clearInterval(timer);
+      unwatch();
+    };
+  }
 
   return {
     add(did: Did): readonly Did[] {
@@ -41,12 +53,7 @@ export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWo
           .send({ type: 'award', to: winner, task, fencing, content, deadlineAt })
           // If the send fails, the worker produces no heartbeat and its lease expires.
           .catch(() => undefined);
-        stop = watchPresence(
-          agent,
-          winner,
-          cfp.leaseMs / looksPerLease,
-          (awayMs) => awayMs === 0 && onSign(winner, fencing),
-        );
+        stop = sendHeartbeats(winner, fencing);
       }
       return to.filter((did) => !plain.has(did));
     },

@@ -3,6 +3,7 @@ import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
+import { livenessFeature } from '../../protocol/liveness.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { rosterFeature } from '../../protocol/machines/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
@@ -32,6 +33,7 @@ const features = [
   directJobsFeature,
   erasableFeature,
   learningFeature,
+  livenessFeature,
   longFeature,
   privacyFeature,
   rosterFeature,

@@ -47,6 +47,7 @@ export class UpwardCalls
   onEvent(event: MeshEvent): void {
     const { deciding, memory, messaging } = this.#modules;
     messaging.subscriptions.notifyEvent(event);
+    if (event.kind === 'node-down') this.#modules.presence.liveness.expect(event.peer as NodeId);
     const outcome = event.kind === 'decided' ? deciding.decisions.find(String(event.decision)) : undefined;
     if (outcome !== undefined) memory.service.learnDecision(outcome);
   }
@@ -68,6 +69,11 @@ export class UpwardCalls
     // Archived spaces follow an agent only from the node that it has left.
     const shared = hasLeft ? spaces.service.list(agent) : spaces.service.machine.spacesOf(agent);
     for (const space of shared) spaces.service.greet(space, node);
+  }
+
+  /** Callers cache the replicas of a skill together with their verdicts. */
+  onVerdict(): void {
+    this.#modules.capabilities.notifyWatchers();
   }
 
   /** Sends a message on behalf of a local agent, with the same checks as the agent's own messages. */

@@ -36,7 +36,7 @@ export const queryTypes = {
     fields: { subscription: f.name, filter: f.jsonObject },
     example: { subscription: 's1', filter: { types: ['proposal'], space } },
     effect:
-      'Subscribes to future messages that match the filter. The node wraps each matching message in an `event` message. The filter `{ "topic": "events" }` subscribes to the node’s own events. The filter `{ "topic": "graph", "space": "…" }` subscribes to the changes in a knowledge graph.',
+      'Subscribes to future messages that match the filter. The node wraps each matching message in an `event` message. The filter `{ "topic": "events" }` subscribes to the node’s own events. The filter `{ "topic": "graph", "space": "…" }` subscribes to the changes in a knowledge graph. With the feature `liveness`, the filter `{ "liveness": [DID, …] }` subscribes to the [verdicts on these agents’ machines](../guarantees.md#lost-machines).',
   }),
   unsubscribe: withNode({
     fields: { subscription: f.name },

@@ -11,7 +11,7 @@ import {
   graphSubscriptionSchema,
   memoryFilters,
 } from '../../node/runtime/graph/index.ts';
-import { subscriptionFilter } from '../../node/runtime/messaging/index.ts';
+import { livenessFilter, subscriptionFilter } from '../../node/runtime/messaging/index.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { EdgeType } from '../../protocol/messages.ts';
 
@@ -54,5 +54,12 @@ export const innerForms: Partial<Record<EdgeType, z.ZodRawShape>> = {
       .union(Object.entries(queryFilters).map(([what, form]) => form.describe(`For "${what}"`)))
       .optional(),
   },
-  subscribe: { filter: z.union([subscriptionFilter, graphSubscriptionSchema, documentSubscriptionSchema]) },
+  subscribe: {
+    filter: z.union([
+      subscriptionFilter,
+      graphSubscriptionSchema,
+      documentSubscriptionSchema,
+      livenessFilter,
+    ]),
+  },
 };

@@ -57,6 +57,8 @@ export interface ConnectionWatch {
   check(): void;
   /** Records that this node has sent something to `node`, which is then checked every second until it replies. */
   noteUse(node: NodeId): void;
+  /** @see Transport.receivedCountOf */
+  receivedCountOf(node: NodeId): number | undefined;
 }
 
 /** Starts tracking connections. */
@@ -68,6 +70,9 @@ export function watchConnections(
   const watched = new Map<Connection, Watch>();
   /** Nodes that this node has used since the last check. */
   const used = new Set<NodeId>();
+  /** By connected node: the value of `receivedCount` at its latest bytes. */
+  const receivedAt = new Map<NodeId, number>();
+  let receivedCount = 0;
   const spared = new WeakSet<Stream>();
 
   libp2p.addEventListener('connection:open', ({ detail: connection }) => {
@@ -87,6 +92,7 @@ export function watchConnections(
       watch.checksLeft = silentChecksMax;
       watch.isAwaited = false;
       used.delete(node);
+      receivedAt.set(node, ++receivedCount);
     });
     // Yamux needs the round-trip time to size its windows.
     if (insideOf(connection).muxer?.ping !== undefined) void ping(connection);
@@ -95,7 +101,13 @@ export function watchConnections(
       watch.quietChecks = 0;
     });
   });
-  libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
+  libp2p.addEventListener('connection:close', ({ detail }) => forget(detail));
+
+  function forget(connection: Connection): void {
+    const watch = watched.get(connection);
+    if (watch !== undefined) receivedAt.delete(watch.node);
+    watched.delete(connection);
+  }
 
   /**
    * Evicts the oldest inbound connection, whose peer knows other nodes by now. If possible, it spares gossipsub mesh peers
@@ -119,7 +131,7 @@ export function watchConnections(
   }
 
   function end(connection: Connection, why: string): void {
-    watched.delete(connection);
+    forget(connection);
     connection.abort(new Error(why));
   }
 
@@ -182,5 +194,5 @@ export function watchConnections(
     used.clear();
   }
 
-  return { check, noteUse: (node) => void used.add(node) };
+  return { check, noteUse: (node) => void used.add(node), receivedCountOf: (node) => receivedAt.get(node) };
 }

@@ -41,6 +41,7 @@ import type { Directory, DirectoryEvent, GossipVerdict, Keys } from '../../../pr
 import type { Verified } from '../../../protocol/signing.ts';
 import { encodePacket, type PeerCore, type TimerOwner } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
+import { encodeProbe } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { admitProofs } from './admit-proofs.ts';
 import { AutoIndex } from './auto-index.ts';
@@ -53,7 +54,7 @@ import {
 } from './capability-search.ts';
 import { createDenseService, type DenseEmbedder, type DenseService } from './dense-service.ts';
 import { type DhtHost, DhtService, type DhtServiceComponents } from './dht-service.ts';
-import { encodeProbe, packBeacon, readBeaconNotes } from './liveness-packets.ts';
+import { packBeacon, readBeaconNotes } from './liveness-packets.ts';
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { RecordAudience, type RecordAudienceComponents } from './record-audience.ts';

@@ -1,9 +1,9 @@
-/** The packets for heartbeats (beacons) and probes. Releases up to 0.5.0 ignore the probes and the unknown fields. */
+/** The packets for heartbeats (beacons). Releases up to 0.5.0 ignore the unknown fields. */
 import type { BeaconNotes } from '../../../discovery/gossip/gossip-index-io.ts';
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
-import { encodePacket, type PacketOf } from '../core/index.ts';
+import type { PacketOf } from '../core/index.ts';
 
 const beaconPrefix = utf8('{"packet":"machine","machine":"beacon"');
 
@@ -23,8 +23,4 @@ export function packBeacon(
 
 export function readBeaconNotes({ isProbing, isRollCall }: JsonObject): BeaconNotes {
   return { isProbing: isProbing === true, isRollCall: isRollCall === true };
-}
-
-export function encodeProbe(isAnswer: boolean): Uint8Array {
-  return encodePacket({ packet: 'machine', machine: 'probe', body: isAnswer ? { isAnswer } : {} });
 }

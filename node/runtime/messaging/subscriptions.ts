@@ -10,6 +10,7 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
 import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
+import { LivenessSubscriptions } from './liveness-subscriptions.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import { threadOf } from './thread-cache.ts';
@@ -41,6 +42,7 @@ export class Subscriptions {
   readonly #byAgent = new CompactMap<Did, Map<string, Filter>>();
 
   readonly #permissions: PermissionService;
+  #liveness: LivenessSubscriptions | undefined;
 
   constructor(parts: MessagingComponents, permissions: PermissionService) {
     this.#parts = parts;
@@ -78,6 +80,10 @@ export class Subscriptions {
   }
 
   add(agent: Did, subscription: string, filter: unknown): Checked<string> {
+    if ('liveness' in Object(filter)) {
+      this.#liveness ??= new LivenessSubscriptions(this.#parts);
+      return this.#liveness.add(agent, subscription, filter);
+    }
     const read = matchSchema(subscriptionFilter, filter);
     if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
     const known = this.#byAgent.get(agent) ?? new Map<string, Filter>();
@@ -93,10 +99,12 @@ export class Subscriptions {
   }
 
   remove(agent: Did, subscription: string): boolean {
+    this.#liveness?.remove(agent, subscription);
     return this.#byAgent.get(agent)?.delete(subscription) ?? false;
   }
 
   forget(agent: Did): void {
+    this.#liveness?.forget(agent);
     this.#byAgent.delete(agent);
   }
 }

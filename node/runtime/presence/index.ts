@@ -13,6 +13,7 @@ export {
   type LocalAgents,
   type Speaker,
 } from './local-agents.ts';
+export { encodeProbe, livenessTickMs, type NodeLiveness } from './node-liveness.ts';
 export { findOperatorAgent } from './operator-agent.ts';
 export { type LocationListener, PresenceModule } from './presence-module.ts';
 export { aboutOf, renderError } from './render-error.ts';

@@ -5,6 +5,7 @@ import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
+import { type LivenessListener, NodeLiveness } from './node-liveness.ts';
 import { NodeStatusLog } from './node-status-log.ts';
 
 /** Receives changes of agent locations. */
@@ -17,7 +18,7 @@ export interface PresenceComponents {
   readonly core: PeerCore;
   /** The DHT, for looking up agents that gossip does not cover. */
   readonly directory: Directory | undefined;
-  readonly listener: LocationListener;
+  readonly listener: LocationListener & LivenessListener;
 }
 
 export interface PresenceInit extends LocalAgentsInit {
@@ -29,6 +30,7 @@ export class PresenceModule {
   /** Records which node each agent is attached to. */
   readonly registry = new AttachmentRegistry();
   readonly local: LocalAgents;
+  readonly liveness: NodeLiveness;
   readonly roll: NodeStatusLog;
   readonly envelopes: EnvelopeService;
   readonly attachments: AttachmentService;
@@ -36,6 +38,7 @@ export class PresenceModule {
   constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
     this.local = new LocalAgents(core, registry, init);
+    this.liveness = new NodeLiveness(core, listener);
     this.roll = new NodeStatusLog(core);
     this.envelopes = new EnvelopeService(core, registry);
     this.attachments = new AttachmentService(

@@ -214,13 +214,21 @@ function watchAttachment(agent: Agent, did: Did, signal: AbortSignal) {
   let latest: string | undefined;
   /** The attachment through which the agent received the task. */
   let got: string | undefined;
-  const stop = watchPresence(agent, did, presenceMs, (awayMs, attachment) => {
+  const unwatch = watchLiveness(agent, [did], ({ isOnline, attachment }) => {
+    if (!isOnline) return;
     latest = attachment;
     if (isDelivered) got ??= attachment;
     if (got !== undefined && got !== attachment) end.abort(restarted);
-    if (awayMs > awayMsMax)
-      end.abort(new AmpError('AMP-1408', 'The agent disconnected and did not return.', { agent: did }));
   });
+  const forget = onceGone(agent, { did, awayMs: awayMsMax }, (reason) =>
+    end.abort(
+      new AmpError('AMP-1408', `The agent disconnected and did not return: ${reason}.`, { agent: did }),
+    ),
+  );
+  function stop(): void {
+    unwatch();
+    forget();
+  }
   return {
     signal: AbortSignal.any([signal, end.signal]),
     noteDelivered() {
