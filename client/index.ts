@@ -201,6 +201,7 @@ export type { BallotTopic } from '../protocol/decisions/index.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
 export type { Turn } from '../protocol/job/messages.ts';
+export type { LivenessEvent, LivenessVerdict } from '../protocol/liveness.ts';
 export { needing, type ResourceNeeds } from '../protocol/own-marks.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
 export type {
@@ -265,6 +266,7 @@ export {
   runBehaviour,
   type Saying,
   type StorageLike,
+  watchLiveness,
 } from './connection/index.ts';
 export {
   type Answer,

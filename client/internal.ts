@@ -81,5 +81,4 @@ export {
   unknownOutcomeReason,
   unreadMark,
   wakeShare,
-  watchPresence,
 } from './work/index.ts';

@@ -12,6 +12,9 @@ export interface Outcome extends CallPayload {
   readonly error?: CallError | undefined;
 }
 
+/** `machine` is set if the worker's machine is silent. */
+export type CallFailure = CallError & { readonly machine?: string | undefined };
+
 /** Thrown before the work begins, so that the caller may try another replica. */
 export class CallRefusal extends Error {
   readonly kind: CallErrorKind;
@@ -61,13 +64,14 @@ const advice: Partial<Record<CallError['kind'], string>> = {
 export function failureOf(
   worker: string,
   skill: string,
-  { kind, message, name }: CallError,
+  { kind, message, name, machine }: CallFailure,
   data?: unknown,
 ): AmpError {
   const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
-  const todo = advice[kind];
-  const facts = { outcome, kind, reason: message, name, data };
+  const todo =
+    machine === undefined ? advice[kind] : 'Check that machine, or start a replica on another one.';
+  const facts = { outcome, kind, reason: message, name, data, ...(machine && { machine }) };
   return new AmpError(
     codes[kind] ?? 'AMP-1407',
     `${worker} ${verb} ${skill}: ${message}.`,

@@ -2,7 +2,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { type CallError, chooseReplica, hasNotStarted } from '../../protocol/calls/index.ts';
 import { Breakers } from '../../protocol/work/index.ts';
-import { failureOf, type Outcome } from './errors.ts';
+import { type CallFailure, failureOf, type Outcome } from './errors.ts';
 import type { CallLink } from './link.ts';
 import { type CallRequest, type OutgoingCalls, probeMs } from './outgoing-calls.ts';
 import { encodeValue, packValue, unpackValue } from './values.ts';
@@ -14,6 +14,8 @@ export interface Replica {
   readonly identity?: Did | undefined;
   /** It is attached to the caller's node. */
   readonly isHere?: boolean | undefined;
+  /** The caller's node suspects its machine. */
+  readonly isSuspect?: boolean | undefined;
   /** It is known to take no calls, or must not get this one as a call. */
   readonly needsMail?: boolean | undefined;
   /** False if its version of the skill must not be repeated. */
@@ -52,7 +54,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
   let useCount = 0;
 
   function choose<Worker extends Replica>(replicas: readonly Worker[], skill: string): Worker | undefined {
-    const chosen = chooseReplica(replicas, ({ did, isHere }) => {
+    const chosen = chooseReplica(replicas, ({ did, isHere, isSuspect }) => {
       const view = outgoing.viewOf(did);
       const { state, sent, unsent, roundTripMs, heardAt, othersLoad } = view;
       if (state !== 'alive') outgoing.recheck(view);
@@ -62,7 +64,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
           unsent.size +
           (mailCounts.get(view) ?? 0) +
           (Date.now() - heardAt < probeMs ? othersLoad : 0),
-        isSuspect: state !== 'alive' || breakers.isOpen(skill, did, Date.now()),
+        isSuspect: isSuspect || state !== 'alive' || breakers.isOpen(skill, did, Date.now()),
         usedAt: usedAt.get(view),
         roundTripMs,
         isHere,
@@ -88,12 +90,11 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
     request: CallRequest,
     route: CallRoute<Worker>,
   ): Promise<unknown> {
-    const { skill, signal } = request;
-    const endsAt = Date.now() + request.timeoutMs;
+    const { skill, signal, endsAt = Date.now() + request.timeoutMs } = request;
     const encoded = await encodeValue(`The input of ${skill}`, request.value);
     let payload: Outcome | undefined;
     /** Why each replica is out: for good, or until the next pause. */
-    const tried = new Map<Did, { readonly replica: Worker; readonly error: CallError }>();
+    const tried = new Map<Did, { readonly replica: Worker; readonly error: CallFailure }>();
     let [resendCount, waitMs, isRetry, mayHaveRun] = [0, pauseMs.first, false, false];
 
     for (; ; isRetry = true) {
@@ -106,7 +107,10 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
       const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas, skill) : undefined;
       if (replica === undefined) {
         const refusals = [...tried.values()];
-        const passing = refusals.filter(({ error }) => passingKinds.has(error.kind));
+        const passing = refusals.filter(
+          ({ error, replica: one }) =>
+            passingKinds.has(error.kind) && !outgoing.isSilentTooLong(one.did, request),
+        );
         const mayWait =
           route.waits && passing.length > 0 && !refusals.some(({ error }) => error.kind === 'overloaded');
         if (!mayWait || timeoutMs <= waitMs) throw summarize(request, refusals, mayWait === true, mayHaveRun);
@@ -132,15 +136,23 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
 
       const isIdempotent = request.isIdempotent === true && replica.isIdempotent !== false;
       const hasAlternative = () =>
-        replicas.some((one) => one !== replica && outgoing.viewOf(one.did).state === 'alive');
-      const { error, itemCount, ...reply } = await outgoing.attempt(did, {
+        replicas.some(
+          (one) => one !== replica && !one.isSuspect && outgoing.viewOf(one.did).state === 'alive',
+        );
+      const {
+        error: reported,
+        itemCount,
+        ...reply
+      } = await outgoing.attempt(did, {
         request,
         payload,
         timeoutMs,
         isIdempotent,
         hasAlternative,
         isInstance: replica.identity !== undefined,
+        isSuspect: replica.isSuspect,
       });
+      const error = reported && { ...reported, machine: outgoing.silentMachineOf(did) };
       const mayRepeat =
         error !== undefined &&
         itemCount === 0 &&
@@ -171,7 +183,7 @@ const interrupted = { kind: 'unknown', message: 'its process ended during the st
 /** The error of a call that no replica has taken. It has the code of the most telling refusal, and names the others. */
 function summarize(
   { skill, timeoutMs }: CallRequest,
-  refusals: readonly { readonly replica: Replica; readonly error: CallError }[],
+  refusals: readonly { readonly replica: Replica; readonly error: CallFailure }[],
   hasWaited: boolean,
   mayHaveRun: boolean,
 ) {
@@ -187,6 +199,7 @@ function summarize(
   const failure = failureOf(first.replica.name ?? first.replica.did, skill, {
     kind: hasWaited ? 'deadline' : first.error.kind,
     message,
+    machine: first.error.machine,
   });
   return Object.assign(failure, {
     facts: { ...failure.facts, outcome: mayHaveRun ? 'unknown' : 'not-started' },

@@ -1,4 +1,6 @@
+import type { Did } from '../../protocol/brand.ts';
 import type { CallFrame } from '../../protocol/calls/index.ts';
+import type { LivenessEvent } from '../../protocol/liveness.ts';
 
 /** What calls need of an agent's connection. */
 export interface CallLink {
@@ -7,6 +9,8 @@ export interface CallLink {
   isUp(): boolean;
   /** Whether the agent's current node has calls. */
   hasCalls(): boolean;
+  /** Follows the node's verdict on a worker's machine. Returns a function that stops. */
+  watch(worker: Did, listener: (event: LivenessEvent) => void): () => void;
   readonly blobs: {
     keep(bytes: Uint8Array): Promise<string>;
     fetch(sha256: string, from: string): Promise<Uint8Array>;

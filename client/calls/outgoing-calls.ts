@@ -10,16 +10,22 @@ import {
   type FrameOf,
   type WorkerState,
 } from '../../protocol/calls/index.ts';
+import { describeSilence } from '../../protocol/liveness.ts';
 import { makeId } from '../make-id.ts';
 import type { Outcome } from './errors.ts';
 import { delayMsMax } from './incoming-calls.ts';
 import type { CallLink } from './link.ts';
+import { MachineWatch } from './machine-watch.ts';
 import { unpackValue } from './values.ts';
 
 export interface CallRequest
   extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'tracestate' | 'step'> {
   readonly value: unknown;
   readonly timeoutMs: number;
+  /** The deadline in Unix ms, if `timeoutMs` has begun earlier. */
+  readonly endsAt?: number | undefined;
+  /** Gives up on a machine that is suspect, and has been silent for this long. @default an instance's until it is lost, else no limit */
+  readonly silenceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Running it twice does no harm, so it is repeated if its outcome is unknown. */
   readonly isIdempotent?: boolean | undefined;
@@ -27,7 +33,7 @@ export interface CallRequest
   readonly onItem?: ((item: unknown) => unknown) | undefined;
   /** The W3C `traceparent` of the span that causes the call. @default a new OpenTelemetry trace */
   readonly traceparent?: string | undefined;
-  /** Gives up on a worker that is out of reach for this long. @default 5 s if its node reports it gone, 20 s for an instance, else no limit */
+  /** Gives up on a worker that is out of reach for this long. @default 5 s if its node reports it gone, else no limit */
   readonly awayMsMax?: number | undefined;
   /** Gives up on a worker that answers no probe for this long. @default no limit, since a handler may block its process */
   readonly silenceMsMax?: number | undefined;
@@ -40,6 +46,8 @@ export interface AttemptInit {
   readonly isIdempotent: boolean;
   /** The worker is an instance, which another host replaces if its own is lost. */
   readonly isInstance?: boolean;
+  /** Its machine is suspect, so a call that cannot be repeated is sent only after it has answered a probe. */
+  readonly isSuspect?: boolean | undefined;
   /** Whether another replica could take the call. */
   readonly hasAlternative: () => boolean;
 }
@@ -85,8 +93,6 @@ export const probeMs = 1_000;
 const silentTicks = 4;
 /** An agent that is still running reconnects to its node within this time. */
 const offlineMs = 5_000;
-/** By then, the other hosts have replaced the instances of a silent host. */
-const lostHostMs = 20_000;
 /** A call that cannot be repeated goes only to a replica that was heard within this time, if there is a choice. */
 const freshMs = 3_000;
 const workersMax = 4_096;
@@ -104,6 +110,21 @@ export function openOutgoingCalls(link: CallLink) {
   /** The node is about to stop. New attempts wait for the next connection. */
   let isHeld = false;
   const attemptsOf = (worker: WorkerView) => [...worker.unsent, ...worker.sent.values()];
+  const machines = new MachineWatch(link, (did) => {
+    const worker = viewOf(did);
+    if (worker.state === 'alive') worker.state = 'silent';
+    review(worker);
+  });
+
+  /** Replaces the usual reason for a worker's silence, if a machine is to blame. */
+  function explain(did: string, usual: string): string {
+    if (!link.isUp()) return "the caller's own node is unreachable";
+    const silence = machines.silenceOf(did);
+    return silence === undefined ? usual : describeSilence(silence);
+  }
+
+  const isSilentTooLong = (did: string, { silenceMs = Infinity }: CallRequest) =>
+    (machines.silenceOf(did)?.silentMs ?? -1) >= silenceMs;
 
   function viewOf(did: string): WorkerView {
     if (workers.has(did)) return workers.get(did)!;
@@ -139,8 +160,8 @@ export function openOutgoingCalls(link: CallLink) {
         giveUp(
           one,
           one.id === ''
-            ? failure('offline', 'it does not answer')
-            : failure('deadline', `it took more than ${init.request.timeoutMs} ms`),
+            ? failure('offline', explain(did, 'it does not answer'))
+            : failure('deadline', explain(did, `it took more than ${init.request.timeoutMs} ms`)),
         );
       const timer = setTimeout(late, Math.min(init.timeoutMs, delayMsMax));
       const one: Attempt = {
@@ -168,8 +189,11 @@ export function openOutgoingCalls(link: CallLink) {
       signal?.addEventListener('abort', abort);
       busy.add(worker);
       ticker ??= setInterval(tick, tickMs);
+      if (init.isSuspect || worker.state !== 'alive') machines.need(did);
       const isKnown =
-        worker.instance !== undefined && (Date.now() - worker.heardAt < freshMs || !init.hasAlternative());
+        !init.isSuspect &&
+        worker.instance !== undefined &&
+        (Date.now() - worker.heardAt < freshMs || !init.hasAlternative());
       // Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
       if (link.isUp() && !isHeld && worker.state === 'alive' && (init.isIdempotent || isKnown)) send(one);
       else if (worker.unsent.add(one).size === 1) probe(worker, []);
@@ -233,10 +257,12 @@ export function openOutgoingCalls(link: CallLink) {
   }
 
   function tick(): void {
-    if (busy.size === 0) return stopTicker();
+    machines.endUnneeded();
+    if (busy.size === 0 && machines.isIdle) return stopTicker();
     if (!link.isUp() || isHeld) return;
     for (const worker of [...busy]) {
       if (worker.quietTicks !== undefined) worker.quietTicks += 1;
+      if (worker.quietTicks !== undefined || worker.state !== 'alive') machines.need(worker.did);
       const limit = silentTicks + (2 * (worker.roundTripMs ?? 0)) / tickMs;
       if (worker.state === 'alive' && (worker.quietTicks ?? 0) > limit) worker.state = 'silent';
       if (worker.state === 'offline' || worker.state === 'unreachable') worker.awayTicks += 1;
@@ -248,18 +274,22 @@ export function openOutgoingCalls(link: CallLink) {
   /** Ends the attempts that should not wait for this worker any longer. */
   function review(worker: WorkerView): void {
     const { state, awayTicks, quietTicks = 0 } = worker;
-    const why =
+    const usual =
       state === 'silent'
         ? 'it does not answer'
         : state === 'offline'
           ? 'it is not connected'
           : 'its node cannot be reached';
+    const why = explain(worker.did, usual);
+    // By then, the other hosts have replaced the instances of a silent host.
+    const isLost = machines.silenceOf(worker.did)?.verdict === 'lost';
     for (const one of attemptsOf(worker)) {
-      const unreachableMs = one.isInstance ? lostHostMs : Infinity;
-      const { awayMsMax = state === 'offline' ? offlineMs : unreachableMs, silenceMsMax = Infinity } =
-        one.request;
+      const { awayMsMax = state === 'offline' ? offlineMs : Infinity, silenceMsMax = Infinity } = one.request;
       const isOver =
-        (state !== 'silent' && awayTicks * tickMs >= awayMsMax) || quietTicks * tickMs >= silenceMsMax;
+        (isLost && one.isInstance && one.request.silenceMs === undefined) ||
+        isSilentTooLong(worker.did, one.request) ||
+        (state !== 'silent' && awayTicks * tickMs >= awayMsMax) ||
+        quietTicks * tickMs >= silenceMsMax;
       const canMove =
         (one.id === '' || (one.isIdempotent && one.receivedCount === 0)) && one.hasAlternative();
       if (one.id === '' && (isOver || canMove)) one.end(failure('offline', why));
@@ -268,6 +298,7 @@ export function openOutgoingCalls(link: CallLink) {
   }
 
   function heard(worker: WorkerView): void {
+    machines.end(worker.did);
     Object.assign(worker, { state: 'alive', heardAt: Date.now(), quietTicks: undefined, awayTicks: 0 });
   }
 
@@ -334,7 +365,9 @@ export function openOutgoingCalls(link: CallLink) {
     } else {
       if (worker.state !== state) worker.awayTicks = 0;
       worker.state = state;
-      for (const one of worker.unsent) one.end(failure('offline', 'it is not connected'));
+      if (busy.has(worker)) machines.need(worker.did);
+      for (const one of worker.unsent)
+        one.end(failure('offline', explain(worker.did, 'it is not connected')));
       review(worker);
     }
   }
@@ -348,6 +381,8 @@ export function openOutgoingCalls(link: CallLink) {
     attempt,
     receive,
     viewOf,
+    isSilentTooLong,
+    silentMachineOf: (did: string) => machines.silenceOf(did)?.machine,
     /** Asks a worker that was out of reach whether it is back. */
     recheck: (worker: WorkerView) => void (Date.now() - worker.probedAt >= probeMs && probe(worker, [])),
     /** The node has refused a frame with this id. */
@@ -373,6 +408,7 @@ export function openOutgoingCalls(link: CallLink) {
     },
     close(thrown: unknown): void {
       stopTicker();
+      machines.endUnneeded(0);
       for (const one of [...busy].flatMap(attemptsOf)) giveUp(one, { thrown });
     },
   };

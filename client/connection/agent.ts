@@ -36,6 +36,7 @@ import { createQueries } from './queries.ts';
 import { openResumeSecrets } from './resume-secrets.ts';
 import { createSealer } from './sealer.ts';
 import { within } from './wait.ts';
+import { watchLiveness } from './watch-liveness.ts';
 
 /** The number of message ids remembered for deduplication. */
 const seenMax = 4_096;
@@ -115,6 +116,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
       send: (frame) => hasCalls() && connection.send(fitFrame(frame), true),
       isUp: () => connection.isUp,
       hasCalls,
+      watch: (worker, listener) => watchLiveness(agent, [worker], listener),
       blobs: blobPort,
     },
     instance,

@@ -10,6 +10,8 @@ export interface DeadlineInit {
   readonly endsAt: number;
   /** The error's `facts.outcome`. @default 'unknown' */
   readonly outcome?: 'not-started' | 'unknown';
+  /** It is aborted with the error. */
+  readonly late?: AbortController;
 }
 
 /** After the deadline, a connected node that does not answer within this time is frozen or cut off. */
@@ -33,7 +35,12 @@ export function holdDeadline<Value>(agent: Agent, init: DeadlineInit, work: Prom
         agent.isUp && (await within(Promise.allSettled([agent.listAgents([agent.did])]), answerMs));
       if (isOver) return;
       if (isAnswered) timer = setTimeout(check, answerMs);
-      else reject(describeUnreachable(init));
+      else fail(describeUnreachable(init));
+    }
+
+    function fail(error: AmpError): void {
+      reject(error);
+      init.late?.abort(error);
     }
 
     void work.then(resolve, reject).then(() => {

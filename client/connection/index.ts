@@ -54,4 +54,4 @@ export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './ru
 export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';
-export { watchIfSlow, watchLiveness } from './watch-liveness.ts';
+export { listSilentMachines, watchIfSlow, watchLiveness } from './watch-liveness.ts';

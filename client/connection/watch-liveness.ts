@@ -34,6 +34,12 @@ export function watchIfSlow(agent: Agent, listAgents: () => readonly Did[], list
   };
 }
 
+/** Names the suspect and lost machines of these agents, for a message. Without an answer from the node, it names none. */
+export async function listSilentMachines(agent: Agent, agents: readonly Did[]): Promise<readonly string[]> {
+  const listed = agents.length === 0 ? [] : await agent.listAgents(agents).catch(() => []);
+  return [...new Set(listed.flatMap(({ machine }) => machine ?? []))];
+}
+
 /** Such a node suspects nobody. An agent counts as lost once it has been offline for long enough. */
 function pollOlderNode(agent: Agent, agents: readonly Did[], listener: Listener): () => void {
   const known = new Map(agents.map((did) => [did, { summary: '', offlineMs: 0 }]));

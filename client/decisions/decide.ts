@@ -9,8 +9,9 @@ import {
   tally,
 } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { livenessFeature } from '../../protocol/liveness.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
-import { makeId, waitFor } from '../connection/index.ts';
+import { listSilentMachines, makeId, waitFor } from '../connection/index.ts';
 import { listUnanswered } from '../space/index.ts';
 import { acceptInvitations, answerInvitation, isPlainInvitation } from './invitations.ts';
 import { findCount } from './list-ballots.ts';
@@ -30,6 +31,8 @@ export type DecideRule =
   | 'byzantine';
 
 export interface DecideInit {
+  /** Once the outcome is certain, waits for no voter that is late or on a suspect machine. @default false */
+  readonly closeEarly?: boolean;
   readonly question: string;
   /** The options, from 2 to 32, each at most 256 characters. */
   readonly options: readonly string[];
@@ -101,15 +104,19 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
   const voters = (init.voters ?? members).filter((did) => !absent.includes(did));
   const weightOf = (did: Did) => init.weights?.[did] ?? 1;
   const sum = (dids: readonly Did[]) => dids.reduce((total, did) => total + weightOf(did), 0);
-  if (sum(absent) >= sum(voters))
+  if (sum(absent) >= sum(voters)) {
+    const machines = await listSilentMachines(agent, absent);
+    const where =
+      machines.length === 0 ? '' : ` These machines are offline or do not answer: ${machines.join(', ')}.`;
     throw new AmpError(
       'AMP-1857',
-      `${absent.length} of ${absent.length + voters.length} voters did not answer the invitation, so no vote was held.`,
-      { absent },
+      `${absent.length} of ${absent.length + voters.length} voters did not answer the invitation, so no vote was held.${where}`,
+      { absent, machines },
       undefined,
       'Check that they are running, and that they handle ballots.',
     );
-  const decided = await holdBallot(agent, space, { ...init, voters });
+  }
+  const decided = await holdBallot(agent, space, { ...init, voters }, sum(absent));
   const count = findCount(decided.certificate);
   if (count === undefined || decided.outcome === 'undecided') return { ...decided, absent };
   // The node counted only the members. The outcome must also hold among all who were meant to vote.
@@ -118,7 +125,12 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
   return { ...decided, absent, ...(!isUpheld && { outcome: 'undecided', reason: 'too-few-joined' }) };
 }
 
-async function holdBallot(agent: Agent, space: string, init: DecideInit): Promise<DecideOutcome> {
+async function holdBallot(
+  agent: Agent,
+  space: string,
+  init: DecideInit,
+  absentWeight = 0,
+): Promise<DecideOutcome> {
   const nowMs = Date.now();
   const decision = makeId(nowMs);
   const asked = {
@@ -133,6 +145,7 @@ async function holdBallot(agent: Agent, space: string, init: DecideInit): Promis
     ...(init.weights === undefined ? {} : { weights: { ...init.weights } }),
     ...(init.escalate === undefined ? {} : { escalate: init.escalate }),
     ...(agent.nodeFeatures?.includes(ballotTopicFeature) && { topic: init.topic ?? generalTopic }),
+    ...(init.closeEarly && agent.nodeFeatures?.includes(livenessFeature) && { closeEarly: { absentWeight } }),
   };
   const onTimeout = (): never => {
     throw new AmpError('AMP-1505', `The vote on "${init.question}" did not end in time.`, { decision });

@@ -5,7 +5,7 @@ import { readTraceContext } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { CallRequest } from '../calls/index.ts';
-import { type Agent, readRequesterIdentity } from '../connection/index.ts';
+import { type Agent, holdDeadline, readRequesterIdentity } from '../connection/index.ts';
 import { callByMail } from './call-by-mail.ts';
 import { type CallContext, readContext } from './call-context.ts';
 import { isIdempotent, tagOf } from './define-skill.ts';
@@ -32,10 +32,13 @@ export const timeoutMsDefault = 60_000;
 /** The longest deadline of a task. Nobody waits for a submitted call, and earlier calls of its key may take days. */
 const submittedMsDefault = 30 * 86_400_000;
 
+const quickLookupMs = 500;
+
 const callShape = {
   to: z.unknown().optional(),
   key: z.string().optional(),
   timeoutMs: milliseconds.optional(),
+  silenceMs: milliseconds.optional(),
   signal: z.custom((value) => 'aborted' in Object(value), 'expected an AbortSignal').optional(),
   delayMs: z.int().min(0).max(queueLimits.delayMsMax).optional(),
   idempotencyKey: z.string().min(1).max(256).optional(),
@@ -76,6 +79,7 @@ export async function callSkill(
     skill: typeof skill === 'string' ? skill : skill.name,
     value: input,
     onItem: extras.onItem,
+    silenceMs: init?.silenceMs,
     chooser: extras.chooser ?? caller.agent.calls.chooser,
     ...readTraceContext(
       init?.traceparent === undefined
@@ -134,9 +138,11 @@ async function routeCall(
   given: CallRequest,
   options: CallOptions,
 ): Promise<CallOutput> {
-  if (typeof skill === 'string') return { name: '', value: await callByMeaning(caller, given, options) };
+  const endsAt = Date.now() + given.timeoutMs;
+  if (typeof skill === 'string')
+    return { name: '', value: await callByMeaning(caller, { ...given, endsAt }, options) };
 
-  const request = { ...given, isIdempotent: isIdempotent(skill) };
+  const request = { ...given, endsAt, isIdempotent: isIdempotent(skill) };
   let name = '';
   const onAnswered = (worker: { readonly name: string }) => {
     name = worker.name;
@@ -200,10 +206,12 @@ async function callKeyed(
   options: CallOptions,
   onAnswered: (worker: { readonly name: string }) => void,
 ): Promise<unknown> {
-  const known = await caller.directory.known(skill);
+  const known = await beforeStart(caller, request, caller.directory.known(skill));
   const isOpen = known.length > 0 && known.every(({ isRestricted }) => isRestricted === false);
   const credential =
-    isOpen || options.isAnonymous ? undefined : (await readRequesterIdentity(caller.agent))?.credential;
+    isOpen || options.isAnonymous
+      ? undefined
+      : (await beforeStart(caller, request, readRequesterIdentity(caller.agent)))?.credential;
   const isTooLate = Date.now() + (options.delayMs ?? 0) > (credential?.expiresAt ?? Infinity);
   if (options.delayMs && isTooLate && known.some(({ isRestricted }) => isRestricted))
     fail(
@@ -211,18 +219,29 @@ async function callKeyed(
     );
 
   caller.note(`→ call ${skill.name} for ${options.key}`);
-  const reply = await callByKey(caller, skill, { ...request, credential }, options);
+  const reply = await callByKey(
+    caller,
+    skill,
+    { ...request, credential, timeoutMs: leftMsOf(request) },
+    options,
+  );
   onAnswered(reply);
   return reply.value;
 }
 
 async function callByMeaning(caller: Caller, request: CallRequest, init: CallInit): Promise<unknown> {
   const { agent, directory } = caller;
-  const found = 'to' in init ? undefined : (await directory.byMeaning(request.skill, undefined, true))[0];
+  const found =
+    'to' in init
+      ? undefined
+      : (await beforeStart(caller, request, directory.byMeaning(request.skill, undefined, true)))[0];
   if (found?.skill !== undefined) {
     const skill = { name: found.skill, description: found.description };
     const isGuess = request.skill !== skill.name;
-    if (isGuess && (await directory.known(skill)).some(({ mustBeNamed }) => mustBeNamed))
+    if (
+      isGuess &&
+      (await beforeStart(caller, request, directory.known(skill))).some(({ mustBeNamed }) => mustBeNamed)
+    )
       throw new AmpError(
         'AMP-1406',
         `The nearest skill, ${skill.name}, must be named.`,
@@ -232,8 +251,11 @@ async function callByMeaning(caller: Caller, request: CallRequest, init: CallIni
       );
     return callReplicas(caller, skill, { ...request, skill: skill.name }, init, () => undefined);
   }
-  const worker = found ?? (await directory.resolve(init.to!));
-  return callByMail(agent, { ...worker, readsText: false }, request.skill, request);
+  const worker = found ?? (await beforeStart(caller, request, directory.resolve(init.to!)));
+  return callByMail(agent, { ...worker, readsText: false }, request.skill, {
+    ...request,
+    timeoutMs: leftMsOf(request),
+  });
 }
 
 async function callReplicas(
@@ -245,12 +267,14 @@ async function callReplicas(
 ) {
   const { agent, directory, hint, note } = caller;
   const findReplicas = (isRetry: boolean) =>
-    'to' in init ? directory.namedReplica(skill, init.to!, isRetry) : directory.replicas(skill, isRetry);
-  let first: readonly SkillReplica[] | undefined = await findReplicas(false);
+    'to' in init
+      ? directory.namedReplica(skill, init.to!, isRetry)
+      : directory.replicas(skill, isRetry, given.endsAt);
+  let first: readonly SkillReplica[] | undefined = await beforeStart(caller, given, findReplicas(false));
   const isRestricted = first.some(({ isRestricted }) => isRestricted !== false);
   const request =
     isRestricted && !init.isAnonymous
-      ? { ...given, credential: (await readRequesterIdentity(agent))?.credential }
+      ? { ...given, credential: (await beforeStart(caller, given, readRequesterIdentity(agent)))?.credential }
       : given;
   const skip = (name: string, why: string) => hint(`${name} is skipped for ${skill.name}: ${why}.`);
   note(`→ call ${skill.name}`);
@@ -259,7 +283,9 @@ async function callReplicas(
     onAnswered,
     onSkipped: ({ name }, { kind, message }) => void (kind === 'invalid' && skip(name, message)),
     async replicas(isRetry) {
-      const all = first ?? (await findReplicas(isRetry));
+      const all =
+        first ??
+        (await holdDeadline(agent, { what: skill.name, endsAt: given.endsAt! }, findReplicas(isRetry)));
       first = undefined;
       const reasons = all.map(({ output }) => findMismatch(toJsonSchema(skill.output), output));
       if (reasons.every((why) => why !== undefined)) {
@@ -279,6 +305,21 @@ async function callReplicas(
       return callByMail(agent, replica, `[${tagOf(skill.name)}]`, { ...request, value, timeoutMs });
     },
   });
+}
+
+/** Waits for a lookup at the agent's node, which a call needs before it can start. */
+function beforeStart<Value>(
+  { agent }: Caller,
+  { skill, endsAt = Infinity }: CallRequest,
+  lookup: Promise<Value>,
+) {
+  return holdDeadline(agent, { what: skill, endsAt, outcome: 'not-started' }, lookup);
+}
+
+/** A quick lookup is not deducted, so that an error names the caller's own timeout. */
+function leftMsOf({ timeoutMs, endsAt = Infinity }: CallRequest): number {
+  const leftMs = Math.max(1, endsAt - Date.now());
+  return timeoutMs - leftMs < quickLookupMs ? timeoutMs : leftMs;
 }
 
 export function readOutput(skill: SkillInit, worker: string, output: unknown): Promise<unknown> {

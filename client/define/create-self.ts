@@ -3,14 +3,21 @@
 import * as z from 'zod';
 import { environmentOf, qualifyTopic } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type Agent, describeMissing, openTopic, sleep, type TeamContent } from '../connection/index.ts';
+import {
+  type Agent,
+  describeMissing,
+  holdDeadline,
+  openTopic,
+  sleep,
+  type TeamContent,
+} from '../connection/index.ts';
 import { listModels, openAiAccessOf } from '../models/index.ts';
 import { collectOffers } from '../work/index.ts';
 import { type CallContext, readContext } from './call-context.ts';
-import { callSkill, streamSkill } from './call-skills.ts';
+import { callSkill, streamSkill, timeoutMsDefault } from './call-skills.ts';
 import { openDirectory } from './directory.ts';
 import { toFrameworkTool } from './framework-tool.ts';
-import { holdVote, printedForm } from './hold-vote.ts';
+import { holdVote, printedForm, voteMsDefault } from './hold-vote.ts';
 import { fetchAsStep, requireJournal, runStep, streamStep } from './journal/steps.ts';
 import { askAtNode, askDurably, sleepDurably } from './journal/waits.ts';
 import { openSources, type ScriptedSources } from './open-sources.ts';
@@ -65,14 +72,21 @@ export function createSelf(
     const running = readContext(context);
     return running === undefined ? signal : AbortSignal.any([signal, running.signal]);
   };
-  function waitForOthers<Value>(wait: (own: typeof caller) => Promise<Value>): Promise<Value> {
-    const run = async () => {
-      const own = { ...caller, signal: ownSignal() };
-      own.signal.throwIfAborted();
-      return wait(own);
-    };
-    return readContext(context)?.place.freeDuring(run) ?? run();
+  /** Ends `wait` if this agent's node is away at the deadline, so that nothing starts after the node's return. */
+  async function untilDeadline<Value>(
+    what: string,
+    timeoutMs: number,
+    wait: (own: typeof caller) => Promise<Value>,
+  ) {
+    const late = new AbortController();
+    const own = { ...caller, signal: AbortSignal.any([ownSignal(), late.signal]) };
+    own.signal.throwIfAborted();
+    return holdDeadline(agent, { what, endsAt: Date.now() + timeoutMs, late }, wait(own));
   }
+  const waitForOthers: typeof untilDeadline = (what, timeoutMs, wait) => {
+    const run = () => untilDeadline(what, timeoutMs, wait);
+    return readContext(context)?.place.freeDuring(run) ?? run();
+  };
   const checkText = (where: string, text: unknown) =>
     typeof text === 'string' || fail(`\`${where}\` takes a text first.`);
   function checkStep(method: string, name: unknown, act: unknown, options: unknown) {
@@ -99,7 +113,10 @@ export function createSelf(
     ]);
     return Object.fromEntries(entries) as Methods;
   }
-  const doParts = (options: PartsInit) => waitForOthers((own) => runParts(own, options, hint));
+  const doParts = (options: PartsInit) =>
+    waitForOthers('The coalition', options?.timeoutMs ?? timeoutMsDefault, (own) =>
+      runParts(own, options, hint),
+    );
   const doPartsOnce = recordMethod('formCoalition', doParts, partsRecording, context);
   const methods: Self = {
     name: agent.name,
@@ -120,7 +137,9 @@ export function createSelf(
     tool: (skill, options) => toFrameworkTool(caller, skill as SkillInit, options) as never,
     formCoalition: async (options) => readParts(options, await doPartsOnce(options)) as never,
     async decide(options: VoteInit<string>) {
-      const result = await waitForOthers((own) => holdVote(own, options, definition.onBallot !== undefined));
+      const result = await waitForOthers('The vote', options?.timeoutMs ?? voteMsDefault, (own) =>
+        holdVote(own, options, definition.onBallot !== undefined),
+      );
       note(`the vote ends: ${result.outcome}`);
       return result as never;
     },
@@ -180,7 +199,9 @@ export function createSelf(
       journal?.idle.release();
       const { verdict, option, reason } = await (journal
         ? askDurably(journal, step, asked, { place })
-        : waitForOthers((own) => askAtNode(agent, asked, own.signal)));
+        : waitForOthers('The approval', options.timeoutMs ?? Infinity, (own) =>
+            askAtNode(agent, asked, own.signal),
+          ));
       return { isApproved: verdict === 'approve', option, reason };
     },
     log: (...values) => log(values.map(toText).join(' ')),

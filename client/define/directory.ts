@@ -5,6 +5,7 @@ import { isDid } from '../../protocol/did.ts';
 import { environmentOf } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
+import { describeSilence } from '../../protocol/liveness.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { Replica } from '../calls/index.ts';
 import {
@@ -64,8 +65,9 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
   async function poll<Value>(
     read: () => Promise<Value>,
     isEnough: (value: Value) => boolean,
+    endsAt = Infinity,
   ): Promise<Value> {
-    for (const untilMs = Date.now() + waitMs; ; await sleep(pollMs, signal)) {
+    for (const untilMs = Math.min(endsAt, Date.now() + waitMs); ; await sleep(pollMs, signal)) {
       const value = await readSurely(agent, signal, read);
       if (isEnough(value) || Date.now() >= untilMs) return value;
     }
@@ -79,6 +81,16 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     const hint = near.length === 0 ? '' : ` The nearest: ${listed.join(', ')}.`;
     const todo = 'Start such an agent, or use words of its description. An agent never finds itself.';
     return new AmpError('AMP-1406', `${what}${hint}`, {}, undefined, todo);
+  }
+
+  async function skillNotFound({
+    name,
+    description,
+  }: Pick<SkillInit, 'name' | 'description'>): Promise<AmpError> {
+    const all = await readSurely(agent, signal, listAll);
+    const silent = all.find(({ verdict, capabilities }) => verdict && capabilities.includes(description));
+    const missed = silent === undefined ? '' : ` ${silent.name} had it, but ${describeSilence(silent)}.`;
+    return notFound(`No agent has the skill ${name}${where}.${missed}`, description);
   }
 
   /** A vote resolves all its voters' names at once. */
@@ -135,7 +147,13 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       return hits.map(({ agent: did, record, ...hit }): SkillReplica => {
         const { tags = [], input, output } = record as typeof record & Pick<SkillReplica, 'input' | 'output'>;
         const readsText = tags.includes(callsTag);
-        const { name = did, node, identity, identityName } = known.find((one) => one.did === did) ?? {};
+        const {
+          name = did,
+          node,
+          identity,
+          identityName,
+          verdict,
+        } = known.find((one) => one.did === did) ?? {};
         return {
           ...{
             did,
@@ -148,6 +166,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           },
           ...{
             readsText,
+            isSuspect: verdict !== undefined,
             needsMail: !readsText,
             isIdempotent: tags.includes(idempotentTag),
             isRestricted: tags.includes(audienceTag),
@@ -168,7 +187,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     known: (skill: SkillInit) => listReplicas(skill, false),
 
     /** @throws AmpError AMP-1406 if no agent has the skill */
-    async replicas(skill: SkillInit, isRetry: boolean): Promise<readonly SkillReplica[]> {
+    async replicas(skill: SkillInit, isRetry: boolean, endsAt?: number): Promise<readonly SkillReplica[]> {
       const known = await listReplicas(skill, isRetry);
       const found =
         known.length > 0
@@ -176,9 +195,10 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           : await poll(
               () => listReplicas(skill, true),
               ({ length }) => length > 0,
+              endsAt,
             );
       if (found.length > 0) return found;
-      throw await notFound(`No agent has the skill ${skill.name}${where}.`, skill.description);
+      throw await skillNotFound(skill);
     },
 
     /** An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent itself then says why. */
@@ -189,8 +209,15 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const instances = all.filter((one) => isAddressed(one, Object(ref).instanceOf));
       if (instances.length > 0 && (isRetry || named.length === 0)) return instances;
       if (new Set(named.map(identityOf)).size === 1) return named;
-      const { did, name } = await directory.resolve(ref);
-      return [all.find((one) => one.did === did) ?? { did, name, readsText: false }];
+      const { did, name, verdict } = await directory.resolve(ref);
+      return [
+        all.find((one) => one.did === did) ?? {
+          did,
+          name,
+          readsText: false,
+          isSuspect: verdict !== undefined,
+        },
+      ];
     },
 
     async byMeaning(text: string, limit?: number, probe = false): Promise<readonly [Peer, ...Peer[]]> {
@@ -212,10 +239,10 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       };
       const found = await poll(search, ({ length }) => length > 0);
       if (found.length > 0) return found;
-      throw await notFound(`No agent has the skill ${name}${where}.`, description);
+      throw await skillNotFound({ name, description });
     },
 
-    async resolve(ref: AgentRef): Promise<Pick<AttachedAgent, 'did' | 'name' | 'identity'>> {
+    async resolve(ref: AgentRef): Promise<Pick<AttachedAgent, 'did' | 'name' | 'identity' | 'verdict'>> {
       const wanted = readAddress(ref);
       if (typeof wanted !== 'string') fail('Name an agent by its name, its DID or one result of `find`.');
       if (isDid(wanted)) {
@@ -224,7 +251,12 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           agent.listAgents([Object(ref).instanceOf ?? wanted]),
         );
         const known = listServing(listed).find(({ did }) => did === wanted) ?? onePerAgent(listed)[0];
-        return { did: known?.did ?? wanted, name: known?.name ?? wanted, identity: known?.identity };
+        return {
+          did: known?.did ?? wanted,
+          name: known?.name ?? wanted,
+          identity: known?.identity,
+          ...(known?.verdict && { verdict: known.verdict }),
+        };
       }
       const all = await poll(listAll, (some) => some.some((one) => isAddressed(one, wanted)));
       const named = onePerAgent(all.filter((one) => isAddressed(one, wanted)));

@@ -7,7 +7,7 @@ import type { RosterRecord } from '../../protocol/consensus/roster.ts';
 import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { votersMax } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { identityOf, makeId } from '../connection/index.ts';
+import { identityOf, listSilentMachines, makeId } from '../connection/index.ts';
 import { decide, findCount } from '../decisions/index.ts';
 import { connectSpace } from '../space/index.ts';
 import type { Caller } from './call-skills.ts';
@@ -23,6 +23,9 @@ const shape = {
   timeoutMs: milliseconds.optional(),
 };
 
+type StartedVote = VoteInit<string> & { readonly startedAt: number };
+
+export const voteMsDefault = 30_000;
 const roundsMax = 3;
 
 /** The method through which `console.log` and `self.log` print an object. */
@@ -44,6 +47,7 @@ export async function holdVote(
 ): Promise<VoteResult> {
   checkOptions('decide', init, shape);
   const { agent, directory } = caller;
+  const startedAt = Date.now();
   const agents = Map.groupBy(await Promise.all(init.voters.map(directory.resolve)), identityOf);
   const chosen = [...agents.values()].map(([first]) => first!);
   const areNamesUnique = new Set(chosen.map(({ name }) => name)).size === chosen.length;
@@ -52,14 +56,14 @@ export async function holdVote(
   if (voters.some(({ did }) => did === agent.did) && !canVote)
     fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
 
-  return (voters.some(({ identity }) => identity) ? holdRounds : holdRound)(caller, init, voters);
+  return (voters.some(({ identity }) => identity) ? holdRounds : holdRound)(
+    caller,
+    { ...init, startedAt },
+    voters,
+  );
 }
 
-async function holdRounds(
-  caller: Caller,
-  init: VoteInit<string>,
-  first: readonly Voter[],
-): Promise<VoteResult> {
+async function holdRounds(caller: Caller, init: StartedVote, first: readonly Voter[]): Promise<VoteResult> {
   const id = makeId();
   const lost = new Set<Did>();
   let voters = first;
@@ -89,11 +93,11 @@ async function holdRounds(
 
 async function holdRound(
   { agent, signal, hint }: Caller,
-  init: VoteInit<string>,
+  init: StartedVote,
   named: readonly Voter[],
   id?: string,
 ): Promise<VoteResult> {
-  const { question, options, rule = 'majority', timeoutMs: deadlineMs = 30_000 } = init;
+  const { question, options, rule = 'majority', timeoutMs = voteMsDefault } = init;
   const names = new Map(named.map(({ did, name }) => [did, name]));
   const voters = [...names.keys()];
   // An invitation to itself opens the space if nobody else votes.
@@ -112,7 +116,17 @@ async function holdRound(
         undefined,
         'Leave it out of `voters`.',
       );
-    const decided = await decide(agent, space.id, { question, options, rule, voters, deadlineMs, signal });
+    // Voters get at least half of the time, however long the invitations or an earlier round took.
+    const deadlineMs = Math.ceil(Math.max(timeoutMs / 2, init.startedAt + timeoutMs - Date.now()));
+    const decided = await decide(agent, space.id, {
+      question,
+      options,
+      rule,
+      voters,
+      deadlineMs,
+      signal,
+      closeEarly: true,
+    });
     const { outcome, certificate } = decided;
     const count = findCount(certificate);
     const choices = new Map(count?.ballots.map(({ voter, choice }) => [voter, choice]));
@@ -126,9 +140,13 @@ async function holdRound(
       missing: [...names].flatMap(([did, name]) => (choices.has(did) ? [] : name)),
       toleratedFaults: roster?.label === 'byzantine' ? faultMax(roster.members.length) : 0,
     };
+    const silentMachines = await listSilentMachines(
+      agent,
+      voters.filter((voter) => !choices.has(voter)),
+    );
     if (rule === 'byzantine' && summary.toleratedFaults === 0)
       hint('This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.');
-    return hideCertificate({ ...summary, certificate });
+    return hideCertificate({ ...summary, ...(silentMachines.length > 0 && { silentMachines }), certificate });
   } finally {
     space.forget();
     await space.dissolve('the vote is over').catch(agent.report);

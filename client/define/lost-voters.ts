@@ -3,7 +3,13 @@
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { type AttachedAgent, type DeliveredOf, listServing, sleep } from '../connection/index.ts';
+import {
+  type AttachedAgent,
+  type DeliveredOf,
+  listServing,
+  sleep,
+  watchIfSlow,
+} from '../connection/index.ts';
 import type { Question } from '../decisions/index.ts';
 import type { Caller } from './call-skills.ts';
 import { readSurely } from './reconnect.ts';
@@ -13,12 +19,12 @@ export type Voter = Pick<AttachedAgent, 'did' | 'name' | 'identity'>;
 /** In an invitation: an id that all rounds of one vote share. */
 export const voteMark = 'amp/vote';
 
-/** Nodes send no event when another node's agent goes offline. */
+/** No event announces a new instance, so a voter that is lost has its substitute sought this often. */
 const pollMs = 1_000;
 const rememberedMax = 1_000;
 
 /**
- * Replaces the instances that are offline or `silent`, and adds them to `lost`.
+ * Replaces the instances that are offline, suspect or `silent`, and adds them to `lost`.
  * Returns `undefined` if there is none that can be replaced.
  */
 export async function replaceVoters(
@@ -34,9 +40,11 @@ export async function replaceVoters(
   const next = voters.map((voter) => {
     const instances = byIdentity.get(voter.identity) ?? [];
     const own = instances.find(({ did }) => did === voter.did);
-    if (own?.isOnline && !silent.includes(voter.did)) return voter;
+    if (own !== undefined && isAnswering(own) && !silent.includes(voter.did)) return voter;
 
-    const others = listServing(instances.filter((one) => one !== own && one.isOnline && !lost.has(one.did)));
+    const others = listServing(
+      instances.filter((one) => one !== own && isAnswering(one) && !lost.has(one.did)),
+    );
     const other = others.find(({ node }) => node !== own?.node) ?? others[0];
     if (other === undefined) return voter;
 
@@ -48,12 +56,29 @@ export async function replaceVoters(
 
 /** Resolves with the next round's voters, as soon as one of these is lost. */
 export async function awaitLostVoter(caller: Caller, voters: readonly Voter[], lost: Set<Did>) {
-  for (;;) {
-    await sleep(pollMs, caller.signal);
-    const next = await replaceVoters(caller, voters, lost);
-    if (next !== undefined) return next;
+  const away = new Set<Did>();
+  let wake: (() => void) | undefined;
+  const listInstances = () => voters.flatMap(({ did, identity }) => (identity ? did : []));
+  const unwatch = watchIfSlow(caller.agent, listInstances, ({ agent, isOnline, verdict }) => {
+    away[isOnline && verdict === 'alive' ? 'delete' : 'add'](agent);
+    if (away.has(agent)) wake?.();
+  });
+
+  try {
+    for (;;) {
+      await sleep(away.size > 0 ? pollMs : Infinity, caller.signal, (end) => {
+        wake = end;
+        return () => undefined;
+      });
+      const next = await replaceVoters(caller, voters, lost);
+      if (next !== undefined) return next;
+    }
+  } finally {
+    unwatch();
   }
 }
+
+const isAnswering = ({ isOnline, verdict }: AttachedAgent) => isOnline && verdict === undefined;
 
 /** Lets a voter's handler run once for all rounds of a vote. */
 export class CastBallots<Choice> {

@@ -1,7 +1,7 @@
 /** `self.sources`. The agent's node asks the sources, with the permissions of the agent's token. */
 import { environmentOf } from '../../protocol/environment.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
-import { type Agent, postToSources } from '../connection/index.ts';
+import { type Agent, holdDeadline, postToSources } from '../connection/index.ts';
 import { fail } from './options.ts';
 import { repeatIfNodeLost } from './reconnect.ts';
 
@@ -30,8 +30,17 @@ export function openSources(
       }
 
       const path = environment === '' ? name : `${name}?environment=${environment}`;
-      const signal = readSignal();
-      return repeatIfNodeLost(agent, signal, () => postToSources<Result>(agent, path, request, signal));
+      const late = new AbortController();
+      const signal = AbortSignal.any([readSignal(), late.signal]);
+      const reply = repeatIfNodeLost(agent, signal, () =>
+        postToSources<Result>(agent, path, request, signal),
+      );
+      const { timeoutMs = Infinity } = request as { readonly timeoutMs?: number };
+      return holdDeadline(
+        agent,
+        { what: `The request \`${name}\``, endsAt: Date.now() + timeoutMs, late },
+        reply,
+      );
     };
 
   return {

@@ -3,11 +3,12 @@ import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { teamSkillsMax } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeSilence } from '../../protocol/liveness.ts';
 import { describeMissing } from '../connection/index.ts';
 import { type Coalition, type CoalitionEvent, formCoalition } from '../work/index.ts';
 import { toContent } from './call-by-mail.ts';
 import { type Caller, readOutput, timeoutMsDefault } from './call-skills.ts';
-import { tagOf } from './define-skill.ts';
+import { isIdempotent, tagOf } from './define-skill.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
 import type { Recording } from './recorded-methods.ts';
 import { parse } from './schema.ts';
@@ -69,6 +70,7 @@ export async function runParts(
   if (partCount > teamSkillsMax)
     fail(`A coalition has at most ${teamSkillsMax} \`parts\`, not ${partCount}.`);
   const { goal, timeoutMs = timeoutMsDefault } = init;
+  const endsAt = Date.now() + timeoutMs;
   const parts = Object.entries(init.parts).map(([key, { skill, input }]) => {
     return { key, skill, input, label: `${skill.description} (${key}) [${tagOf(skill.name)}]` };
   });
@@ -90,6 +92,10 @@ export async function runParts(
   const able = byPart.flat();
   const names = new Map(able.map(({ did, name }) => [did, name]));
   const reasons = new Set<string>();
+  /** By member: a clause that names its silent machine. */
+  const silent = new Map<Did, string>();
+  /** By part: the member that has started it. */
+  const holders = new Map<string, Did>();
   let team: Coalition | undefined;
   let absent: readonly string[] = [];
   let giveUp: ReturnType<typeof setTimeout> | undefined;
@@ -101,11 +107,13 @@ export async function runParts(
     // The coordinator asks for a substitute. Without one, the team would wait until its time is up.
     else if (message.space === team?.id && reasons.size > 0) giveUp ??= setTimeout(dissolve, substituteMs);
   });
-  function onEvent({ kind }: CoalitionEvent): void {
-    if (kind !== 'invited' && kind !== 'joined') return;
+  function onEvent(event: CoalitionEvent): void {
+    if (event.kind === 'awarded') holders.set(event.skill, event.agent);
+    if (event.kind !== 'invited' && event.kind !== 'joined') return;
     clearTimeout(giveUp);
     giveUp = undefined;
   }
+  signal.throwIfAborted();
   signal.addEventListener('abort', dissolve);
   const { results } = await formCoalition(agent, {
     goal,
@@ -115,11 +123,17 @@ export async function runParts(
     sizeMax: Math.min(teamSizeMax, names.size),
     isSpread: true,
     itemMs: timeoutMs,
-    endMs: timeoutMs,
+    endMs: Math.max(1, endsAt - Date.now()),
+    replaceWhen: parts.every(({ skill }) => isIdempotent(skill)) ? 'suspect' : 'lost',
     onEvent,
+    onLiveness(event) {
+      if (event.verdict === 'alive') silent.delete(event.agent);
+      else silent.set(event.agent, `${names.get(event.agent)}: ${describeSilence(event)}`);
+    },
   })
     .then((formed) => {
       team = formed;
+      if (signal.aborted) dissolve();
       absent = [...(formed.missing ?? []).map(describeMissing), ...cut];
       return formed.ended;
     })
@@ -130,7 +144,15 @@ export async function runParts(
     });
   const missing = parts.filter(({ label }) => results.get(label)?.complete !== true).map(({ key }) => key);
   if (missing.length > 0) {
-    const why = [...reasons, ...absent].join('; ') || 'a part got no bid, or the time is up';
+    const started = parts.flatMap(({ key, label }) => {
+      const name = missing.includes(key) ? names.get(holders.get(label)!) : undefined;
+      return name === undefined || reasons.size > 0
+        ? []
+        : `${name} started ${key}, and did not finish it in time`;
+    });
+    const why =
+      [...reasons, ...started, ...silent.values(), ...absent].join('; ') ||
+      'a part got no bid, or the time is up';
     throw new AmpError('AMP-1407', `The coalition did not finish ${missing.join(', ')} (${why}).`, {
       missing,
     });

@@ -337,6 +337,8 @@ export interface CallInit {
   readonly onWaiting?: (waiting: Waiting) => unknown;
   /** Inside a handler, the deadline of its own call applies too. A suspension restarts the default. @default 60,000 */
   readonly timeoutMs?: number;
+  /** Without `key`: how long to wait for a silent machine that no replica can replace. @default `timeoutMs` */
+  readonly silenceMs?: number;
   /** Aborting it cancels the call, and the calls that its handler has made. */
   readonly signal?: AbortSignal;
   /** Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower. */
@@ -366,6 +368,8 @@ export interface VoteResult<Option extends string = string> {
   readonly ballots: Readonly<Record<string, readonly Option[]>>;
   /** The names of the voters without a counted ballot. */
   readonly missing: readonly string[];
+  /** The machines of those voters that are offline or do not answer, if there are any. */
+  readonly silentMachines?: readonly string[];
   /** How many malicious nodes the count tolerates. It is 0 unless the rule is `byzantine` and four nodes take part. */
   readonly toleratedFaults: number;
   /** Saved as JSON, `ampmesh certificate verify` checks it without a node. */

@@ -1,8 +1,10 @@
 /** The options, events and results of forming a coalition. */
+
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate, TeamOutcome, UnsignedOutcome } from '../../protocol/coalition/index.ts';
+import type { LivenessEvent } from '../../protocol/liveness.ts';
 import type { AgentStore, MissingAgent, TeamContent } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 
@@ -26,6 +28,13 @@ export interface CoalitionInit {
   readonly formingMs?: number;
   /** The lease in ms. A member that is silent for longer loses its work, and a coordinator its role. @default 5,000 plus the travel time */
   readonly leaseMs?: number;
+  /**
+   * The verdict on a member's machine after which another bidder takes its place. With `suspect`, a stall of two seconds
+   * can make a part run twice. `lost` also lengthens the default lease, so that it does not. @default only leases end a seat
+   */
+  readonly replaceWhen?: 'suspect' | 'lost';
+  /** Gets the verdicts on the members' machines. */
+  readonly onLiveness?: (event: LivenessEvent) => void;
   /** How long one item may take one member, ms. @default 60,000 */
   readonly itemMs?: number;
   /** Time limit of the whole coalition, ms. @default 300,000 */

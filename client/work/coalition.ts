@@ -49,6 +49,7 @@ import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
+import { watchMembers } from './watch-members.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
 
 /** How long to wait for the space to close: several event loop turns of a busy node. */
@@ -133,7 +134,7 @@ interface RunningCoalition {
 function runCoalition(
   agent: Agent,
   call: SavedCall,
-  init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'store'>,
+  init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'onLiveness' | 'store'>,
   ratings: Ratings,
   saved?: string,
 ): RunningCoalition {
@@ -160,6 +161,7 @@ function runCoalition(
     budget: call.budget,
     sizeMax: call.sizeMax,
     leaseMs: call.leaseMs,
+    leaderlessMs: call.leaderlessMs,
     itemMs: call.itemMs,
     formingMs: call.formingMs,
     endsAt: call.endsAt,
@@ -170,6 +172,11 @@ function runCoalition(
   const account = openLedger(store, coalition, granted).step;
   const shell = runMachine({ step: stepAndNote }, perform, store);
   const { step } = shell;
+  const watched = watchMembers(agent, (event) => {
+    init.onLiveness?.(event);
+    if (call.replaceWhen !== undefined && (event.verdict === call.replaceWhen || event.verdict === 'lost'))
+      step({ type: 'member-silent', atMs: Date.now(), agent: event.agent });
+  });
 
   function perform(effect: OwnEffect<AskerEffect>, cause: AskerInput): void {
     switch (effect.type) {
@@ -191,6 +198,7 @@ function runCoalition(
         if (effect.members.every((did) => did === agent.did)) return;
         return void space.post({ type: 'broadcast', query: call.goal }).catch(() => undefined);
       case 'send-invite':
+        if (call.replaceWhen ?? init.onLiveness) watched.add(effect.to);
         seeRoster(effect.body);
         return voice.perform(effect);
       case 'send-review':
@@ -230,7 +238,7 @@ function runCoalition(
   }
 
   function openOwnSeat(hired: Hired): Seat {
-    const { itemMs, leaseMs } = call;
+    const { itemMs, leaseMs, replaceWhen } = call;
     const onDone = (task: MessageId, worker: Did) => void doneBy.set(task, worker);
     const saved = store.load(memberBucket, coalition);
     const seat = serveSeat({
@@ -239,7 +247,7 @@ function runCoalition(
       coalition,
       asker: agent.did,
       saved,
-      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, onDone }) },
+      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
       onOwn: receive,
@@ -278,6 +286,7 @@ function runCoalition(
     const outcome = await signOutcome(agent, effect.outcome);
     account({ type: 'close-ledger', atMs: Date.now() });
     shell.cancelTimers();
+    watched.stop();
     ending();
     const said = { ...effect.body, outcome: outcome as Record<string, unknown> };
     const inSpace = new Set(space.members());
@@ -366,6 +375,7 @@ function runCoalition(
       dissolve: () => step({ type: 'withdraw', atMs: Date.now() }),
       stop() {
         shell.stop();
+        watched.stop();
         ending();
         ownSeat?.stop();
         space.forget();

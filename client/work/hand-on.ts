@@ -35,7 +35,6 @@ export interface HandingInit {
 
 /** A delegate that is disconnected for longer than this is assumed to have abandoned the work. */
 const awayMsMax = 30_000;
-const lookMs = 2_000;
 
 export function openHanding(agent: Agent, { store = createMemoryStore(), consider, work }: HandingInit) {
   const voice = createMessenger(agent);

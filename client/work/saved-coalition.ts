@@ -1,7 +1,10 @@
 /** The state that a coalition's requester stores, so that it can resume after a restart. */
+
 import type { MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
+import { leaderlessLeases } from '../../protocol/coalition/asker.ts';
 import type { WorkItem } from '../../protocol/coalition/index.ts';
+import { lostAfterMs } from '../../protocol/liveness.ts';
 import { type AgentStore, makeId } from '../connection/index.ts';
 import type { CoalitionInit, ItemResult } from './coalition-types.ts';
 import type { Hired } from './hired-seat.ts';
@@ -23,6 +26,8 @@ export interface SavedCall {
   readonly endsAt: number;
   readonly depth: number;
   readonly policy: Readonly<Record<string, unknown>> | undefined;
+  readonly replaceWhen?: CoalitionInit['replaceWhen'] | undefined;
+  readonly leaderlessMs?: number;
   /** The plain agents that work through the requester's own seat. */
   readonly hired?: Hired | undefined;
 }
@@ -32,6 +37,10 @@ export function toCall(init: CoalitionInit, travelMs: number): SavedCall {
     task: makeId(),
     ...(typeof one === 'string' ? { skill: one } : one),
   }));
+  const { replaceWhen, endMs = 300_000 } = init;
+  const leaseMs = init.leaseMs ?? 5_000 + travelMs;
+  // The lease must outlast the verdict, but leave a substitute half of the time.
+  const longLeaseMs = Math.max(leaseMs, Math.floor(Math.min(lostAfterMs + leaseMs, endMs / 2)));
   return {
     coalition: makeId(),
     goal: init.goal,
@@ -39,9 +48,11 @@ export function toCall(init: CoalitionInit, travelMs: number): SavedCall {
     budget: init.budget ?? {},
     sizeMax: init.sizeMax ?? items.length,
     formingMs: (init.formingMs ?? 3_000) + travelMs,
-    leaseMs: init.leaseMs ?? 5_000 + travelMs,
+    leaseMs: replaceWhen === 'lost' ? (init.leaseMs ?? longLeaseMs) : leaseMs,
+    leaderlessMs: leaderlessLeases * leaseMs,
+    replaceWhen,
     itemMs: init.itemMs ?? 60_000,
-    endsAt: Date.now() + (init.endMs ?? 300_000),
+    endsAt: Date.now() + endMs,
     depth: init.depth ?? 0,
     policy: init.policy,
   };

@@ -45,6 +45,8 @@ export type AskerInput =
       readonly candidate: AskerCandidate;
       readonly isWanted: boolean;
     }
+  /** The machine of a member or an invited agent is silent. It keeps its seat unless another agent can do its work. */
+  | { readonly type: 'member-silent'; readonly atMs: number; readonly agent: Did }
   | { readonly type: 'withdraw'; readonly atMs: number }
   | { readonly type: 'recovered'; readonly atMs: number }
   | TimerFired;
@@ -81,6 +83,8 @@ export interface AskerInit {
   readonly budget: Ceiling;
   readonly sizeMax: number;
   readonly leaseMs: number;
+  /** How long the coordinator may be silent before the requester appoints one. @default three leases */
+  readonly leaderlessMs?: number | undefined;
   /** How long one item may take one holder. */
   readonly itemMs: number;
   /** How long invitations wait for an answer. */

@@ -26,6 +26,7 @@ import { chooseTeam, type TeamCandidate } from './choose-team.ts';
 import { concludeTeam } from './conclude-team.ts';
 import { readTerm, termMax } from './fencing.ts';
 import { readHeartbeat } from './read-heartbeat.ts';
+import { canReplace, findVacantItem, listReserves } from './substitutes.ts';
 import { createTeamSeats, lessGranted, type RosterSeat } from './team-seats.ts';
 
 /** Invitation rounds before forming fails. The caller should then try again with other terms. */
@@ -34,7 +35,7 @@ export const formingRoundsMax = 4;
 export const leaderlessLeases = 3;
 
 export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
-  const { self, coalition } = init;
+  const { self, coalition, leaderlessMs = leaderlessLeases * init.leaseMs } = init;
   const state = loadAskerState(init);
   const seats = createTeamSeats(state.seats);
   let ledAtMs = 0;
@@ -64,6 +65,8 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
         return judge(input);
       case 'candidate-found':
         return inviteCandidate(input);
+      case 'member-silent':
+        return replaceSilent(input.atMs, seats.of(input.agent));
       case 'withdraw':
         return state.phase === 'ended' ? ignore('ended') : dissolve(input.atMs, 'withdrawn');
       case 'recovered':
@@ -150,14 +153,14 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     state.term += 1;
     state.coordinators.push(next);
     ledAtMs = atMs;
-    return announceRoster([armTimer('leader', atMs + leaderlessLeases * init.leaseMs)]);
+    return announceRoster([armTimer('leader', atMs + leaderlessMs)]);
   }
 
   /** Handles the case that no member is left, by waiting for open invitations or dissolving the team. */
   function awaitAnyone(atMs: number): readonly AskerEffect[] {
     if (seats.invited().length === 0) return dissolve(atMs, 'nobody-left');
     ledAtMs = atMs;
-    return [persistState(init, state), armTimer('leader', atMs + leaderlessLeases * init.leaseMs)];
+    return [persistState(init, state), armTimer('leader', atMs + leaderlessMs)];
   }
 
   function announceRoster(more: readonly AskerEffect[] = []): readonly AskerEffect[] {
@@ -193,7 +196,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     state.term = term;
     state.coordinators.push(from);
     noteCoordinator(atMs);
-    return announceRoster([armTimer('leader', atMs + leaderlessLeases * init.leaseMs)]);
+    return announceRoster([armTimer('leader', atMs + leaderlessMs)]);
   }
 
   function recordAward(input: AskerInput & { type: 'award-received' }): readonly AskerEffect[] {
@@ -221,7 +224,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     if (input.body.fencing !== state.term || input.from !== leader())
       return [sendInvite(seats.of(input.from))];
     noteCoordinator(input.atMs);
-    return [armTimer('leader', input.atMs + leaderlessLeases * init.leaseMs)];
+    return [armTimer('leader', input.atMs + leaderlessMs)];
   }
 
   function recordResult(from: Did, body: Result): readonly AskerEffect[] {
@@ -256,10 +259,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
 
   /** Invites the best reserve candidate for a skill. In a full team it replaces the holder that went silent. */
   function inviteSubstitute(atMs: number, item: Item): readonly AskerEffect[] {
-    const taken = new Set(state.seats.map((seat) => seat.member.agent));
-    const candidates = state.candidates.filter(
-      (c) => !taken.has(c.agent) && !state.refused.includes(c.agent),
-    );
+    const candidates = listReserves(state);
     const isFull = seats.taken().length >= init.sizeMax;
     const silent = isFull && item.holder !== leader() ? seats.of(item.holder ?? self) : undefined;
     return seatBest(atMs, item.skill, candidates, silent?.status === 'member' ? silent : undefined);
@@ -355,7 +355,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
         ledAtMs = atMs;
         const judging = state.items.filter((item) => !item.accepted && item.judging > 0);
         for (const item of judging) item.judging = 0;
-        const leader = armTimer('leader', atMs + leaderlessLeases * init.leaseMs);
+        const leader = armTimer('leader', atMs + leaderlessMs);
         return [
           ...timers,
           leader,
@@ -395,21 +395,31 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   }
 
   function replaceLeader(atMs: number): readonly AskerEffect[] {
-    if (state.phase !== 'working' || atMs < ledAtMs + leaderlessLeases * init.leaseMs)
-      return ignore('stale-timer');
+    if (state.phase !== 'working') return ignore('stale-timer');
+    if (atMs < ledAtMs + leaderlessMs) return [armTimer('leader', ledAtMs + leaderlessMs)];
     silentAppointments += 1;
     const lost = seats.of(leader()!);
     // The first time, only the members' claims may have been lost. The second time, remove the silent coordinator.
     if (silentAppointments < 2 || lost?.status !== 'member') return appoint(atMs, leader());
+    return removeMember(atMs, lost);
+  }
+
+  function replaceSilent(atMs: number, silent: RosterSeat | undefined): readonly AskerEffect[] {
+    if (state.phase === 'ended' || !silent || silent.status === 'gone') return ignore('not-a-member');
+    if (!canReplace(state, silent)) return ignore('no-substitute');
+    if (silent.member.agent === leader()) silentAppointments = 1;
+    return removeMember(atMs, silent);
+  }
+
+  function removeMember(atMs: number, lost: RosterSeat): readonly AskerEffect[] {
     const settled = settleSeat(lost);
     seats.vacate(lost);
     state.refused.push(lost.member.agent);
-    const open = state.items.filter((item) => !item.accepted);
-    const { agent, skills } = lost.member;
-    const item =
-      open.find((one) => one.holder === agent) ?? open.find((one) => skills.includes(one.skill)) ?? open[0];
+    if (state.phase === 'forming') return inviteTeam(atMs, [settled]);
+    const item = findVacantItem(state, lost);
     const substitute = item === undefined ? [] : inviteSubstitute(atMs, item);
-    const effects = [settled, ...substitute, ...appoint(atMs)];
+    const hasLeader = seats.of(leader()!)?.status === 'member';
+    const effects = [settled, ...substitute, ...(hasLeader ? announceRoster() : appoint(atMs))];
     return [
       persistState(init, state),
       ...effects.filter(({ type }) => type !== 'persist' && type !== 'ignored'),

@@ -13,6 +13,8 @@ import type { Ballot, DecisionRecord, TieBreak } from './records.ts';
 
 export type BallotInput =
   | (MachineInput & { readonly type: 'start' })
+  /** Counts the ballots so far, as the deadline would. */
+  | (MachineInput & { readonly type: 'close' })
   | (MachineInput & { readonly type: 'ballot-received'; readonly ballot: Verified<Ballot> })
   | (MachineInput & { readonly type: 'tie-break-received'; readonly tieBreak: Verified<TieBreak> })
   | TimerFired;
@@ -59,6 +61,8 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     switch (input.type) {
       case 'start':
         return this.#start(input.atMs);
+      case 'close':
+        return this.#fire({ type: 'timer-fired', timer: this.#timer('close'), atMs: input.atMs });
       case 'ballot-received':
         return this.#admitBallot(input.ballot, input.atMs);
       case 'tie-break-received':

@@ -48,5 +48,5 @@ export {
   tieBreakSchema,
   votersMax,
 } from './records.ts';
-export { tally } from './tally.ts';
+export { isOutcomeCertain, tally } from './tally.ts';
 export { planTier, type Tier, type TierEvent, tiers } from './tiers.ts';

@@ -25,6 +25,41 @@ export function tally(decision: DecisionRecord, ballots: readonly Ballot[]): Tal
   }
 }
 
+/** Whether these ballots decide, whatever the other voters and `absentWeight` further ones choose. */
+export function isOutcomeCertain(
+  decision: DecisionRecord,
+  ballots: readonly Ballot[],
+  absentWeight: number,
+): boolean {
+  const outcome = tally(decision, ballots);
+  if (outcome.type !== 'decided') return false;
+
+  const { method } = decision.rule;
+  const hasWeights = method === 'weighted' || method === 'approval' || method === 'ranked';
+  const choices = new Map(ballots.map(({ voter, choice }) => [voter, choice]));
+  const weigh = (counts: (choice: readonly string[] | undefined) => boolean) =>
+    sum(
+      decision.voters
+        .filter(({ did }) => counts(choices.get(did)))
+        .map(({ weight }) => (hasWeights ? weight : 1)),
+    );
+
+  // Under `ranked` too, the first choice of a majority wins.
+  if (method !== 'approval')
+    return reaches(
+      decision,
+      weigh((choice) => choice?.[0] === outcome.option),
+      weigh(() => true) + absentWeight,
+    );
+
+  const approval = weigh((choice) => choice?.includes(outcome.option) === true);
+  const rivals = decision.options.filter((option) => option !== outcome.option);
+  const isAhead = rivals.every(
+    (rival) => approval > weigh((choice) => choice?.includes(rival) ?? true) + absentWeight,
+  );
+  return isAhead && 2 * weigh((choice) => Boolean(choice?.length)) > weigh(() => true) + absentWeight;
+}
+
 interface Counted {
   readonly choice: readonly string[];
   readonly weight: number;

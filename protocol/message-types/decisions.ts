@@ -25,6 +25,11 @@ export const decisionTypes = {
       escalate: z.boolean().optional(),
       /** Reaches the voters as `ext["amp/ballot-topic"]`. Needs the node's feature `ballot-topics`. */
       topic: ballotTopicSchema.optional(),
+      /**
+       * Ends the vote once its outcome is certain, and each missing voter is late or on a suspect machine. The outcome must
+       * also hold against `absentWeight` further votes. Needs the node's feature `liveness`.
+       */
+      closeEarly: z.strictObject({ absentWeight: f.count.optional() }).optional(),
     },
     example: {
       decision,

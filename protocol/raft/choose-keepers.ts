@@ -19,6 +19,8 @@ export interface KeeperFacts {
   readonly leaving: readonly NodeId[];
   /** Other nodes that could become keepers, best first. */
   readonly spare: readonly NodeId[];
+  /** The value of a node's label `zone`. */
+  readonly zoneOf?: ((node: NodeId) => string | undefined) | undefined;
 }
 
 export const keepersMax = 5;
@@ -38,11 +40,23 @@ export function planKeepers(facts: KeeperFacts): { add?: NodeId; remove?: NodeId
   // A shutdown shrinks the group only if the majority would be lost. A rolling restart thus changes nothing.
   if (leaving.length > 0 && keepers.some(isStaying) && !isMajority(keepers, isStaying))
     return { remove: silent[0] ?? leaving[0]! };
-  const liveCount = keepers.filter((node) => !gone.includes(node) && !retiring.includes(node)).length;
+  const live = keepers.filter((node) => !gone.includes(node) && !retiring.includes(node));
+  const liveCount = live.length;
   const possible = Math.min(keepersMax, liveCount + spare.length);
   const wanted = possible % 2 === 0 ? possible - 1 : possible;
   if (gone[0] !== undefined && keepers.length > Math.max(shrunkMin, wanted)) return { remove: gone[0] };
-  if (spare[0] !== undefined && liveCount < wanted) return { add: spare[0] };
+  const countInZone = (node: NodeId) =>
+    live.filter((one) => facts.zoneOf?.(one) === facts.zoneOf?.(node)).length;
+  const zoned = spare.filter((node) => facts.zoneOf?.(node)).sort((a, b) => countInZone(a) - countInZone(b));
+  const best = zoned[0] ?? spare[0];
+  if (best !== undefined && liveCount < wanted) return { add: best };
+  if (liveCount === keepers.length && keepers.every((node) => isStaying(node) && facts.zoneOf?.(node))) {
+    // A keeper moves to an emptier zone in two changes, of which the first adds.
+    const crowded = keepers.toSorted((a, b) => countInZone(b) - countInZone(a))[0]!;
+    if (liveCount > Math.max(shrunkMin, wanted)) return { remove: crowded };
+    const add = zoned.find((node) => countInZone(node) + 1 < countInZone(crowded));
+    if (add !== undefined) return { add };
+  }
   const hasSuccessor = keepers.some((node) => isStaying(node) && !retiring.includes(node));
   const remove = retiring.find((node) => isMajority(keepers.toSpliced(keepers.indexOf(node), 1), isStaying));
   return hasSuccessor && remove !== undefined ? { remove } : {};

@@ -5,6 +5,8 @@ import { keeperBuckets, type StoreReader } from './keeper-disk.ts';
 import { type KeeperEffects, type KeeperGroup, nameOfKeeper, type RaftMessageOf } from './messages.ts';
 
 export interface GroupFinderInit {
+  /** The value of this node's label `zone`. */
+  readonly zone?: () => string | undefined;
   readonly self: NodeId;
   readonly name: string;
   /** When this node started. The longest-running nodes are preferred as keepers. */
@@ -38,6 +40,7 @@ type Intent = NonNullable<RaftMessageOf<'here'>['intent']>;
 interface HeardNode {
   readonly sinceMs: number;
   readonly name: string | undefined;
+  readonly zone: string | undefined;
   readonly isStandby: boolean;
   readonly knowsPartitions: boolean;
   /** The first and the latest announcement without an interruption in between. */
@@ -104,6 +107,7 @@ export class GroupFinder {
         kind: 'here',
         sinceMs,
         name,
+        zone: this.#init.zone?.(),
         peers,
         group: this.group,
         wants,
@@ -126,12 +130,15 @@ export class GroupFinder {
   noteHere(from: NodeId, word: RaftMessageOf<'here'>, atMs: number): void {
     const { sinceMs, peers, name, intent, isStandby = false } = word;
     const before = this.#heard.get(from);
-    const isContinuous = before?.sinceMs === sinceMs && atMs - before.atMs < stableMs;
+    // Only the leader asks for announcements. To its successor, a connection that never closed shows the same.
+    const isContinuous =
+      before?.sinceMs === sinceMs && (atMs - before.atMs < stableMs || this.#init.peers().includes(from));
     this.#heard.delete(from);
     this.#heard.set(from, {
       sinceMs,
       atMs,
       name,
+      zone: word.zone,
       isStandby,
       knowsPartitions: word.knowsPartitions === true,
       firstAtMs: isContinuous ? before.firstAtMs : atMs,
@@ -178,6 +185,10 @@ export class GroupFinder {
   nameOf(node: NodeId): string {
     const told = node === this.#init.self ? this.#init.name : this.#heard.get(node)?.name;
     return told ?? nameOfKeeper(this.group, node);
+  }
+
+  zoneOf(node: NodeId): string | undefined {
+    return node === this.#init.self ? this.#init.zone?.() : this.#heard.get(node)?.zone;
   }
 
   forget(node: NodeId): void {

@@ -57,6 +57,8 @@ export type KeeperInput = { readonly atMs: number } & (
 );
 
 export interface KeeperMachineInit<Service> extends GroupFinderInit {
+  /** @see KeeperParts.commitMs */
+  readonly commitMs?: () => number;
   readonly createService: (parts: ReplicatedServiceParts) => Service;
   /** Whether an operator has removed the node from the mesh. */
   readonly isRemoved: (node: NodeId) => boolean;
@@ -394,6 +396,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     admin.endTurn(
       {
         candidates: this.#candidates,
+        zoneOf: (node) => finder.zoneOf(node),
         isRemoved: this.#init.isRemoved,
         isRetiring: (node) => finder.intentOf(node) === 'never' || !finder.isAllowed(node),
         isLeaving: (node) => finder.intentOf(node) === 'leaving',
@@ -459,7 +462,8 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     const parts = this.#partsOf(group);
     const member = this.external?.enter(this.group!, parts);
     // A node without the work store only forwards requests to the leader of such a group.
-    this.#keeper = this.group!.external === undefined ? new Keeper(parts) : member;
+    this.#keeper =
+      this.group!.external === undefined ? new Keeper({ ...parts, commitMs: this.#init.commitMs }) : member;
   }
 
   #partsOf({ id }: KeeperGroup): KeeperParts {

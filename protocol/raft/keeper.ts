@@ -42,7 +42,10 @@ export class Keeper implements LogMember {
   /** `chance` is uniform in [0, 1). */
   tick(chance: number): void {
     if (this.leadership !== undefined) {
-      if (!this.leadership.tick()) this.#stepDown();
+      const isSlow = this.leadership.hasSlowDisk;
+      // The followers elect one of their own before this node stands again.
+      if (isSlow) this.#waitTicks = 3 * keeperTicks.silence;
+      if (!this.leadership.tick() || isSlow) this.#stepDown();
       return;
     }
     const { disk, self } = this.#parts;
@@ -149,7 +152,7 @@ export class Keeper implements LogMember {
       disk.saveVote(disk.state.term, from);
       disk.restored = undefined;
     }
-    effects.send(from, { kind: 'stored', ...this.#reply, index });
+    effects.send(from, { kind: 'stored', ...this.#reply, index, commitMs: this.#parts.commitMs?.() });
   }
 
   #copy(from: NodeId, page: RaftMessageOf<'copy'>, entry: string): void {

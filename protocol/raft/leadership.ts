@@ -12,7 +12,11 @@ import { type EntryPosition, packetLength, type RaftMessageOf } from './messages
 /** Timeouts are counted in ticks, so that a paused process does not conclude that the others have failed. */
 export const keeperTickMs = 200;
 /** Heuristic: a heartbeat every second and an election timeout of four. A closed connection is noticed immediately. */
-export const keeperTicks = { heartbeat: 5, resend: 3, silence: 20, gone: 300 } as const;
+export const keeperTicks = { heartbeat: 5, resend: 3, silence: 20, replace: 50, gone: 300 } as const;
+/** For ten minutes after its removal, a node may be flapping, and is no reason for another quick replacement. */
+const flappingTicks = 3_000;
+/** A leader hands over if its commits take this long, and this many times as long as those of a majority. */
+const slowDisk = { msMin: 200, factor: 10 } as const;
 /** Probability of starting an election in each leaderless tick. The randomization makes split votes rare. */
 export const electionChance = 0.25;
 
@@ -33,6 +37,7 @@ interface Follower {
   sentAtTick: number;
   heardAtTick: number;
   sentCommitted: number;
+  commitMs?: number | undefined;
   /**
    * The follower's latest restore. Its acknowledgements do not count while `isPending`. The entry at `index` was appended
    * after the restore became known, and commits without the follower. That proves that this leader is not outdated.
@@ -48,6 +53,7 @@ export class Leadership implements LogLeader {
   #changeIndex: number;
   /** A non-voting node that is catching up before it becomes a keeper. */
   #learner: NodeId | undefined;
+  readonly #removedAtTick = new Map<NodeId, number>();
   #tick = 0;
   committed: number;
   /** Keepers that are shutting down and that the group no longer needs, as of the last {@link regroup}. */
@@ -69,6 +75,13 @@ export class Leadership implements LogLeader {
   /** Whether a membership change has been appended and is not committed yet. */
   get isChanging(): boolean {
     return this.#changeIndex > this.#firstIndex && this.committed < this.#changeIndex;
+  }
+
+  get hasSlowDisk(): boolean {
+    const ownMs = this.#parts.commitMs?.() ?? 0;
+    const isFast = (node: NodeId) =>
+      this.isAvailable(node) && (this.#followers.get(node)?.commitMs ?? Infinity) * slowDisk.factor <= ownMs;
+    return ownMs >= slowDisk.msMin && this.isSettled && isMajority(this.#parts.disk.keepers, isFast);
   }
 
   /** Appends an entry to the log and returns its index. */
@@ -114,6 +127,7 @@ export class Leadership implements LogLeader {
     follower.heardAtTick = this.#tick;
     // A duplicate reply must not trigger a send, or every retransmitted packet would double the traffic permanently.
     if (word.kind === 'stored') {
+      follower.commitMs = word.commitMs;
       if (word.index <= follower.stored || word.index > lastIndex) return;
       Object.assign(follower, { after: word.index, stored: word.index, copy: undefined });
       // Keep the followers ordered by their latest confirmation.
@@ -173,6 +187,7 @@ export class Leadership implements LogLeader {
     this.#learner = add;
     if (remove !== undefined) {
       this.#followers.delete(remove);
+      this.#removedAtTick.set(remove, this.#tick);
       this.#changeIndex = this.append([], keepers.toSpliced(keepers.indexOf(remove), 1));
     }
     if (add === undefined) return;
@@ -182,20 +197,40 @@ export class Leadership implements LogLeader {
     this.#changeIndex = this.append([], [...keepers, add]);
   }
 
-  #describeKeepers({ candidates, isRemoved, isRetiring, isLeaving, hasLeft }: MembershipFacts): KeeperFacts {
+  #describeKeepers({
+    candidates,
+    isRemoved,
+    isRetiring,
+    isLeaving,
+    hasLeft,
+    zoneOf,
+  }: MembershipFacts): KeeperFacts {
     const { disk, self } = this.#parts;
     const keepers = disk.keepers.toSorted((a, b) => Number(a === self) - Number(b === self));
     // A follower that has not answered in this term may be down, or may have been restored.
     const isConfirmed = (node: NodeId) =>
       node === self || (this.isAvailable(node) && this.#followers.get(node)!.stored >= 0);
+    const spare = candidates.filter(
+      (node) => !keepers.includes(node) && !isRemoved(node) && !isLeaving(node),
+    );
+    const steady = spare.filter(
+      (node) => this.#tick - (this.#removedAtTick.get(node) ?? -Infinity) > flappingTicks,
+    );
+    // In a group of even size, the substitute has joined already. After a shutdown, a return is cheaper than a copy.
+    const hasSubstitute = steady.length > 0 || keepers.length % 2 === 0;
+    const gone = keepers.filter(
+      (node) => !this.isHeard(node, keeperTicks[hasSubstitute && !isLeaving(node) ? 'replace' : 'gone']),
+    );
     return {
       keepers,
+      // A node that was removed recently must not return for the sake of its zone.
+      zoneOf: (node) => (spare.includes(node) && !steady.includes(node) ? undefined : zoneOf?.(node)),
       silent: keepers.filter((node) => !isConfirmed(node) || (isLeaving(node) && hasLeft(node))),
-      gone: keepers.filter((node) => !this.isHeard(node, keeperTicks.gone)),
+      gone,
       removed: keepers.filter((node) => node !== self && isRemoved(node)),
       retiring: keepers.filter(isRetiring),
       leaving: keepers.filter(isLeaving),
-      spare: candidates.filter((node) => !keepers.includes(node) && !isRemoved(node) && !isLeaving(node)),
+      spare: [...new Set([...steady, ...spare])],
     };
   }
 

@@ -13,6 +13,8 @@ export interface KeeperParts {
   readonly group: string;
   readonly disk: KeeperDisk;
   readonly effects: KeeperEffects;
+  /** How long this node's recent commits have taken at least. */
+  readonly commitMs?: (() => number) | undefined;
 }
 
 export type TermMessage = RaftMessageOf<
@@ -60,6 +62,7 @@ export interface LogLeader {
 export interface MembershipFacts {
   /** Stable nodes that may become keepers, best first. */
   readonly candidates: readonly NodeId[];
+  readonly zoneOf?: (node: NodeId) => string | undefined;
   isRemoved(node: NodeId): boolean;
   isRetiring(node: NodeId): boolean;
   isLeaving(node: NodeId): boolean;

@@ -70,6 +70,7 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('here'),
     sinceMs: whole,
     name: f.line.optional(),
+    zone: f.line.optional(),
     peers: nodes,
     group: group.optional(),
     wants: z.enum(['answer', 'group']).optional(),
@@ -96,7 +97,7 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
   }),
   /** InstallSnapshot. The payload holds the rows from `from` up to `to`. An empty `to` marks the last chunk. */
   z.object({ kind: z.literal('copy'), ...inTerm, at: position, keepers: nodes, from: rowKey, to: rowKey }),
-  z.object({ kind: z.literal('stored'), ...followerReply, index: whole }),
+  z.object({ kind: z.literal('stored'), ...followerReply, index: whole, commitMs: whole.optional() }),
   /** A follower asks for the entries after `index`, or for a snapshot if `index` is absent. */
   z.object({ kind: z.literal('behind'), ...followerReply, index: whole.optional() }),
   z.object({ kind: z.literal('copied'), ...followerReply, at: position, to: rowKey }),

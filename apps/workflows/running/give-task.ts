@@ -6,13 +6,13 @@
 import type { DeliveredOf } from '../../../client/connection/index.ts';
 import {
   makeId,
+  onceGone,
   reasonOf,
   sleep,
   type TeamContent,
   truncationNote,
   unknownOutcomeReason,
   unreadMark,
-  watchPresence,
 } from '../../../client/internal.ts';
 import { requestTask } from '../../../client/work/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -143,11 +143,8 @@ async function award(
   ];
   if (!run.hasEffect)
     endings.push(
-      watchPresence(
-        agent,
-        to,
-        5_000,
-        (awayMs) => awayMs > awayMsMax && away.abort(stepFailure('has left the mesh')),
+      onceGone(agent, { did: to, awayMs: awayMsMax, endsOn: 'lost' }, (reason) =>
+        away.abort(stepFailure(`has left the mesh: ${reason}`)),
       ),
     );
   let isSaved = false;

@@ -5,7 +5,7 @@
 import type { Clock, Store, Write } from '../../../protocol/ports.ts';
 
 export interface TurnComponents {
-  readonly clock: Pick<Clock, 'defer'>;
+  readonly clock: Pick<Clock, 'defer' | 'nowMs'>;
   readonly store: Pick<Store, 'commit'>;
 }
 
@@ -14,7 +14,14 @@ export interface TurnInit {
   readonly onStoreFailed: (error: unknown) => void;
 }
 
+/** One commit can be slow on any disk. */
+const commitsPerSample = 3;
+
 export class Turn {
+  /** The duration of the fastest of a few recent commits. */
+  commitMs = 0;
+  #fastestMs = Infinity;
+  #commitCount = 0;
   readonly #clock: TurnComponents['clock'];
   readonly #store: TurnComponents['store'];
   readonly #onStoreFailed: TurnInit['onStoreFailed'];
@@ -64,12 +71,21 @@ export class Turn {
 
   #commit(toCommit: readonly Write[]): boolean {
     try {
+      const startMs = this.#clock.nowMs();
       this.#store.commit(toCommit);
+      this.#noteCommit(this.#clock.nowMs() - startMs);
       return true;
     } catch (error) {
       this.#onStoreFailed(error);
       return false;
     }
+  }
+
+  #noteCommit(tookMs: number): void {
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
+    if (++this.#commitCount % commitsPerSample !== 0) return;
+    this.commitMs = this.#fastestMs;
+    this.#fastestMs = Infinity;
   }
 
   /** Writes a value in this turn's commit. `null` deletes the key. */

@@ -23,11 +23,12 @@ import type { Attachment } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import { isVoteOnly } from '../delivery/index.ts';
-import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
+import type { LocalAgent, LocalAgents, NodeLiveness, Speaker } from '../presence/index.ts';
 import { sendDecisionEvent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import type { ApprovalService } from './approval-service.ts';
 import { createBallotBox } from './ballot-box.ts';
+import { closeWhenCertain } from './close-early.ts';
 import type { ConsensusService } from './consensus-service.ts';
 import { type CountAgreementInit, createCountAgreement } from './count-agreement.ts';
 import {
@@ -42,6 +43,7 @@ import { createSimpleTally } from './simple-tally.ts';
 
 export interface DecisionServiceComponents {
   readonly core: PeerCore;
+  readonly liveness: NodeLiveness;
   readonly local: LocalAgents;
   readonly spaces: SpaceService;
   readonly consensus: ConsensusService;
@@ -140,6 +142,16 @@ export function createDecisionService(
       record: opening.value as Record<string, unknown>,
       ...(asked.topic && { ext: { [ballotTopicMark]: asked.topic } }),
     } as Draft);
+    if (asked.closeEarly !== undefined) {
+      const parts = {
+        core,
+        liveness: components.liveness,
+        nodeOf,
+        find: (id: string) => store.get(id),
+        close: tally.close,
+      };
+      closeWhenCertain(parts, asked.decision, asked.closeEarly.absentWeight ?? 0);
+    }
     return accept(asked.decision);
   }
 

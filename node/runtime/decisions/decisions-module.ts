@@ -61,6 +61,7 @@ export class DecisionsModule {
         local,
         spaces,
         speaker,
+        liveness: presence.liveness,
         consensus: this.consensus,
         approvals: this.approvals,
         locate: (agent) => registry.locate(agent),

@@ -38,6 +38,8 @@ export interface SimpleTallyComponents {
 export interface SimpleTally {
   /** Starts counting this decision's ballots on this node. */
   begin(known: KnownDecision): void;
+  /** Ends the vote before its deadline. */
+  close(known: KnownDecision): void;
   /** Counts a ballot. Returns false if this node is not the one that counts this decision. */
   countBallot(known: KnownDecision, ballot: Verified<Ballot>): boolean;
   /** True if a local agent was asked to break a tie as leader. Its next vote is the tie-break. */
@@ -153,6 +155,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
 
   return {
     begin,
+    close: (known) => step(known, { type: 'close', atMs: core.clock.nowMs() }),
     countBallot(known, ballot) {
       if (!machines.has(known)) return false;
       step(known, { type: 'ballot-received', ballot, atMs: core.clock.nowMs() });

@@ -178,6 +178,10 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     if (!hasReturned && !effects.some(({ type }) => type === 'capability-changed' || type === 'node-up'))
       return;
     this.names.isOutdated = true;
+    this.notifyWatchers();
+  }
+
+  notifyWatchers(): void {
     const watchers = this.#watchers?.values() ?? [];
     this.#watchers = undefined;
     for (const notify of watchers) notify();

@@ -3,13 +3,13 @@
  * part as a task and posts the result under the agent's name, where it is reviewed like any other.
  */
 
-import type { Agent } from '../../../../client/connection/index.ts';
+import { type Agent, watchLiveness } from '../../../../client/connection/index.ts';
 import {
   makeId,
   notItsDomain,
+  onceGone,
   readRequesterIdentity,
   waitFor,
-  watchPresence,
 } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
@@ -41,8 +41,6 @@ export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation'> {
 
 /** How long an agent that has not declared `taskOnly` has to accept the invitation. */
 const acceptMs = 1_000;
-/** The interval for checking that the agent is still online. */
-const presenceMs = 1_000;
 /** How long to wait for an offline agent. A restarted program is back within this time. */
 const awayMsMax = 30_000;
 const nameLengthMax = 64;
