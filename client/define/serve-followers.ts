@@ -1,9 +1,15 @@
 /**
  * `onRecord`. A follower works in turns. Each turn is a call with the follower's name as its key, and the cursor is that
  * key's state. So one replica follows at a time, and any other can continue. `python/ampmesh/followers.py` does the same.
+ *
+ * While the keepers are away, the replica that asks for turns follows from a cursor in memory. The stored cursor stays
+ * where it is, so lines may repeat afterwards, but none is lost.
  */
+
 import { AmpError } from '../../protocol/errors.ts';
-import { reasonOf, sleep } from '../connection/index.ts';
+import { livenessFeature } from '../../protocol/liveness.ts';
+import { reasonOf, sleep, within } from '../connection/index.ts';
+import { areKeepersAway } from '../queue/index.ts';
 import { type CallContext, runInContext } from './call-context.ts';
 import { defineSkill } from './define-skill.ts';
 import { serveStates } from './keyed/serve-states.ts';
@@ -19,6 +25,17 @@ interface Progress {
   reported: readonly string[];
 }
 
+/** The progress that this replica has made. */
+interface Remembered {
+  /** The stored cursors that lead to `progress`. */
+  readonly follows: readonly (string | undefined)[];
+  readonly progress: Progress;
+  readonly atMs: number;
+}
+
+type Turn = Pick<KeyedWork<Progress>, 'key' | 'state' | 'signal'> &
+  Partial<Pick<KeyedWork<Progress>, 'deadlineAt' | 'traceparent'>>;
+
 export interface ServeFollowersInit extends ServeSkillsInit {
   /** Returns a `self` for the library's own calls, which are not shown as activity. */
   readonly quietSelfIn: (context?: CallContext) => Self;
@@ -33,6 +50,11 @@ const waitMs = 2_000;
 /** Records that arrive within this time share a batch. */
 const pauseMs = 1_000;
 const retryMs = 5_000;
+/** A silent host keeps its place in the cursor, so the others need not wait for it. */
+const silenceMs = 2_000;
+const checkKeepersMs = 3_000;
+/** Another replica has continued from an older cursor, so its lines would only repeat. */
+const rememberedMsMax = 60_000;
 
 export function serveFollowers(definition: AgentDefinition, self: Self, init: ServeFollowersInit) {
   const { hint, onError } = init;
@@ -44,6 +66,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     llm: 'hide',
   });
   const started = Promise.withResolvers<void>();
+  const remembered = new Map<string, Remembered>();
+  /** By key: the turn that runs in this process. */
+  const running = new Map<string, Promise<void>>();
   let isStopping = false;
 
   async function requestTurns(key: string): Promise<void> {
@@ -52,7 +77,8 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     while (!isStopping) {
       const nextAt = Date.now() + pauseMs;
       try {
-        if (await isOwnTurn(self, key)) await caller.call(turn, '', { key, timeoutMs: turnMsMax });
+        if (await isOwnTurn(self, key))
+          await awaitTurn(key, caller.call(turn, '', { key, timeoutMs: turnMsMax }));
       } catch (error) {
         if (!isStopping) hint(`${self.name} is not following "${key}", and tries again: ${reasonOf(error)}`);
       }
@@ -60,7 +86,45 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     }
   }
 
+  async function awaitTurn(key: string, call: Promise<unknown>): Promise<void> {
+    const ended = Promise.allSettled([call]);
+    while (!isStopping && (await within(ended, checkKeepersMs)) === undefined)
+      if (!running.has(key) && (await areKeepersAway(self.agent))) await followWithoutKeepers(key);
+    await call;
+  }
+
+  async function followWithoutKeepers(key: string): Promise<void> {
+    hint(`${self.name} follows "${key}" without the keepers, so lines may be delivered again later.`);
+    for (let isAway = true; isAway && !isStopping && !running.has(key); ) {
+      const known = remembered.get(key);
+      const isRecent = known !== undefined && Date.now() - known.atMs < rememberedMsMax;
+      const work = { key, signal: self.signal, state: isRecent ? known.progress : { reported: [] } };
+      const follows = isRecent ? known.follows : [undefined];
+      [isAway] = await Promise.all([areKeepersAway(self.agent), runAlone(work, () => follows, storeAfterMs)]);
+    }
+  }
+
   async function takeTurn(work: KeyedWork<Progress>): Promise<void> {
+    // A handler that hangs in an earlier turn must not block this one.
+    if (running.has(work.key)) await within(Promise.allSettled([running.get(work.key)]), quietTurnMs);
+    const stored = work.state.cursor;
+    const known = remembered.get(work.key);
+    if (known?.follows.includes(stored) && Date.now() - known.atMs < rememberedMsMax)
+      work.state = known.progress;
+    // The end of this turn may or may not be stored.
+    await runAlone(work, () => [stored, work.state.cursor], quietTurnMs);
+  }
+
+  function runAlone(work: Turn, listFollowed: () => Remembered['follows'], quietMs: number): Promise<void> {
+    const ended = runTurn(work, quietMs).finally(() => {
+      running.delete(work.key);
+      remembered.set(work.key, { follows: listFollowed(), progress: work.state, atMs: Date.now() });
+    });
+    running.set(work.key, ended);
+    return ended;
+  }
+
+  async function runTurn(work: Turn, quietMs: number): Promise<void> {
     const { key, signal, deadlineAt = Infinity, traceparent } = work;
     const follower = followers.get(key);
     // During an upgrade, only another version may have it.
@@ -72,7 +136,7 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     await started.promise;
 
     try {
-      await runInContext(context, () => deliverBatches(follower, work, context));
+      await runInContext(context, () => deliverBatches(follower, work, context, quietMs));
     } catch (error) {
       signal.throwIfAborted();
       // The turn still succeeds, which stores the cursor of the batches before this one.
@@ -84,9 +148,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     }
   }
 
-  async function deliverBatches(follower: RecordFollower, work: KeyedWork<Progress>, context: CallContext) {
+  async function deliverBatches(follower: RecordFollower, work: Turn, context: CallContext, quietMs: number) {
     const reader = init.quietSelfIn(context);
-    let endAt = Date.now() + quietTurnMs;
+    let endAt = Date.now() + quietMs;
 
     while (!isStopping && Date.now() < endAt) {
       const nextAt = Date.now() + pauseMs;
@@ -135,9 +199,14 @@ function nameState(agent: string): string {
   return `records-${agent.replaceAll(/[^\w-]/g, '').slice(0, 16)}-${deriveId(agent).slice(0, 6)}`;
 }
 
-async function readBatch({ sources }: Self, { handle: _, ...filter }: RecordFollower, before: Progress) {
+async function readBatch(
+  { sources, agent }: Self,
+  { handle: _, ...filter }: RecordFollower,
+  before: Progress,
+) {
+  const hasLiveness = agent.nodeFeatures?.includes(livenessFeature);
   const { records, cursor, hasMore, coverage } = await sources
-    .follow({ ...filter, cursor: before.cursor, waitMs })
+    .follow({ ...filter, cursor: before.cursor, waitMs, ...(hasLiveness && { silenceMs }) })
     .catch((error: unknown) => {
       // For example, no machine matches the selector yet.
       const text = error instanceof AmpError ? error.what : reasonOf(error);

@@ -2,7 +2,7 @@
 export { describeTaskState, showMoment } from './describe-task.ts';
 export { type CheckpointInit, type KeptState, whileKeepingState } from './durable-state.ts';
 export { openQueue } from './open-queue.ts';
-export { isPassing, newTicket, type QueueInit, QueueLink } from './queue-link.ts';
+export { areKeepersAway, isPassing, newTicket, type QueueInit, QueueLink } from './queue-link.ts';
 export type {
   AddTaskInit,
   KeyedTask,

@@ -65,6 +65,7 @@ interface CallInit {
 }
 
 const passing: ReadonlySet<ErrorCode> = new Set(['AMP-1505', 'AMP-2001', 'AMP-2007']);
+const electionMs = 6_000;
 const againMs = 100;
 /** A longer value travels as a file; beside a list of files only a short one fits. */
 const inlineLengthMax = { alone: 16 * 1024, besideFiles: 2 * 1024 } as const;
@@ -76,6 +77,15 @@ export function isPassing(error: unknown): error is AmpError {
 export function newTicket(): string {
   // `randomUUID` is faster, but browsers offer it only on secure origins.
   return crypto.randomUUID?.() ?? toBase64Url(crypto.getRandomValues(new Uint8Array(12)));
+}
+
+/** Whether the agent's node reports that it cannot reach the keepers. It first waits for an election. */
+export function areKeepersAway(agent: QueueAgent): Promise<boolean> {
+  // Any other answer, also that there is no such queue, comes from the keepers or says nothing about them.
+  return new QueueLink(agent, 'amp-probe').call('stats', {}, { timeoutMs: electionMs }).then(
+    () => false,
+    (error: unknown) => error instanceof AmpError && error.code === 'AMP-2001',
+  );
 }
 
 export class QueueLink {

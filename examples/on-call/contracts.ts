@@ -7,6 +7,8 @@ export const Hypothesis = z.object({
   sql: z.string(),
   since: z.string().optional(),
   on: z.string().optional(),
+  /** Only the rows of machines whose requests fail count. */
+  onlyFailing: z.boolean().optional(),
   remedy: z.string().nullish(),
 });
 export type Hypothesis = z.infer<typeof Hypothesis>;
@@ -64,7 +66,7 @@ export interface Runbook {
   /** The time for a remedy to take effect, and then the time for which the service is observed. */
   readonly settleMs: number;
   /** Runs a remedy or its `undo`. After a crash it may get the same `key` again, and must then do nothing. */
-  act(action: string, key: string): Promise<void>;
+  act(action: string, key: string, failingMachines: readonly string[]): Promise<void>;
   page(text: string, key: string): Promise<void>;
 }
 

@@ -9,7 +9,7 @@ export interface OpenIncident extends Incident {
   readonly failing: readonly string[];
   /** The remedies that are not proposed again. */
   readonly tried: string[];
-  /** What failed during the investigation. */
+  /** What a person should know, as sentences. */
   readonly problems: Set<string>;
 }
 

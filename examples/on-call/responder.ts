@@ -4,6 +4,7 @@ import { Hypothesis, type Runbook, respond, type ServiceState } from './contract
 import { readHealth, remedyOf } from './evidence.ts';
 import { describeHistory, now, type OpenIncident, report } from './open-incident.ts';
 import { repair } from './repair.ts';
+import { createAlarmStore } from './store-alarm.ts';
 import { gatherHypotheses, holdVote } from './team.ts';
 
 const alarmAmountMin = 5;
@@ -14,6 +15,7 @@ const retryMs = 60_000;
 const handoverMs = 3_600_000;
 
 export function defineResponder(runbook: Runbook) {
+  const storeAlarm = createAlarmStore(runbook);
   let raisedAt = -Infinity;
 
   return defineAgent({
@@ -22,7 +24,7 @@ export function defineResponder(runbook: Runbook) {
       [`alarm/${runbook.service}/`]: async ({ amount }, self) => {
         if (amount < alarmAmountMin || Date.now() < raisedAt + alarmEveryMs) return;
         raisedAt = Date.now();
-        await self.submit(respond, { raisedAt }, { key: runbook.service });
+        await storeAlarm(self, raisedAt);
       },
     },
     runOnce: ['onTrace'],
@@ -57,7 +59,8 @@ async function takeAlarm(self: Self, runbook: Runbook, raisedAt: number, work: K
     id,
     symptom,
     failing,
-    tried: handover?.tried ?? [],
+    // A remedy that stays applied must not be proposed for the symptom that it has left.
+    tried: state.handover && raisedAt < state.handover.at + handoverMs ? state.handover.tried : [],
     problems: new Set<string>(),
   };
   await report(
@@ -102,7 +105,7 @@ async function page(incident: OpenIncident): Promise<void> {
   const text = [
     `${runbook.service} fails with "${symptom}" on ${failing.join(', ')}. Proposed so far: ${tried.join(', ') || 'nothing'}.`,
     ...claims.map(describeClaim),
-    ...[...problems].map((problem) => `The investigation was incomplete: ${problem}`),
+    ...problems,
     describeHistory(incident),
   ].join('\n');
 

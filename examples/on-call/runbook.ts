@@ -44,12 +44,16 @@ export const runbook: Runbook = {
   teamSize: 2,
   llmQueries: 3,
   settleMs: 5_000,
-  act: (action, key) => post(action, key),
+  act: (action, key, machines) => post(action, key, JSON.stringify({ machines })),
   page: (text, key) => post('page', key, text),
 };
 
 function logged(words: string) {
-  return { sql: `SELECT text FROM lines WHERE text ILIKE '%${words}%' LIMIT 3`, since: '20s' };
+  return {
+    sql: `SELECT text FROM lines WHERE text ILIKE '%${words}%' LIMIT 3`,
+    since: '20s',
+    onlyFailing: true,
+  };
 }
 
 /** `OPS_URL` is your automation, such as the webhooks of a deployment tool. */

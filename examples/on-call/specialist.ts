@@ -42,7 +42,7 @@ export function defineSpecialist(name: string, runbook: Runbook) {
 
 async function findCauses(self: Self, runbook: Runbook, checks: readonly Finding[], incident: Incident) {
   const findings: Finding[] = [];
-  for (const check of checks) if (await hasRows(self, check)) findings.push(check);
+  for (const check of checks) if (await hasRows(self, runbook, check)) findings.push(check);
   if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
   if (findings.length === 0) self.log('finds nothing');
 

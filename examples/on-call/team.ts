@@ -1,20 +1,23 @@
 /** The team's part of an incident: a coalition posts hypotheses, and a BFT vote chooses a remedy. */
 import type { GraphClaim } from 'ampmesh/client';
 import { type Finding, investigate, noRemedy } from './contracts.ts';
-import { remedyOf } from './evidence.ts';
+import { hasRows, remedyOf } from './evidence.ts';
 import { type OpenIncident, report } from './open-incident.ts';
 import { postFinding } from './specialist.ts';
 
 const timeoutMs = 60_000;
+const silenceMs = 2_000;
 const reviewPollsMax = 10;
+/** Lost voters return, or are replaced within half a minute. */
+const voteAgain = { afterMs: 2_000, countMax: 6 };
 
-/** Yields all hypotheses after each of three rounds: the last finding, the best bidders, and then everybody else. */
+/** Yields all hypotheses after each round: the last finding, the best bidders, everybody else, and the missing specialists' checks. */
 export async function* gatherHypotheses(incident: OpenIncident, recalled: Finding | undefined) {
   const { self, runbook, id, symptom } = incident;
   const input = { id, symptom };
 
   async function skip(error: unknown): Promise<undefined> {
-    incident.problems.add(String(error));
+    incident.problems.add(`The investigation was incomplete: ${error}`);
     await report(incident, `continues after: ${error}`);
   }
 
@@ -46,13 +49,25 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
   const results = await Promise.all(
     // Any replica may answer, because the one that was found may have just died.
     others.map(({ did, instanceOf: to = did }) =>
-      self.call(investigate, input, { to, timeoutMs }).catch(skip),
+      self.call(investigate, input, { to, timeoutMs, silenceMs }).catch(skip),
     ),
   );
   yield awaitReviews(
     incident,
     results.flatMap((result) => result?.claims ?? []),
   );
+
+  const answered = [...members, ...others.filter((_, at) => results[at]).map(({ name }) => name)];
+  const missing = Object.keys(runbook.specialists).filter((name) => !answered.includes(name));
+  if (missing.length === 0) return;
+
+  await report(incident, `runs the checks of ${missing.join(', ')}`);
+  const checks = missing.flatMap((name) => runbook.specialists[name]!.checks);
+  const posted = await self.step('checks', async () => {
+    const holds = await Promise.all(checks.map((check) => hasRows(self, runbook, check)));
+    return Promise.all(checks.filter((_, at) => holds[at]).map((check) => postFinding(self, input, check)));
+  });
+  if (posted.length > 0) yield awaitReviews(incident, posted);
 }
 
 /** Gives the claims time to reach the voters. It polls, because a durable call gets no events. */
@@ -67,7 +82,7 @@ async function awaitReviews({ self, id }: OpenIncident, posted: readonly string[
 
 /** Returns the chosen remedy, if any. The options are always the runbook's own names. */
 export async function holdVote(incident: OpenIncident, claims: readonly GraphClaim[]) {
-  const { self, runbook, id, tried } = incident;
+  const { runbook, tried } = incident;
   const proposed = claims.map(remedyOf);
   const remedies = Object.keys(runbook.remedies).filter(
     (one) => proposed.includes(one) && !tried.includes(one),
@@ -75,10 +90,7 @@ export async function holdVote(incident: OpenIncident, claims: readonly GraphCla
   if (remedies.length === 0) return undefined;
 
   const { voters } = runbook;
-  const options = [...remedies, noRemedy];
-  const vote = await self
-    .decide({ question: `Choose the remedy for ${id}`, options, voters, rule: 'byzantine' })
-    .catch(async (error) => void (await report(incident, `could not hold the vote: ${error}`)));
+  const vote = await askVoters(incident, [...remedies, noRemedy]);
   if (vote === undefined) return undefined;
 
   const ballots = Object.entries(vote.ballots).map(([name, [choice = 'abstains']]) => `${name}: ${choice}`);
@@ -87,4 +99,20 @@ export async function holdVote(incident: OpenIncident, claims: readonly GraphCla
   // The most votes are not enough if voters are missing.
   const votes = Object.values(vote.ballots).filter(([choice]) => choice === vote.outcome);
   return votes.length > voters.length / 2 ? remedies.find((one) => one === vote.outcome) : undefined;
+}
+
+/** A vote that lacks voters says nothing about the remedies, so it is held again. */
+async function askVoters(incident: OpenIncident, options: readonly string[]) {
+  const { self, runbook, id, problems } = incident;
+  const question = `Choose the remedy for ${id}`;
+
+  for (let count = 0; count < voteAgain.countMax; count++) {
+    const vote = await self
+      .decide({ question, options, voters: runbook.voters, rule: 'byzantine' })
+      .catch(async (error) => void (await report(incident, `could not hold the vote: ${error}`)));
+    if (vote && (vote.outcome !== 'undecided' || vote.silentMachines === undefined)) return vote;
+    await self.sleep(voteAgain.afterMs);
+  }
+  problems.add('Too few voters took part.');
+  return undefined;
 }

@@ -23,6 +23,11 @@ class Service {
   /** The queries with these words return a row. */
   evidence = ['SELECT 1', 'deploy.log'];
   isSilent = false;
+  symptom = '500 /cart';
+  failedCount = 20;
+  /** The machine that has the evidence. */
+  witness = 'web0';
+  targets: readonly string[] = [];
   readonly actions = new Map<string, string>();
   readonly pages: string[] = [];
   onAction: () => unknown = () => undefined;
@@ -31,16 +36,20 @@ class Service {
     catalogue: () => ({ entries: [] }),
     follow: () => ({ records: this.cure ? hosts : [], cursor: 'c', hasMore: false, coverage }),
     query: ({ sql }: SourceQuery) => {
-      const health = hosts.map((host) => [host, 'logs', 20, this.cure ? 20 : 0, '500 /cart']);
+      const health = hosts.map((host) => [host, 'logs', 20, this.cure ? this.failedCount : 0, this.symptom]);
       if (`${sql}`.includes('FROM requests')) return { rows: this.isSilent ? [] : health, coverage };
-      return { rows: this.evidence.filter((words) => `${sql}`.includes(words)), coverage };
+      return {
+        rows: this.evidence.filter((words) => `${sql}`.includes(words)).map(() => [this.witness]),
+        coverage,
+      };
     },
   };
 
   readonly runbook: Runbook = {
     ...usual,
     page: async (text) => void this.pages.push(text),
-    act: async (action, key) => {
+    act: async (action, key, machines) => {
+      this.targets = machines;
       if (this.actions.has(key)) return;
       this.actions.set(key, action);
       if (action === this.cure) this.cure = undefined;
@@ -123,17 +132,47 @@ test.each(seeds)('replicas repair a fault once while a host dies at a random mom
   });
 });
 
-test.each([false, true])('a remedy that is not seen to help is undone (silent hosts: %s)', (isSilent) =>
+test.each([
+  ['the symptom remains', {}, ['roll-back', 'roll-forward'], 'deploy.log'],
+  ['traffic stops', { isSilent: true }, ['roll-back'], 'roll-back stays applied'],
+  ['a second fault remains', { symptom: '526 /cart' }, ['roll-back'], '"526 /cart" remains on web0'],
+  ['most failures end', { failedCount: 4 }, ['roll-back'], 'roll-back stays applied'],
+])('a remedy is undone only on evidence: %s', (_, change, actions, paged) =>
   play(async (service, { answer, end }) => {
-    service.onAction = () => Object.assign(service, { isSilent });
+    service.onAction = () => Object.assign(service, change);
     service.cure = 'unknown';
-    await answer('approve');
+    expect(await answer('approve')).toMatch(/on web0, .* roll-forward undoes it/);
 
     expect(await end()).toBe('handed to a person');
-    expect([...service.actions.values()]).toEqual(['roll-back', 'roll-forward']);
-    expect(service.pages).toEqual([expect.stringContaining('deploy.log')]);
+    expect([...service.actions.values()]).toEqual(actions);
+    expect(service.targets).toEqual(hosts);
+    expect(service.pages).toEqual([expect.stringContaining(paged)]);
   }),
 );
+
+test.each([
+  ['web0', 'waits for a person to approve restart'],
+  ['healthy-host', 'handed to a person'],
+])('a log line justifies a remedy only on a failing machine: %s', (witness, expected) =>
+  play(async (service, { until, logs }) => {
+    Object.assign(service, { witness, evidence: ['connection refused'], cure: 'restart' });
+    expect(await until(() => logs.find((line) => /waits for a person|closes/.test(line)))).toContain(
+      expected,
+    );
+  }),
+);
+
+test('without the keepers, the watcher continues and a person is paged once', () =>
+  play(async (service, { crash, sleep, until }) => {
+    await sleep(10_000);
+    await Promise.all([crash(1), crash(2), crash(3)]);
+    await sleep(60_000);
+
+    service.cure = 'roll-back';
+    await until(() => service.pages);
+    await sleep(60_000);
+    expect([service.actions.size, service.pages]).toEqual([0, [expect.stringContaining('500 /cart')]]);
+  }));
 
 test('a denied remedy is neither applied nor proposed again, and the person is paged once', () =>
   play(async (service, { answer, end, sleep }) => {

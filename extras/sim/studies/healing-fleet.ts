@@ -43,10 +43,10 @@ export function answerQuery(name: string, { sql, since = '' }: { sql: string; si
 
 /** Each request goes to every host over the simulated network, so it costs messages and meets the faults. */
 export function scriptSources(host: Agent) {
-  async function query({ sql, since }: SourceQuery) {
+  async function query({ sql, since, silenceMs }: SourceQuery) {
     // A real query also skips the hosts that its node knows to be offline.
     const online = (await host.listAgents(fleet.hosts)).filter(({ isOnline }) => isOnline);
-    const request = { skill: 'query', value: { sql, since }, timeoutMs: fleet.queryMs };
+    const request = { skill: 'query', value: { sql, since }, timeoutMs: fleet.queryMs, silenceMs };
     const replies = await Promise.allSettled(
       online.map(({ did }) => host.calls.call(request, { replicas: () => [{ did }] })),
     );
@@ -60,9 +60,15 @@ export function scriptSources(host: Agent) {
 
   return {
     query,
-    async follow({ cursor: since }: { cursor?: string | undefined } = {}) {
+    async follow({
+      cursor: since,
+      silenceMs,
+    }: {
+      cursor?: string | undefined;
+      silenceMs?: number | undefined;
+    } = {}) {
       const cursor = new Date().toISOString();
-      const { rows, coverage } = await query({ sql: 'FROM requests', since: since ?? cursor });
+      const { rows, coverage } = await query({ sql: 'FROM requests', since: since ?? cursor, silenceMs });
       const records = rows.flatMap(([machine, , , failed]) => Array(failed).fill({ machine }));
       return { records, cursor, hasMore: false, coverage };
     },

@@ -37,13 +37,13 @@ async function repair(self: Self, runbook: Runbook): Promise<void> {
   if (!(await isFailing())) return;
 
   const remedies = Object.entries(runbook.remedies);
-  const holding = await Promise.all(remedies.map(([, { requires }]) => hasRows(self, requires)));
+  const holding = await Promise.all(remedies.map(([, { requires }]) => hasRows(self, runbook, requires)));
   for (const [remedy, { undo }] of remedies.filter((_, at) => holding[at])) {
     self.signal.throwIfAborted();
-    await runbook.act(remedy, crypto.randomUUID());
+    await runbook.act(remedy, crypto.randomUUID(), []);
     await self.sleep(2 * runbook.settleMs);
     if (!(await isFailing())) return;
-    if (undo) await runbook.act(undo, crypto.randomUUID());
+    if (undo) await runbook.act(undo, crypto.randomUUID(), []);
   }
   await runbook.page('No remedy helped.', self.name);
 }
