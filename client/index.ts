@@ -281,7 +281,7 @@ export {
   type PersonAnswer,
   type Question,
 } from './decisions/index.ts';
-export type { SourceTable } from './define/index.ts';
+export type { SourceTable, TimedBid } from './define/index.ts';
 export {
   type AgentDefinition,
   type ApprovalResult,

@@ -3,11 +3,11 @@
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
 export { encodeValue, type IncomingCall, Limiter } from './calls/index.ts';
-
 export {
   actOnlyForOthers,
   describeMissing,
   discoverAll,
+  endOfError,
   findLocalNodes,
   findTravel,
   hasIdentities,
@@ -17,8 +17,10 @@ export {
   type OwnEffect,
   onePerAgent,
   postToSources,
+  preferHealthy,
   Replies,
   readAutoscalerKey,
+  readHealth,
   readMissingReason,
   readOwnIdentity,
   readRequesterIdentity,
@@ -29,6 +31,7 @@ export {
   signDelegation,
   sleep,
   type TeamContent,
+  trackWork,
   waitFor,
   within,
 } from './connection/index.ts';

@@ -1,7 +1,7 @@
 /** Chooses a replica for a call, and tries another whenever that is safe. */
 import type { Did } from '../../protocol/brand.ts';
 import { type CallError, chooseReplica, hasNotStarted } from '../../protocol/calls/index.ts';
-import { Breakers } from '../../protocol/work/index.ts';
+import type { Avoidance } from '../../protocol/work/index.ts';
 import { type CallFailure, failureOf, type Outcome } from './errors.ts';
 import type { CallLink } from './link.ts';
 import { type CallRequest, type OutgoingCalls, probeMs } from './outgoing-calls.ts';
@@ -16,6 +16,8 @@ export interface Replica {
   readonly isHere?: boolean | undefined;
   /** The caller's node suspects its machine. */
   readonly isSuspect?: boolean | undefined;
+  /** From the node's record of health. */
+  readonly health?: Partial<Avoidance> | undefined;
   /** It is known to take no calls, or must not get this one as a call. */
   readonly needsMail?: boolean | undefined;
   /** False if its version of the skill must not be repeated. */
@@ -39,6 +41,8 @@ export interface CallRoute<Worker extends Replica = Replica> {
 const passingKinds = new Set(['offline', 'stopping', 'congested', 'unknown']);
 /** These say nothing about the worker, so the call is sent again at once. */
 const resendKinds = new Set(['restarted', 'lost']);
+/** Puts a failing or overdue replica behind every busy one, and before a silent one. */
+const sickSlowdown = 20_000;
 const resendsMax = 5;
 const pauseMs = { first: 50, max: 1_000 };
 /** How long a worker that takes no calls gets mail without another try. */
@@ -46,15 +50,14 @@ const mailMs = 30_000;
 const rememberedMax = 4_096;
 
 export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: AbortSignal) {
-  const breakers = new Breakers();
   /** By worker and skill. */
   const mailUntil = new Map<string, number>();
   const usedAt = new WeakMap<object, number>();
   const mailCounts = new WeakMap<object, number>();
   let useCount = 0;
 
-  function choose<Worker extends Replica>(replicas: readonly Worker[], skill: string): Worker | undefined {
-    const chosen = chooseReplica(replicas, ({ did, isHere, isSuspect }) => {
+  function choose<Worker extends Replica>(replicas: readonly Worker[]): Worker | undefined {
+    const chosen = chooseReplica(replicas, ({ did, isHere, isSuspect, health }) => {
       const view = outgoing.viewOf(did);
       const { state, sent, unsent, roundTripMs, heardAt, othersLoad } = view;
       if (state !== 'alive') outgoing.recheck(view);
@@ -64,7 +67,8 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
           unsent.size +
           (mailCounts.get(view) ?? 0) +
           (Date.now() - heardAt < probeMs ? othersLoad : 0),
-        isSuspect: isSuspect || state !== 'alive' || breakers.isOpen(skill, did, Date.now()),
+        isSuspect: isSuspect || state !== 'alive',
+        slowdown: health?.reason && (health.slowdown ?? sickSlowdown),
         usedAt: usedAt.get(view),
         roundTripMs,
         isHere,
@@ -104,7 +108,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
       closed.throwIfAborted();
       signal?.throwIfAborted();
       const timeoutMs = endsAt - Date.now();
-      const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas, skill) : undefined;
+      const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas) : undefined;
       if (replica === undefined) {
         const refusals = [...tried.values()];
         const passing = refusals.filter(
@@ -158,7 +162,6 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
         itemCount === 0 &&
         (hasNotStarted(error.kind) || (error.kind === 'unknown' && isIdempotent));
       if (!mayRepeat) {
-        breakers.note(skill, did, error !== undefined, Date.now());
         const value = await unpackValue(reply, link.blobs, did);
         route.onAnswered?.(replica);
         if (error === undefined) return value;

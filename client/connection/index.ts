@@ -55,3 +55,4 @@ export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';
 export { listSilentMachines, watchIfSlow, watchLiveness } from './watch-liveness.ts';
+export { endOfError, type HealthByWorker, preferHealthy, readHealth, trackWork } from './worker-health.ts';

@@ -22,6 +22,7 @@ import {
   type Peer,
   type Peers,
   type Query,
+  readHealth,
   sleep,
 } from '../connection/index.ts';
 import type { MailWorker } from './call-by-mail.ts';
@@ -144,6 +145,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const agents = hits.map((hit) => hit.agent);
       const known =
         hits.length === 0 ? [] : ((await query('agents', undefined, { agents })).items as AttachedAgent[]);
+      const health = hits.length > 1 ? await readHealth(agent, [name]) : undefined;
       return hits.map(({ agent: did, record, ...hit }): SkillReplica => {
         const { tags = [], input, output } = record as typeof record & Pick<SkillReplica, 'input' | 'output'>;
         const readsText = tags.includes(callsTag);
@@ -167,6 +169,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           ...{
             readsText,
             isSuspect: verdict !== undefined,
+            health: health?.get(did),
             needsMail: !readsText,
             isIdempotent: tags.includes(idempotentTag),
             isRestricted: tags.includes(audienceTag),

@@ -36,6 +36,7 @@ export type {
   StateInit,
   StepInit,
   StepWork,
+  TimedBid,
   Topic,
   Traces,
   VoteResult,

@@ -1,4 +1,5 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
+import * as z from 'zod';
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -19,7 +20,15 @@ import {
   type TeamContent,
 } from '../connection/index.ts';
 import { describeTool, describeToolServer, toolRequestMark, toolsSkill } from '../tools/index.ts';
-import { fitMin, offerPlainly, plainConfidence, serveWork, type Work, type WorkCall } from '../work/index.ts';
+import {
+  fitMin,
+  modestCost,
+  offerPlainly,
+  plainConfidence,
+  serveWork,
+  type Work,
+  type WorkCall,
+} from '../work/index.ts';
 import { fromContent, toContent } from './call-by-mail.ts';
 import {
   audienceTag,
@@ -42,7 +51,7 @@ import {
 import { parse, toJsonSchema } from './schema.ts';
 import { listFormTags } from './skill-contracts.ts';
 import { serveSkillTools } from './skill-tools.ts';
-import type { AgentDefinition, Self } from './types.ts';
+import type { AgentDefinition, Self, TimedBid } from './types.ts';
 
 /** A capability record has 4 KiB. Larger schemas are left out of it, and are still checked. */
 const schemaBytesMax = 2_000;
@@ -88,6 +97,11 @@ export function listCapabilities(
     });
   return description === undefined ? records : [{ capability: 'amp:agent', text: description }, ...records];
 }
+
+const timedBid = z.strictObject({
+  confidence: z.number().min(0).max(1),
+  timeMs: z.int().positive().optional(),
+});
 
 export interface ServeSkillsInit extends SkillRunnerInit, ServeStatesInit {}
 
@@ -245,38 +259,47 @@ export function serveSkills(
     }
   }
 
-  async function confidenceOf(
+  async function bidOf(
     { skill }: SkillRunner,
     from: Work['from'],
     goal: string,
-  ): Promise<number | undefined> {
+  ): Promise<TimedBid | undefined> {
     try {
       const said =
         onBid === undefined ? plainConfidence : await onBid({ skill: skill.name, from, goal }, self);
-      if (said === undefined || (typeof said === 'number' && said >= 0 && said <= 1)) return said;
-      return fail(`\`onBid\` must return a number from 0 to 1, or undefined, not ${JSON.stringify(said)}.`);
+      if (said === undefined) return undefined;
+      const bid = timedBid.safeParse(typeof said === 'number' ? { confidence: said } : said).data;
+      return (
+        bid ??
+        fail(
+          `\`onBid\` must return a number from 0 to 1, { confidence, timeMs } or undefined, not ${JSON.stringify(said)}.`,
+        )
+      );
     } catch (error) {
       return void onError(error);
     }
   }
 
-  async function consider({ skills: labels, content, team }: WorkCall, from: Work['from']) {
+  async function consider(call: WorkCall, from: Work['from']) {
+    const { skills: labels, content, team } = call;
     const goal = typeof content === 'string' ? content : JSON.stringify(content);
     const asked = labels.length > 0 ? labels : [goal];
-    const bids: { label: string; own: SkillRunner | undefined; confidence: number }[] = [];
+    const bids: (TimedBid & { label: string; own: SkillRunner | undefined })[] = [];
     for (const label of asked) {
       const own = await match(label);
-      const confidence = own && !own.limiter.isFull ? await confidenceOf(own, from, goal) : undefined;
-      if (confidence !== undefined) bids.push({ label, own, confidence });
+      const bid = own && !own.limiter.isFull ? await bidOf(own, from, goal) : undefined;
+      if (bid !== undefined) bids.push({ label, own, ...bid });
     }
     // Outside a team, one handler does the whole task.
     if (bids.length === 0 || (team === undefined && bids.some(({ own }) => own !== bids[0]!.own)))
       return { refuse: 'does not bid' };
     const confidence = Math.min(...bids.map((bid) => bid.confidence));
+    const timeMs = Math.max(...bids.map((bid) => bid.timeMs ?? 0));
     return {
       skills: labels.length > 0 ? bids.map(({ label }) => label) : [],
       confidence,
       quality: confidence,
+      ...(timeMs > 0 && { cost: { ...modestCost(call), timeMs } }),
     };
   }
 

@@ -206,7 +206,7 @@ export interface AgentDefinition {
       readonly goal: string;
     },
     self: Self,
-  ) => Maybe<number | undefined>;
+  ) => Maybe<number | TimedBid | undefined>;
   /** Returns an option, a list for the rules `approval` and `ranked`, or `undefined` to abstain. */
   readonly onBallot?: (ballot: Ballot, self: Self) => Maybe<string | readonly string[] | undefined>;
   /** Gets every broadcast, and returns an offer or `undefined`. @default offers the skill that matches, if any */
@@ -320,6 +320,12 @@ export interface Waiting {
     readonly question: string;
     readonly options?: readonly string[] | undefined;
   }[];
+}
+
+/** A bid that promises a time. The agent is then judged against that, and not against faster bidders. */
+export interface TimedBid {
+  readonly confidence: number;
+  readonly timeMs?: number | undefined;
 }
 
 export interface CallInit {

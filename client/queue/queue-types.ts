@@ -29,6 +29,8 @@ export interface AddTaskInit {
   readonly limit?: number | undefined;
   /** Ids of tasks in this queue that must be done first. A dead or cancelled one blocks this task until it is retried. */
   readonly after?: string[] | undefined;
+  /** A selector such as `web1` or `role=gpu`. The task waits for a worker on one of these machines. */
+  readonly on?: string | undefined;
   /** Reserved together while the task runs: no two running tasks have overlapping keys. `a` overlaps `a/b`. */
   readonly keys?: string[] | undefined;
   /** The maximum number of attempts. @default the queue's setting */
@@ -145,7 +147,7 @@ export interface Queue<Value = unknown, Result = unknown> {
       readonly overlap?: ScheduleOverlap | undefined;
     },
     value: Value,
-    init?: Omit<AddTaskInit, 'id' | 'delayMs' | 'after' | 'keys'>,
+    init?: Omit<AddTaskInit, 'id' | 'delayMs' | 'after' | 'keys' | 'on'>,
   ): Promise<TaskSchedule>;
   /** Removes a schedule. Resolves with false if it did not exist. */
   unschedule(name: string): Promise<boolean>;

@@ -31,20 +31,28 @@ import {
   createMemoryStore,
   findTravel,
   type OwnEffect,
+  readHealth,
   runMachine,
   sleep,
 } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
+import { kindOfSkill, trackParts, weighHealth } from './bidder-health.ts';
 import {
   gatherBids,
   Ratings,
-  type ReceivedBid,
   spreadItems,
   type TeamCall,
   TeamExperience,
   toCandidate,
 } from './coalition-call.ts';
-import type { Coalition, CoalitionEnd, CoalitionInit, ItemResult, ItemVerdict } from './coalition-types.ts';
+import type {
+  Coalition,
+  CoalitionEnd,
+  CoalitionEvent,
+  CoalitionInit,
+  ItemResult,
+  ItemVerdict,
+} from './coalition-types.ts';
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
@@ -90,14 +98,25 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     init.onEvent?.({ kind: 'bid', from }),
   );
   const bidders = bids.map(({ from }) => from);
-  const experience = await TeamExperience.ask(agent, call.goal, bidders);
-  const weigh = (some: readonly ReceivedBid[]) =>
-    some.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
-  const plain = hirePlain(agent.did, weigh(bids.filter((bid) => bid.isPlain === true)), call.budget);
-  const weighed = weigh(bids.filter((bid) => bid.isPlain !== true));
+  const [experience, health] = await Promise.all([
+    TeamExperience.ask(agent, call.goal, bidders),
+    readHealth(agent, skills.map(kindOfSkill)),
+  ]);
+  const offered = bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
+  const { weighed: all, excused } = weighHealth(offered, health, init.judge !== undefined);
+  const plainBidders = new Set(bids.flatMap(({ from, isPlain }) => (isPlain ? from : [])));
+  const plain = hirePlain(
+    agent.did,
+    all.filter((one) => plainBidders.has(one.agent)),
+    call.budget,
+  );
+  const weighed = all.filter((one) => !plainBidders.has(one.agent));
+  const promisedMs = Object.fromEntries(
+    all.map(({ agent: did, cost }) => [did, cost.timeMs || (excused.has(did) ? call.itemMs : 0)]),
+  );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
   const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
-  const running = runCoalition(agent, { ...call, hired: plain?.hired }, init, ratings);
+  const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };
 }
@@ -140,7 +159,15 @@ function runCoalition(
 ): RunningCoalition {
   const { coalition } = call;
   const store = init.store ?? createMemoryStore();
-  const note = init.onEvent ?? (() => undefined);
+  const promisedMsOf = (member: Did) => call.promisedMs?.[member];
+  const track = trackParts(agent, {
+    promisedMsOf,
+    capabilityOf: (member, skill) => ratings.of(member, skill)?.capability,
+  });
+  function note(event: CoalitionEvent): void {
+    track(event);
+    init.onEvent?.(event);
+  }
   const judge = init.judge ?? acceptAll;
   const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receive });
   const space = followSpace(agent, coalition);
@@ -247,7 +274,7 @@ function runCoalition(
       coalition,
       asker: agent.did,
       saved,
-      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, onDone }) },
+      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
       onOwn: receive,

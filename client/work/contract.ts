@@ -20,6 +20,7 @@ import {
   type Partial,
   type Progress,
 } from '../../protocol/contract-net/index.ts';
+import type { WorkEnd } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
@@ -29,8 +30,10 @@ import {
   hashing,
   makeId,
   type OwnEffect,
+  readHealth,
   runMachine,
   type TeamContent,
+  trackWork,
 } from '../connection/index.ts';
 import { type AnnouncedSkills, findAnnouncedSkills } from './announced-skills.ts';
 import { createPlainWorkers } from './plain-workers.ts';
@@ -81,11 +84,16 @@ export async function callForProposals(
   init: CallInit,
 ): Promise<ContractOutcome & { readonly unreadBidCount?: number }> {
   // If the reputation query fails, treat all bidders as unknown.
-  const [reputations, announced, travel] = await Promise.all([
+  const [reputations, announced, travel, health] = await Promise.all([
     askReputations(agent, init).catch(() => ({})),
     findAnnouncedSkills(agent, init.skills, init.to).catch(() => undefined),
     findTravel(agent, init.to),
+    readHealth(agent, [init.skills.join()]),
   ]);
+  const avoided = init.to.filter((did) => health.get(did)?.reason !== undefined);
+  // Its sickness has lowered the reputation of a bidder on trial, which needs work to show that it has recovered.
+  const best = Math.max(0.5, ...Object.values<number>(reputations));
+  const onTrial = Object.fromEntries(init.to.filter((did) => health.has(did)).map((did) => [did, best]));
   const nowMs = Date.now();
   const cfp: Cfp = {
     task: makeId(),
@@ -99,10 +107,15 @@ export async function callForProposals(
     leaseMs: init.leaseMs,
     endsAt: nowMs + init.endMs,
   };
-  return runCall(agent, { cfp, to: init.to, reputations, announced }, init, {
-    type: 'open-call',
-    atMs: nowMs,
-  });
+  return runCall(
+    agent,
+    { cfp, to: init.to, reputations: { ...reputations, ...onTrial }, avoided, announced },
+    init,
+    {
+      type: 'open-call',
+      atMs: nowMs,
+    },
+  );
 }
 
 /** Returns each known bidder's reputation in the weakest of the required skills. */
@@ -114,12 +127,19 @@ async function askReputations(agent: Agent, { to, skills }: CallInit): Promise<R
   return reputations;
 }
 
+const endsByCause: { readonly [Type in InitiatorInput['type']]?: WorkEnd } = {
+  'result-received': 'done',
+  'failure-received': 'failed',
+  'decline-received': 'skipped',
+};
+
 const callBucket = 'contract-call';
 
 interface SavedCall {
   readonly cfp: Cfp;
   readonly to: readonly Did[];
   readonly reputations?: Readonly<Record<string, number>>;
+  readonly avoided?: readonly Did[];
   readonly announced?: AnnouncedSkills | undefined;
   /** The bidders that replied with a plain message instead of a contract-net bid. */
   readonly plain?: readonly Did[];
@@ -154,6 +174,9 @@ async function runCall(
   store.save(callBucket, cfp.task, JSON.stringify(call));
   const ended = Promise.withResolvers<ContractOutcome>();
   let unreadBidCount = 0;
+  const promisedMs = new Map<Did, number>();
+  let endWork: ReturnType<typeof trackWork> | undefined;
+  let awarded = 0;
   const note = init.onEvent ?? (() => undefined);
   const voice = createMessenger(agent, { called: cfp.skills, announced: call.announced });
   const plain = createPlainWorkers(agent, { cfp, known: call.plain ?? [], onSign: standIn });
@@ -168,6 +191,7 @@ async function runCall(
       case 'send-cfp':
         return voice.say(call.to, { type: 'cfp', body: effect.body });
       case 'send-award':
+        trackAward(effect.body.winner, effect.body.fencing, cause);
         note({ kind: 'awarded', to: effect.body.winner, fencing: effect.body.fencing });
         return voice.say(plain.award(effect.to, effect.body), { type: 'award', body: effect.body });
       case 'send-cancel':
@@ -183,6 +207,7 @@ async function runCall(
       case 'show-partial':
         return note({ kind: 'partial', from: effect.from, body: effect.body });
       case 'end-contract':
+        endWork?.(endsByCause[cause.type] ?? 'abandoned');
         return ended.resolve(effect.outcome);
       case 'ignored':
         if (effect.reason === 'call-full') unreadBidCount++;
@@ -197,6 +222,20 @@ async function runCall(
       case 'send-error':
         return;
     }
+  }
+
+  function trackAward(worker: Did, fencing: number, cause: InitiatorInput): void {
+    if (fencing === awarded) return;
+    awarded = fencing;
+    endWork?.(cause.type === 'decline-received' ? 'skipped' : 'failed');
+    // A winner that was chosen for its price alone may take all the time that the call allows.
+    const allowedMs = cfp.criteria.rule === 'cost' ? Math.max(1, cfp.endsAt - Date.now()) : undefined;
+    endWork = trackWork(agent, {
+      kind: cfp.skills.join(),
+      worker,
+      task: cfp.task,
+      promisedMs: promisedMs.get(worker) || allowedMs,
+    });
   }
 
   /** Renews the lease of a plain worker, which sends no heartbeats, while it is still connected. */
@@ -216,7 +255,12 @@ async function runCall(
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));
       note({ kind: 'bid', from, offer: input.body.offer });
-      step({ ...input, reputation: call.reputations?.[from] ?? 0.5 });
+      promisedMs.set(from, input.body.offer?.cost.timeMs ?? 0);
+      step({
+        ...input,
+        reputation: call.reputations?.[from] ?? 0.5,
+        isAvoided: call.avoided?.includes(from) === true,
+      });
     } else {
       if (input.type === 'refuse-received') note({ kind: 'refused', from, reason: input.body.reason });
       step(input);

@@ -10,7 +10,7 @@ import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import { atMostOnceVersion, needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { makeId, sleep } from '../connection/index.ts';
+import { endOfError, makeId, preferHealthy, readHealth, sleep, trackWork } from '../connection/index.ts';
 import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 import { onceGone } from './watch-departure.ts';
 
@@ -77,17 +77,26 @@ export async function getDone(
 
   async function tryOnce(targets: FanOutTargets, isDegraded: boolean): Promise<DoneTask> {
     let to: Did | undefined;
+    let end: ReturnType<typeof trackWork> | undefined;
+    const kind = 'capability' in targets ? targets.capability : String(targets);
     try {
       const [best, others] = await findOrCall(agent, targets, errors.length === 0 || isDegraded, init.signal);
-      const found = [...best.toSorted((a, b) => countBusy(a) - countBusy(b)), ...others];
+      const health = await readHealth(agent, [kind]);
+      const idleFirst = best.toSorted((a, b) => countBusy(a) - countBusy(b));
+      const found = [
+        ...new Set([...preferHealthy(health, idleFirst, (did) => did), ...idleFirst, ...others]),
+      ];
       const closed = found.filter((did) => !breaker.isOpen(agent.did, did, Date.now()));
       [to] = closed.sort((a, b) => tried.lastIndexOf(a) - tried.lastIndexOf(b));
       if (to === undefined) throw new AmpError('AMP-2009', `${found.join(', ')} failed five times in a row.`);
       busy.push(to);
+      end = trackWork(agent, { kind, worker: to, task });
       const result = await watchTry(agent, to, content, { ...rest, task, fencing: tried.push(to) });
+      end('done');
       breaker.note(agent.did, to, false, Date.now());
       return { ...result, isDegraded: isDegraded || result.isDegraded, errors };
     } catch (error) {
+      end?.(endOfError(error));
       if (!(error instanceof AmpError) || init.signal?.aborted === true) throw error;
       // A busy worker's refusal does not count against its circuit breaker.
       if (to !== undefined && isOthersFault(error) && error.facts.type !== 'decline')
@@ -117,8 +126,10 @@ async function watchTry(agent: Agent, to: Did, content: TaskContent, init: GetDo
   const signal = AbortSignal.any([gone.signal, ...(init.signal === undefined ? [] : [init.signal])]);
   let end = { spent: toAmount(init.budget), complete: true };
   const endings = [
-    onceGone(agent, { did: to, awayMs: init.awayMs }, () =>
-      gone.abort(new AmpError('AMP-1408', `${to} went away.`, { to })),
+    onceGone(
+      agent,
+      { did: to, awayMs: init.awayMs, endsOn: init.awayMs === undefined ? 'lost' : undefined },
+      (reason) => gone.abort(new AmpError('AMP-1408', `${to} went away: ${reason}.`, { to })),
     ),
     agent.on('message', (message) => {
       const word =

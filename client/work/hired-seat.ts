@@ -8,6 +8,8 @@ import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toAmount } from '../../protocol/work/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
+import { endOfError, makeId, trackWork } from '../connection/index.ts';
+import { kindOfSkill } from './bidder-health.ts';
 import { requestTask } from './tasks.ts';
 import type { ItemWork } from './team-seat.ts';
 import { onceGone } from './watch-departure.ts';
@@ -46,6 +48,7 @@ export interface WorkersInit {
   /** A worker that is offline for this long loses its part, in ms. */
   readonly leaseMs: number;
   readonly replaceWhen?: 'suspect' | 'lost' | undefined;
+  promisedMsOf(worker: Did): number | undefined;
   readonly onDone: (task: MessageId, worker: Did) => void;
 }
 
@@ -56,7 +59,7 @@ export interface WorkersInit {
 export function giveToWorkers(
   agent: Agent,
   { workers }: Hired,
-  { itemMs, leaseMs, replaceWhen, onDone }: WorkersInit,
+  { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }: WorkersInit,
 ) {
   async function give(worker: Did, item: ItemWork): Promise<TeamContent> {
     const away = new AbortController();
@@ -67,18 +70,29 @@ export function giveToWorkers(
       (reason) =>
         away.abort(new AmpError('AMP-1408', `The worker disconnected: ${reason}.`, { agent: worker })),
     );
+    const task = makeId();
+    const end = trackWork(agent, {
+      kind: kindOfSkill(item.skill),
+      worker,
+      task,
+      promisedMs: promisedMsOf(worker),
+    });
     try {
       const { goal, content = goal, revise, signal } = item;
       const { content: result, spent } = await requestTask(
         agent,
         worker,
         revise === undefined ? content : { content, revise },
-        { skill: item.skill, deadlineMs: itemMs, signal: AbortSignal.any([signal, away.signal]) },
+        { task, skill: item.skill, deadlineMs: itemMs, signal: AbortSignal.any([signal, away.signal]) },
       );
+      end('done');
       item.keep(result);
       item.spend(toAmount(spent));
       onDone(item.task, worker);
       return result;
+    } catch (error) {
+      end(endOfError(error));
+      throw error;
     } finally {
       unwatch();
     }

@@ -47,6 +47,7 @@ export {
   wakeShare,
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
+export { modestCost } from './own-offer.ts';
 export { repeatedTaskNotice, truncationNote, unknownOutcomeReason, type WorkHand } from './run-work.ts';
 export {
   type ServeWorkInit,

@@ -27,6 +27,8 @@ export interface SavedCall {
   readonly depth: number;
   readonly policy: Readonly<Record<string, unknown>> | undefined;
   readonly replaceWhen?: CoalitionInit['replaceWhen'] | undefined;
+  /** By bidder: the time by which a part is judged late, or 0 to compare it with its peers. */
+  readonly promisedMs?: Readonly<Record<string, number>>;
   readonly leaderlessMs?: number;
   /** The plain agents that work through the requester's own seat. */
   readonly hired?: Hired | undefined;

@@ -10,6 +10,7 @@ import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
+import { healthFeature } from '../../protocol/work/index.ts';
 
 const features = [
   'amp/1',
@@ -32,6 +33,7 @@ const features = [
   stepsFeature,
   directJobsFeature,
   erasableFeature,
+  healthFeature,
   learningFeature,
   livenessFeature,
   longFeature,

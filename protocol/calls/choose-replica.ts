@@ -7,8 +7,10 @@ export interface BalancedReplica {
   readonly roundTripMs?: number | undefined;
   /** It is attached to the caller's node. */
   readonly isHere?: boolean | undefined;
-  /** It is silent, offline or keeps failing, so it is only the last choice. */
+  /** It is silent or offline, so it is only the last choice. */
   readonly isSuspect?: boolean | undefined;
+  /** One request to it weighs as this many to another. @default 1 */
+  readonly slowdown?: number | undefined;
   /** Orders its latest use among the others'. */
   readonly usedAt?: number | undefined;
 }
@@ -26,9 +28,14 @@ export function chooseReplica<Replica>(
   if (replicas.length < 2) return replicas[0];
   const known = replicas.map(describe);
   const nearestMs = Math.min(...known.map(({ roundTripMs = Infinity }) => roundTripMs));
-  const costs = known.map(({ openCount, roundTripMs, isHere, isSuspect }) => {
+  const costs = known.map(({ openCount, roundTripMs, isHere, isSuspect, slowdown = 1 }) => {
     const distance = roundTripMs === undefined ? 0 : Math.floor((roundTripMs - nearestMs) / requestMs);
-    return openCount + Math.min(distanceMax, distance) + (isHere ? 0 : 0.5) + (isSuspect ? 1e9 : 0);
+    return (
+      (openCount + 1) * slowdown +
+      Math.min(distanceMax, distance) +
+      (isHere ? 0 : 0.5) +
+      (isSuspect ? 1e9 : 0)
+    );
   });
   const order = (a: number, b: number) =>
     costs[a]! - costs[b]! || (known[a]!.usedAt ?? 0) - (known[b]!.usedAt ?? 0);

@@ -28,6 +28,8 @@ export type InitiatorInput =
       readonly body: Bid;
       /** From signed outcomes, 0 to 1; 0.5 when unknown. */
       readonly reputation?: number;
+      /** The bid wins only if no other one is left. */
+      readonly isAvoided?: boolean;
       /** Skills of the bidder's signed capability record, when one is known. */
       readonly announcedSkills?: readonly string[];
     }

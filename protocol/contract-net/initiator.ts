@@ -40,6 +40,7 @@ interface SeenBid {
   readonly bidder: Did;
   readonly hash: Sha256;
   readonly reputation: number;
+  readonly isAvoided?: true;
   /** Absent while sealed. */
   offer?: BidOffer;
   /** True if the bid is no longer eligible, because it was already awarded or its bidder is untrustworthy. */
@@ -126,7 +127,12 @@ export function createInitiator(
     const earlier = state.bids.find((bid) => bid.bidder === from);
     if (earlier) return ignore(earlier.hash === hash ? 'duplicate' : 'already-bid');
     if (state.bids.length >= cfp.bidsMax) return ignore('call-full');
-    const bid: SeenBid = { bidder: from, hash, reputation: input.reputation ?? 0.5 };
+    const bid: SeenBid = {
+      bidder: from,
+      hash,
+      reputation: input.reputation ?? 0.5,
+      ...(input.isAvoided && { isAvoided: true }),
+    };
     state.bids.push(bid);
     return body.offer ? recordOffer(bid, body.offer, input) : [persist()];
   }
@@ -173,7 +179,8 @@ export function createInitiator(
 
   function awardNext(atMs: number, before: readonly InitiatorEffect[]): readonly InitiatorEffect[] {
     const candidates = state.bids.filter((bid): bid is SeenBid & RankedBid => !!bid.offer && !bid.spoiled);
-    const best = rankBids(cfp, candidates)[0];
+    const healthy = candidates.filter(({ isAvoided }) => !isAvoided);
+    const best = rankBids(cfp, healthy)[0] ?? rankBids(cfp, candidates)[0];
     if (!best || state.fencing >= awardsPerCallMax) return [...before, ...endWithoutResult()];
     state.bids.find((bid) => bid.bidder === best.bidder)!.spoiled = true;
     state.fencing += 1;

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { contractBodies } from '../contract-net/bodies.ts';
 import { handoffBodies } from '../handoff/bodies.ts';
 import * as f from '../message-fields.ts';
+import { workEnds } from '../work/worker-health.ts';
 import { betweenAgents, inFull, shown, withNode } from './define.ts';
 
 const { did, task, at } = shown;
@@ -147,6 +148,18 @@ export const taskTypes = {
       'Performs an operation on a [queue](../queues.md), such as adding, taking or finishing a task. The node waits until a majority of the keepers (the nodes that store the queues) has stored the request. The node then replies with a `found` message.',
   }),
   /** The requester's rating of a task, which its node signs as an outcome. */
+  track_work: withNode({
+    fields: {
+      task: f.name,
+      agent: f.did,
+      state: z.enum(['started', ...workEnds]),
+      kind: z.string().max(200).optional(),
+      promisedMs: z.int().min(1).optional(),
+    },
+    example: { task, agent: did, state: 'started', kind: 'translate' },
+    effect:
+      'Tells your node that an agent has started a task of some `kind`, and later how the task ended. The query `health` with `filter.kinds` then lists the [workers to avoid](../guarantees.md#sick-workers). The node tracks calls by itself. Needs the feature `health`.',
+  }),
   judge: withNode({
     fields: {
       task: f.messageId,

@@ -39,8 +39,8 @@ export class Backlog {
 
   /** Whether the task can wait on disk: nothing but its turn decides when it starts. */
   accepts(task: Partial<TaskRecord> & Pick<TaskRecord, 'owner'>): boolean {
-    const { key, keys, after, stage, deadlineMs, fencing = 0, firstSeq, dueAt, addedAt } = task;
-    if ((key ?? keys ?? after ?? stage ?? deadlineMs ?? firstSeq) !== undefined) return false;
+    const { key, keys, after, stage, on, deadlineMs, fencing = 0, firstSeq, dueAt, addedAt } = task;
+    if ((key ?? keys ?? after ?? stage ?? on ?? deadlineMs ?? firstSeq) !== undefined) return false;
     return fencing === 0 && dueAt === addedAt && (this.#lanes.size < lanesMax || this.hasLane(task));
   }
 

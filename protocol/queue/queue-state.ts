@@ -18,6 +18,7 @@ import {
   type TaskNote,
   type TaskRecord,
 } from './task-record.ts';
+import { WorkerChoice } from './worker-choice.ts';
 
 export type Part<Verb extends 'add' | ReportVerb> = QueueWith<Verb>['tasks'][number];
 export type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
@@ -46,6 +47,7 @@ export class QueueStateMachine {
   readonly rows: QueueRows;
   readonly partition: QueuePartition | undefined;
   readonly line = new TaskLine();
+  readonly workers = new WorkerChoice();
   readonly working = new Set<TaskRecord>();
   /** Ids of ended tasks whose waiters have not been notified yet. */
   readonly justEnded: string[] = [];
@@ -163,8 +165,9 @@ export class QueueStateMachine {
     if (!this.#prepareClaim()) return undefined;
     const named = id === undefined ? undefined : this.partition?.backlog.find(id);
     if (named !== undefined) this.load(named);
-    const task = this.line.take(terms, atMs);
+    const task = this.line.take(terms, atMs, this.workers.filterFor(claimer.worker, terms.stage, atMs));
     if (task === undefined) return undefined;
+    this.workers.begin(claimer.worker, task, atMs);
     task.state = 'working';
     task.fencing += 1;
     task.lease = {
@@ -440,6 +443,7 @@ export class QueueStateMachine {
   protected endAttempt(task: TaskRecord, how: Pick<TaskAttempt, 'end' | 'error'>, endedAt: number): void {
     if (task.lease === undefined) return;
     const { worker, name, startedAt } = task.lease;
+    this.workers.end(worker, task, how.end, endedAt);
     const claimed = this.#byClaim.get(keyOfClaim(task.lease))!;
     if (claimed.delete(task) && claimed.size === 0) this.#byClaim.delete(keyOfClaim(task.lease));
     this.working.delete(task);

@@ -26,6 +26,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
     else if (state === 'waiting') oldestAt = Math.min(oldestAt, dueAt);
   }
   const workers = new Set([...waiting.idleWorkers, ...[...book.working].map((task) => task.lease!.worker)]);
+  const avoided = book.workers.listAvoided(book.name, atMs);
   return {
     queue: book.name,
     waiting: book.openCount - book.working.size,
@@ -36,6 +37,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
     donePerSecond: measureRate(queue, atMs),
     totals: { ...totals },
     workers: Math.max(workers.size, book.partition?.countWorkers() ?? 0),
+    ...(avoided.length > 0 && { avoided }),
     settings: book.settings,
     ...(book.rows.head.owner && { owner: book.rows.head.owner }),
     schedules: [...schedules.byName.values()],
@@ -53,6 +55,9 @@ export function measureRate({ book, samples }: OpenQueue, atMs: number): number 
 export function addStats(queue: string, parts: readonly QueueStats[]): QueueStats {
   const sum = (read: (part: QueueStats) => number) => parts.reduce((all, part) => all + read(part), 0);
   const max = (read: (part: QueueStats) => number) => Math.max(0, ...parts.map(read));
+  const avoided = new Map(
+    parts.flatMap((part) => part.avoided ?? []).map((one) => [one.agent, { ...one, kind: queue }]),
+  );
   return {
     queue,
     waiting: sum((part) => part.waiting),
@@ -70,6 +75,7 @@ export function addStats(queue: string, parts: readonly QueueStats[]): QueueStat
     },
     // Every partition knows all workers.
     workers: max((part) => part.workers),
+    ...(avoided.size > 0 && { avoided: [...avoided.values()] }),
     settings: parts[0]?.settings ?? defaultSettingsOf(queue),
     schedules: parts.flatMap((part) => part.schedules),
     ...(parts.some((part) => part.isStoreFull) && { isStoreFull: true }),

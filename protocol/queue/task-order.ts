@@ -10,7 +10,16 @@ import type { TaskRecord } from './task-record.ts';
 
 export type ClaimFilter = Pick<QueueWith<'claim'>, 'id' | 'stage' | 'avoid'>;
 
-/** How many ready tasks a claim compares with `avoid` before it takes the first one. */
+/** What the claiming worker may take. A claim of one task by its id needs only `isSelected`. */
+export interface WorkerFilter {
+  isSelected(on: string | undefined): boolean;
+  mayServe(on: string | undefined): boolean;
+  mayRetry(task: TaskRecord): boolean;
+}
+
+const anyWorker: WorkerFilter = { isSelected: () => true, mayServe: () => true, mayRetry: () => true };
+
+/** How many ready tasks a claim compares with `avoid` before it takes the first one, or leaves to other workers. */
 const comparedMax = 64;
 
 /** The `dueAt` of a call that no timer wakes. */
@@ -20,11 +29,17 @@ function holdsKey(task: TaskRecord): task is TaskRecord & { readonly key: string
   return task.key !== undefined && task.isRead !== true;
 }
 
+/** The ready tasks of one owner with one selector. Lanes take turns. */
+interface Lane {
+  readonly on: string | undefined;
+  readonly tasks: MinHeap<TaskRecord>;
+}
+
 export class TaskLine {
   /** All tasks that have not ended, by id. The heaps may hold outdated entries, which are skipped. */
   readonly open = new Map<string, TaskRecord>();
-  /** By stage, priority and owner. */
-  readonly #ready = new Map<string | undefined, Map<number, Map<string, MinHeap<TaskRecord>>>>();
+  /** By stage, priority and lane. */
+  readonly #ready = new Map<string | undefined, Map<number, Map<string, Lane>>>();
   readonly #delayed = new MinHeap<TaskRecord>();
   readonly #keys = new Map<
     string,
@@ -91,13 +106,19 @@ export class TaskLine {
   }
 
   /** Picks a task for a claim and reserves its keys. */
-  take({ id, stage, avoid }: ClaimFilter, atMs: number): TaskRecord | undefined {
-    const task = id === undefined ? this.#findNext(stage, avoid, atMs) : this.open.get(id);
-    if (task === undefined || !this.#mayStart(task, stage, atMs)) return undefined;
+  take({ id, stage, avoid }: ClaimFilter, atMs: number, worker = anyWorker): TaskRecord | undefined {
+    const task = id === undefined ? this.#findNext(stage, avoid, worker, atMs) : this.open.get(id);
+    if (task === undefined || !this.#mayStart(task, stage, atMs) || !worker.isSelected(task.on))
+      return undefined;
     if (this.#reservations.findConflict(task) !== undefined) return undefined;
     this.#reservations.reserve(task);
     this.#reservations.endTurn(task);
     return task;
+  }
+
+  /** Whether a claim in this stage has left tasks for other workers. */
+  hasReady(stage: string | undefined): boolean {
+    return this.#ready.has(stage);
   }
 
   /** The highest priority that is ready without a stage. It may be outdated until the next claim. */
@@ -114,9 +135,14 @@ export class TaskLine {
     }
   }
 
-  #findNext(stage: string | undefined, avoid: ClaimFilter['avoid'], atMs: number): TaskRecord | undefined {
+  #findNext(
+    stage: string | undefined,
+    avoid: ClaimFilter['avoid'],
+    worker: WorkerFilter,
+    atMs: number,
+  ): TaskRecord | undefined {
     this.#makeDueReady(atMs);
-    let task = this.#popStartable(stage, atMs);
+    let task = this.#popFor(stage, worker, atMs);
     if (avoid === undefined || task === undefined) return task;
     const avoided = new KeyIndex<true>();
     avoided.add(avoid, true);
@@ -124,7 +150,7 @@ export class TaskLine {
     const { priority = 0 } = task;
     while (task?.keys?.some((key) => avoided.findOverlap(key)) === true) {
       skipped.push(task);
-      task = skipped.length < comparedMax ? this.#popStartable(stage, atMs) : undefined;
+      task = skipped.length < comparedMax ? this.#popFor(stage, worker, atMs) : undefined;
     }
     // A preference never outranks a priority.
     if (task !== undefined && (task.priority ?? 0) < priority) skipped.push(task);
@@ -133,8 +159,18 @@ export class TaskLine {
     return chosen;
   }
 
-  #popStartable(stage: string | undefined, atMs: number): TaskRecord | undefined {
-    for (let task = this.#popReady(stage); task !== undefined; task = this.#popReady(stage)) {
+  #popFor(stage: string | undefined, worker: WorkerFilter, atMs: number): TaskRecord | undefined {
+    const forOthers: TaskRecord[] = [];
+    let task = this.#popStartable(stage, worker, atMs);
+    while (task !== undefined && !worker.mayRetry(task))
+      task = forOthers.push(task) < comparedMax ? this.#popStartable(stage, worker, atMs) : undefined;
+
+    for (const one of forOthers) this.#makeReady(one, stage);
+    return task;
+  }
+
+  #popStartable(stage: string | undefined, worker: WorkerFilter, atMs: number): TaskRecord | undefined {
+    for (let task = this.#popReady(stage, worker); task !== undefined; task = this.#popReady(stage, worker)) {
       if (this.#mayStart(task, stage, atMs)) {
         const conflict = this.#reservations.findConflict(task);
         if (conflict === undefined) return task;
@@ -157,27 +193,34 @@ export class TaskLine {
     );
   }
 
-  #popReady(stage: string | undefined): TaskRecord | undefined {
+  #popReady(stage: string | undefined, worker: WorkerFilter): TaskRecord | undefined {
     const ready = this.#ready.get(stage);
     if (ready === undefined) return undefined;
-    const priority = Math.max(...ready.keys());
-    const owners = ready.get(priority)!;
-    const [owner, tasks] = owners.entries().next().value!;
-    const task = tasks.pop()!;
-    owners.delete(owner);
-    if (tasks.size > 0) owners.set(owner, tasks);
-    if (owners.size === 0) ready.delete(priority);
-    if (ready.size === 0) this.#ready.delete(stage);
-    return task;
+
+    for (const priority of [...ready.keys()].sort((a, b) => b - a)) {
+      const lanes = ready.get(priority)!;
+      const found = lanes.entries().find(([, { on }]) => worker.mayServe(on));
+      if (found === undefined) continue;
+
+      const [name, lane] = found;
+      const task = lane.tasks.pop()!;
+      lanes.delete(name);
+      if (lane.tasks.size > 0) lanes.set(name, lane);
+      if (lanes.size === 0) ready.delete(priority);
+      if (ready.size === 0) this.#ready.delete(stage);
+      return task;
+    }
+    return undefined;
   }
 
   #makeReady(task: TaskRecord, stage: string | undefined): void {
-    const { priority = 0, owner } = task;
-    const ready = this.#ready.get(stage) ?? new Map<number, Map<string, MinHeap<TaskRecord>>>();
-    const owners = ready.get(priority) ?? new Map<string, MinHeap<TaskRecord>>();
-    const tasks = owners.get(owner) ?? new MinHeap();
-    this.#ready.set(stage, ready.set(priority, owners.set(owner, tasks)));
-    tasks.push(task.seq, task);
+    const { priority = 0, owner, on } = task;
+    const name = on === undefined ? owner : `${owner} ${on}`;
+    const ready = this.#ready.get(stage) ?? new Map<number, Map<string, Lane>>();
+    const lanes = ready.get(priority) ?? new Map<string, Lane>();
+    const lane = lanes.get(name) ?? { on, tasks: new MinHeap<TaskRecord>() };
+    this.#ready.set(stage, ready.set(priority, lanes.set(name, lane)));
+    lane.tasks.push(task.seq, task);
   }
 
   /** A task takes its place for `key` only after its predecessors are done, so the two orders cannot deadlock. */

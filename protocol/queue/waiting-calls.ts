@@ -45,6 +45,7 @@ export class WaitingCalls {
     atMs: number,
     reports: readonly ReportAnswer[] = [],
   ): void {
+    if (count > 0 && terms.id === undefined) this.#book.workers.noteClaim(call, terms.stage, atMs);
     const key = keyOf(call);
     const earlier = this.#claims.get(key);
     if (earlier !== undefined && earlier.call.id !== call.id) this.#answer(earlier.call, earlier.reports);
@@ -64,7 +65,9 @@ export class WaitingCalls {
 
   /** Answer those for whom there is something, or whose time is up. */
   serve(atMs: number): void {
-    this.#deal(atMs);
+    const { workers } = this.#book;
+    const byAvoidance = Map.groupBy(this.#claims.values(), ({ call }) => workers.isAvoided(call.agent, atMs));
+    for (const isAvoided of [false, true]) this.#deal(byAvoidance.get(isAvoided) ?? [], atMs);
     for (const [key, { call, page, reports, untilMs }] of this.#claims)
       if ((page.items.length > 0 || atMs >= untilMs) && this.#claims.delete(key))
         this.#answer(call, [...reports, ...page.items]);
@@ -82,8 +85,8 @@ export class WaitingCalls {
   }
 
   /** Distributes tasks round-robin, so that a few tasks spread over all idle workers. */
-  #deal(atMs: number): void {
-    let wanting = [...this.#claims.values()];
+  #deal(claims: readonly WaitingClaim[], atMs: number): void {
+    let wanting = claims;
     const emptyStages = new Set<string | undefined>();
     while (wanting.length > 0) {
       const unsatisfied: WaitingClaim[] = [];
@@ -92,7 +95,7 @@ export class WaitingCalls {
         if (emptyStages.has(terms.stage)) continue;
         const task = this.#book.claim(claimerOf(call), atMs, terms);
         if (task === undefined) {
-          if (terms.id === undefined) emptyStages.add(terms.stage);
+          if (terms.id === undefined && !this.#book.line.hasReady(terms.stage)) emptyStages.add(terms.stage);
           continue;
         }
         page.add(task);

@@ -7,6 +7,7 @@
  */
 
 export { Breakers } from './breaker.ts';
+export { healthFeature, type WorkerReport } from './health-report.ts';
 export { readWork, toAmount, toCeiling } from './read-work.ts';
 export {
   type IncomingWork,
@@ -15,4 +16,5 @@ export {
   type WorkType,
   workMark,
 } from './work-messages.ts';
+export { type Avoidance, type WorkEnd, WorkerHealth, workEnds } from './worker-health.ts';
 export { writeWork } from './write-work.ts';

@@ -7,6 +7,7 @@ import { crowdsFeature } from '../../protocol/crowds.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { livenessFeature } from '../../protocol/liveness.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
+import { healthFeature } from '../../protocol/work/index.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
@@ -41,7 +42,7 @@ export class ProgramHost {
       witness,
       loop,
       module,
-      features: [callsFeature, crowdsFeature, directJobsFeature, livenessFeature],
+      features: [callsFeature, crowdsFeature, directJobsFeature, healthFeature, livenessFeature],
     });
     this.crashed = network.crashed;
     this.hasMoved = network.hasMoved;

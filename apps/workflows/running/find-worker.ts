@@ -1,7 +1,7 @@
 /** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
 
 import type { Agent, AttachedAgent, FoundAgent } from '../../../client/connection/index.ts';
-import { onePerAgent, sleep } from '../../../client/internal.ts';
+import { onePerAgent, preferHealthy, readHealth, sleep } from '../../../client/internal.ts';
 import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -122,12 +122,15 @@ export async function findWorker(
   const untilMs = Date.now() + (run.terms.timeout ?? searchMs);
 
   async function choose(): Promise<FittingAgent | undefined> {
-    const free = (await findFitting(agent, sought, isStrict)).filter(
-      ({ did }) => (seat?.taken.get(did) ?? seat?.name) === seat?.name,
-    );
-    const equals = nearBest(free, standInShare).filter(
-      ({ weight, isLoose }) => weight >= equalShare * free[0]!.weight && isLoose === free[0]!.isLoose,
-    );
+    const [fitting, health] = await Promise.all([
+      findFitting(agent, sought, isStrict),
+      readHealth(agent, [who]),
+    ]);
+    const free = fitting.filter(({ did }) => (seat?.taken.get(did) ?? seat?.name) === seat?.name);
+    const alike = nearBest(free, standInShare).filter(({ isLoose }) => isLoose === free[0]!.isLoose);
+    const healthy = preferHealthy(health, alike, ({ did }) => did);
+    const best = health.has(free[0]?.did ?? '') ? healthy[0] : free[0];
+    const equals = healthy.filter(({ weight }) => weight >= equalShare * best!.weight);
     const [leastBusy = free[0]] = equals.toSorted((a, b) => load.countAt(a.did) - load.countAt(b.did));
     const first = free.find(({ did }) => seat?.taken.has(did)) ?? leastBusy;
     if (first === undefined) return undefined;

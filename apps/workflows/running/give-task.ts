@@ -5,11 +5,13 @@
 
 import type { DeliveredOf } from '../../../client/connection/index.ts';
 import {
+  endOfError,
   makeId,
   onceGone,
   reasonOf,
   sleep,
   type TeamContent,
+  trackWork,
   truncationNote,
   unknownOutcomeReason,
   unreadMark,
@@ -124,7 +126,7 @@ async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunn
 async function award(
   run: StepRun,
   { key, to, task, grant }: FlowEntry<'given'>,
-  { text, given, answer }: FlowTask<unknown>,
+  { text, given, answer, who }: FlowTask<unknown>,
 ) {
   const { agent, journal, files } = run;
   const { timeout = timeoutMs } = run.terms;
@@ -148,9 +150,11 @@ async function award(
       ),
     );
   let isSaved = false;
+  let endWork: ReturnType<typeof trackWork> | undefined;
   try {
     await journal.kept();
     isSaved = true;
+    endWork = trackWork(agent, { kind: who, worker: to, task });
     void turn.started.then(() => {
       const abort = () => late.abort(stepFailure(`did not finish the task within ${timeout} ms.`));
       if (!late.signal.aborted) timer = setTimeout(abort, timeout);
@@ -173,8 +177,10 @@ async function award(
       signal: AbortSignal.any([late.signal, ...(run.hasEffect ? [run.lost] : [run.signal, away.signal])]),
       ...(files.length > 0 && { attachments: files }),
     });
+    endWork('done');
     return await accept(run, key, result!);
   } catch (error) {
+    endWork?.(endOfError(error));
     if (!isSaved || !(error instanceof AmpError)) throw error;
     const { code, facts, what } = error;
     if (code !== 'AMP-1407')

@@ -1,5 +1,6 @@
 /** Handles requests that an agent addresses to its own node: announcements, queries, votes and acknowledgements. */
 
+import type { Did } from '../../../protocol/brand.ts';
 import { directorySubscription } from '../../../protocol/calls/index.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import type { Checked } from '../../../protocol/errors.ts';
@@ -75,6 +76,8 @@ export class EdgeService {
       case 'judge':
         this.#parts.experience.learning.rated(agent, message.task, message);
         return reportRefusal(agent, this.#parts.experience.outcomes.judge(agent, message), message.task);
+      case 'track_work':
+        return this.#trackWork(agent, message);
       case 'receipt':
         if (message.level === 'delivered' || message.level === 'processed')
           this.acknowledge(agent, message.ids, message.level);
@@ -137,6 +140,17 @@ export class EdgeService {
       level,
       atMs: this.#core.clock.nowMs(),
     });
+  }
+
+  /** A guest must not decide whom the node's other agents avoid. */
+  #trackWork(
+    { did, link }: LocalAgent,
+    { agent, task, state, kind = '', promisedMs }: EdgeMessageOf<'track_work'>,
+  ): void {
+    if (link?.access?.limits !== undefined) return;
+    const work = { requester: did, worker: agent as Did, id: task };
+    if (state === 'started') this.#parts.experience.health.begin(work, kind, promisedMs);
+    else this.#parts.experience.health.end(work, state);
   }
 
   #answer(agent: LocalAgent, query: EdgeMessageOf<'query'>): void {

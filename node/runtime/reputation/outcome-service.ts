@@ -61,6 +61,7 @@ export interface OutcomeServiceComponents {
     answer: { readonly id: string; readonly text: string },
   ) => void;
   /** Called when an outcome is stored or deleted. */
+  readonly wasLate: (rater: Did, agent: Did, task: string) => boolean;
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
 
@@ -103,6 +104,9 @@ export interface OutcomeEvidence {
   readonly brierRaw?: number;
   readonly brierCalibrated?: number;
 }
+
+/** What a late result is worth: more than a failure, and less than an unknown agent promises. */
+const lateShare = 0.2;
 
 export function createOutcomeService(components: OutcomeServiceComponents): OutcomeService {
   const { core, agents, vectors, capabilitiesOf } = components;
@@ -250,7 +254,8 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     if (by === undefined || rater === agent) return;
     if (!by.isHosted && !by.attachment.scopes.includes('records'))
       return core.countIgnored('outcome', 'no-scope');
-    const { task, score, isSchemaBreach, text, confidence } = verdict;
+    const { task, isSchemaBreach, text, confidence } = verdict;
+    const score = verdict.score * (components.wasLate(rater, agent, task) ? lateShare : 1);
     const capability = verdict.capability ?? chosenCapability(agent, text)?.capability ?? 'main';
     const draft: OutcomeDraft = {
       record: 'outcome',

@@ -1,0 +1,68 @@
+/** Reads and feeds the node's record of its workers' health. With an older node, every worker counts as healthy. */
+import type { Did } from '../../protocol/brand.ts';
+import { healthFeature, type WorkEnd, type WorkerReport } from '../../protocol/work/index.ts';
+import type { Agent } from './agent-types.ts';
+
+export type HealthByWorker = ReadonlyMap<string, WorkerReport>;
+
+export interface WorkInit {
+  /** Workers are compared only within one kind, such as a skill's name or the text by which they were found. */
+  readonly kind: string;
+  readonly worker: Did;
+  readonly task: string;
+  /** The time that its bid has named. @default it is compared with its peers */
+  readonly promisedMs?: number | undefined;
+}
+
+const kindCharsMax = 200;
+const toKind = (text: string) => text.slice(0, kindCharsMax).toWellFormed();
+
+/** The workers that are avoided or on trial for one of these kinds of work. It never fails, because it only orders them. */
+export async function readHealth(agent: Agent, kinds: readonly string[]): Promise<HealthByWorker> {
+  if (!agent.nodeFeatures?.includes(healthFeature)) return new Map();
+
+  const filter = { kinds: [...new Set(kinds.map(toKind))] };
+  const { items } = await agent.query('health', undefined, filter).catch(() => ({ items: [] }));
+  const avoidedLast = (items as WorkerReport[]).toSorted(
+    (a, b) => Number('reason' in a) - Number('reason' in b),
+  );
+  return new Map(avoidedLast.map((report) => [report.agent, report]));
+}
+
+/** Leaves out the avoided workers, unless all are. */
+export function preferHealthy<Worker>(
+  health: HealthByWorker,
+  workers: readonly Worker[],
+  didOf: (worker: Worker) => string,
+): readonly Worker[] {
+  const healthy = workers.filter((worker) => health.get(didOf(worker))?.reason === undefined);
+  return healthy.length > 0 ? healthy : workers;
+}
+
+/** Tells the node that work has begun, and returns a function for its end. Only the first end counts. Calls need neither. */
+export function trackWork(
+  agent: Agent,
+  { kind, worker, task, promisedMs }: WorkInit,
+): (end: WorkEnd) => void {
+  let isOpen = agent.nodeFeatures?.includes(healthFeature) === true;
+  const head = { type: 'track_work', agent: worker, task };
+  if (isOpen)
+    agent.tellNode({
+      ...head,
+      state: 'started',
+      kind: toKind(kind),
+      promisedMs: promisedMs ? Math.ceil(promisedMs) : undefined,
+    });
+
+  return (state) => {
+    if (isOpen) agent.tellNode({ ...head, state });
+    isOpen = false;
+  };
+}
+
+/** What the error of a task says about its worker. */
+export function endOfError(error: unknown): WorkEnd {
+  const { code, facts } = Object(error);
+  if (code !== 'AMP-1407') return 'abandoned';
+  return facts?.type === 'decline' ? 'skipped' : 'failed';
+}

@@ -1,0 +1,128 @@
+/**
+ * Which of a queue's workers may take a task: one on a machine that the task selects, and if possible a healthy one that
+ * has not failed it before. The leader keeps this in memory, and a new leader starts again.
+ */
+import { parseSelector } from '../machines/index.ts';
+import { type WorkEnd, WorkerHealth, type WorkerReport } from '../work/index.ts';
+import type { QueueCall } from './queue-call.ts';
+import type { WorkerFilter } from './task-order.ts';
+import type { TaskAttempt, TaskRecord } from './task-record.ts';
+
+interface PresentWorker extends Pick<QueueCall, 'name' | 'machine'> {
+  readonly stage: string | undefined;
+  seenAtMs: number;
+}
+
+/** A worker without a task or a waiting claim counts for this long, which covers the gap between two claims. */
+const presentMs = 2_000;
+/** A retry waits this long for another worker that is busy. */
+const retryWaitMs = 60_000;
+const selectorsMax = 1_024;
+
+const workEnds: Readonly<Record<TaskAttempt['end'], WorkEnd>> = {
+  done: 'done',
+  failed: 'failed',
+  silent: 'abandoned',
+  stopped: 'abandoned',
+  released: 'skipped',
+};
+
+export class WorkerChoice {
+  readonly #health = new WorkerHealth();
+  readonly #present = new Map<string, PresentWorker>();
+  readonly #selectors = new Map<string, ReturnType<typeof parseSelector>>();
+
+  /** `waitMs` is how long the worker may wait elsewhere until its next claim arrives. */
+  noteClaim({ agent, name, machine }: QueueCall, stage: string | undefined, atMs: number, waitMs = 0): void {
+    this.#present.set(agent, { name, machine, stage, seenAtMs: atMs + waitMs });
+  }
+
+  /** Forgets the workers that have long been neither `busy` nor `idle`. */
+  tick(busy: Iterable<TaskRecord>, idle: readonly string[], atMs: number): void {
+    for (const worker of [...idle, ...Array.from(busy, ({ lease }) => lease!.worker)]) {
+      const present = this.#present.get(worker);
+      if (present !== undefined) present.seenAtMs = Math.max(present.seenAtMs, atMs);
+    }
+    for (const [worker, { seenAtMs }] of this.#present)
+      if (atMs - seenAtMs > presentMs) this.#present.delete(worker);
+  }
+
+  begin(worker: string, task: TaskRecord, atMs: number): void {
+    // The stages of a task are different kinds of work, whose workers cannot be compared.
+    if (task.stage === undefined) this.#health.begin(worker, task, atMs);
+  }
+
+  end(worker: string, task: TaskRecord, end: TaskAttempt['end'], atMs: number): void {
+    // A call with a key is done when its handler has thrown.
+    this.#health.end(
+      worker,
+      task,
+      end === 'done' && task.failure !== undefined ? 'failed' : workEnds[end],
+      atMs,
+    );
+  }
+
+  /** Such a worker gets only the tasks that no idle healthy one takes. */
+  isAvoided(worker: string, atMs: number): boolean {
+    return this.#health.avoidanceOf(worker, atMs) !== undefined;
+  }
+
+  filterFor(worker: string, stage: string | undefined, atMs: number): WorkerFilter {
+    return {
+      isSelected: (on) => this.#isSelected(worker, on),
+      mayServe: (on) => this.#mayServe(worker, on, stage, atMs),
+      mayRetry: (task) => this.#mayRetry(worker, task, atMs),
+    };
+  }
+
+  /** Whether the worker may take tasks with this selector. A failing one would spoil them, so it also yields to busy workers. */
+  #mayServe(worker: string, on: string | undefined, stage: string | undefined, atMs: number): boolean {
+    if (!this.#isSelected(worker, on)) return false;
+    return (
+      !this.#isFailing(worker, atMs) || !this.#hasOther(on, stage, (other) => !this.isAvoided(other, atMs))
+    );
+  }
+
+  /** False if the worker has failed the task, and a healthy one has not. */
+  #mayRetry(worker: string, task: TaskRecord, atMs: number): boolean {
+    if (!hasFailed(worker, task) || task.stage !== undefined || atMs - task.dueAt > retryWaitMs) return true;
+    return !this.#hasOther(
+      task.on,
+      undefined,
+      (other) => !hasFailed(other, task) && !this.#isFailing(other, atMs),
+    );
+  }
+
+  listAvoided(queue: string, atMs: number): WorkerReport[] {
+    if (this.#present.size < 2) return [];
+    return [...this.#present].flatMap(([agent, { name, machine }]) => {
+      const avoidance = this.#health.avoidanceOf(agent, atMs);
+      return avoidance === undefined
+        ? []
+        : { kind: queue, agent, name, machine: machine?.name, ...avoidance };
+    });
+  }
+
+  #isFailing(worker: string, atMs: number): boolean {
+    return this.#health.avoidanceOf(worker, atMs)?.reason === 'failing';
+  }
+
+  #hasOther(on: string | undefined, stage: string | undefined, fits: (worker: string) => boolean): boolean {
+    return this.#present
+      .entries()
+      .some(([worker, known]) => known.stage === stage && this.#isSelected(worker, on) && fits(worker));
+  }
+
+  #isSelected(worker: string, on: string | undefined): boolean {
+    if (on === undefined) return true;
+    if (this.#selectors.size >= selectorsMax) this.#selectors.clear();
+    if (!this.#selectors.has(on)) this.#selectors.set(on, parseSelector(on));
+
+    const machine = this.#present.get(worker)?.machine;
+    return machine !== undefined && this.#selectors.get(on)!.matches(machine);
+  }
+}
+
+function hasFailed(worker: string, { attempts }: TaskRecord): boolean {
+  return attempts.some((one) => one.worker === worker && (one.end === 'failed' || one.end === 'silent'));
+}
