@@ -125,6 +125,8 @@ export interface Transport {
   lags?(): ReadonlyMap<NodeId, number>;
   /** Returns the measured round trip to each connected node, in ms. `travel-time.ts` derives waits from them. */
   roundTrips?(): ReadonlyMap<NodeId, number>;
+  /** Returns a number that grows whenever bytes arrive from a connected node, even within one long message. */
+  receivedCountOf?(node: NodeId): number | undefined;
 }
 
 export type DirectoryEvent =

@@ -96,6 +96,10 @@ export function addQueueCommand(program: Command): void {
       '--unique',
       "use each task's input value as its idempotency key. You can then repeat the command without adding duplicate tasks",
     )
+    .option(
+      '--on <selector>',
+      'run only on these machines, by name, pattern or label, such as web1 or role=gpu',
+    )
     .option('--priority <number>', 'priority from -1000 to 1000; tasks with higher values start first')
     .option('--delay <time>', 'wait this long before the first attempt, such as 30s, 5m or 2h')
     .option(

@@ -24,6 +24,7 @@ import { showMoment } from './show-task.ts';
 type Worded =
   | 'from'
   | 'id'
+  | 'on'
   | 'priority'
   | 'delay'
   | 'key'
@@ -104,6 +105,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   const delayMs = readSpanMs('--delay', flags.delay);
   const terms = {
     key,
+    ...(flags.on !== undefined && { on: flags.on }),
     priority: readWhole('--priority', flags.priority),
     limit: readWhole('--limit', flags.limit),
     tries: readWhole('--tries', flags.tries),

@@ -332,6 +332,7 @@ export async function createLibp2pTransport(
     lags: () => planLags(links.neighbours(), lanes.waitedFor()),
     clockAheadMs: (node) => links.neighbours().find((one) => one.node === node)?.clockAheadMs,
     roundTrips: links.roundTrips,
+    receivedCountOf: links.receivedCountOf,
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener) {

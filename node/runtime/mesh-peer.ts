@@ -143,7 +143,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
     },
     { independence: init.independence, ownerOf: init.ownerOf, traceRule: rules?.trace },
   );
-  const keeping = new ReplicationModule(core, tokens, init);
+  const keeping = new ReplicationModule(core, tokens, { ...init, listLabels: () => roster.own.labels });
   const messaging = new MessagingModule(
     {
       core,
@@ -263,12 +263,16 @@ export class MeshPeer implements TimerOwner {
       case 'peer-down':
         core.note({ kind: 'peer-down', peer: event.node });
         presence.attachments.sync?.forget(event.node);
+        // A large mesh closes unused connections all the time.
+        if (!capabilities.isDhtNeeded && tokens.admissions.admits(event.node))
+          presence.liveness.expect(event.node);
+        presence.liveness.noteClosed(event.node);
         this.calls.nodeUnreachable(event.node);
         this.keeping.made?.peerChanged('peer-down', event.node);
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
         if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
-        this.roster.noteHeard(event.from);
+        presence.liveness.noteHeard(event.from);
         return this.#packets.receive(event.from, event.bytes);
       case 'published':
         // A neighbour that does not know of a removal yet may still forward the removed node's messages.
@@ -288,6 +292,7 @@ export class MeshPeer implements TimerOwner {
     const { core, tokens, presence, delivery, spaces, capabilities, experience, memory } = this.#modules;
     const { attachments } = presence;
     core.note({ kind: 'peer-up', peer: node });
+    presence.liveness.noteHeard(node);
     tokens.greet(node);
     attachments.lookup?.greet(node);
     attachments.sync?.greet(node);

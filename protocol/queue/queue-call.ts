@@ -25,6 +25,8 @@ export interface QueueCall {
   readonly id: string;
   readonly agent: string;
   readonly name: string;
+  /** The caller's machine, which releases before 0.9.0 do not name. */
+  readonly machine?: { readonly name: string; readonly labels: readonly string[] } | undefined;
   /** The agent itself, or the key whose permit it showed. */
   readonly owner: string;
   /** Whether the caller and this agent are instances of one identity. */

@@ -180,6 +180,7 @@ export class QueueService implements ReplicatedService {
     for (const [name, queue] of this.#queues) {
       const { book, schedules, samples } = queue;
       book.tick(atMs);
+      book.workers.tick(book.working, queue.waiting.idleWorkers, atMs);
       if (schedules.byName.size > 0 && hasCapacity && rows.checkQuota('add') === 'fits') schedules.tick(atMs);
       this.#touched.add(queue);
       if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)

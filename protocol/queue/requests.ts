@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { utf8 } from '../bytes.ts';
 import { matchSchema } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
+import { selectorCharsMax } from '../machines/index.ts';
 import * as f from '../message-fields.ts';
 import { partRuleFields } from '../privacy/part-token.ts';
 
@@ -111,6 +112,8 @@ const constraints = {
   keys,
   /** Only a claim that names this stage gets the task. */
   stage,
+  /** A selector. Only workers on these machines get the task. */
+  on: z.string().min(1).max(selectorCharsMax).optional(),
 };
 /** Only in a state queue. */
 const callTerms = {

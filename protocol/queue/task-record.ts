@@ -1,6 +1,8 @@
 /** The stored records of tasks and queues. Times are integer Unix ms by the leader's clock. */
+
 import type { StepNote } from '../calls/index.ts';
 import type { Resource } from '../privacy/index.ts';
+import type { WorkerReport } from '../work/index.ts';
 import {
   type AskedApproval,
   type CallTerms,
@@ -311,6 +313,8 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   /** Since the queue exists; `errors` are attempts that failed or whose lease expired. */
   readonly totals: { readonly added: number; readonly done: number; readonly errors: number };
   readonly workers: number;
+  /** The workers that go last, if there are any. */
+  readonly avoided?: readonly WorkerReport[];
   readonly settings: QueueSettings;
   /** Who gave the queue its rule, or created it on a personal machine. */
   readonly owner?: Resource['owner'];

@@ -10,6 +10,8 @@ export interface SourceScope {
   readonly on?: string | undefined;
   /** Sources, by name or pattern, separated by commas. */
   readonly owner?: string | undefined;
+  /** How long to wait for a machine that answers no probe. A slow one keeps its time. @default the whole timeout */
+  readonly silenceMs?: number | undefined;
   /** A time such as `30m`, `08:05` or `2026-03-09T08:05Z`. */
   readonly since?: string | undefined;
   readonly until?: string | undefined;

@@ -19,7 +19,7 @@ export const skills = {
   items: defineSkill({ name: 'items', description: 'Lists the trains', readOnly: true, stream: true }),
   keyed: defineSkill({ name: 'keyed', description: 'Counts visits', state: { name: 'visits', initial: {} } }),
 };
-export const topic = defineTopic({ name: 'news' });
+export const topic = defineTopic('news');
 export const capability = 'Translates poems into French';
 export const nodeCount = 5;
 export const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -61,9 +61,9 @@ export async function startScene(mesh: TestMesh, role: 'leader' | 'follower') {
       ],
       onBid: () => bid,
       onBallot,
-      onTopic: [topic.handle((id) => void received.push(`${name} ${id}`))],
+      topics: [topic.handle((id) => void received.push(`${name} ${id}`))],
       onClaim: ({ text }) => void received.push(`${name} ${text}`),
-      onTrace: { 'seen/': ({ key }) => void received.push(`${name} ${key.slice('seen/'.length)}`) },
+      onTrace: { 'seen/': ({ location }) => void received.push(`${name} ${location.slice('seen/'.length)}`) },
     });
   const pool = defineAgent({
     name: 'pool',

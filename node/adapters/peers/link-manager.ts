@@ -73,6 +73,7 @@ export interface LinkManager extends Links {
   onPeerDown(node: NodeId): void;
   /** Records that this node relies on its connection to `node`, so that a failure is detected quickly. */
   noteUse(node: NodeId): void;
+  receivedCountOf(node: NodeId): number | undefined;
   stop(): void;
 }
 
@@ -178,6 +179,7 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     },
     explainRelay: (neighbour) => explainRelay(neighbour, webRtc),
     noteUse: connections.noteUse,
+    receivedCountOf: connections.receivedCountOf,
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
     nearCount: () => neighbours.nearCount(),

@@ -30,6 +30,7 @@ import {
   identifyLater,
   isInAnnouncedAudience,
 } from './identity-queries.ts';
+import { answerHealth } from './list-health.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
@@ -96,6 +97,8 @@ export function answerQuery(
       return accept({
         items: commons.openAsks.list(query.text ?? '', components.core.clock.nowMs()),
       });
+    case 'health':
+      return answerHealth(components, agent, query);
     case 'experience':
       return answerExperience(components, query);
     default:
@@ -231,6 +234,7 @@ export function listAgents(
     (body.audience === 'mesh' || body.audience.some((did) => did === viewer)) &&
     !isUnlisted(body) &&
     (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
+  const isGuest = viewer !== undefined && local.get(viewer)?.link?.access?.limits !== undefined;
   const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
   const unconnectedMs = planTravelMs(roundTrips);
@@ -246,6 +250,7 @@ export function listAgents(
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     const instance = core.instances.find(agent);
+    const verdict = parts.presence.liveness.verdictOf(node as NodeId);
     return {
       did: agent,
       name,
@@ -257,6 +262,10 @@ export function listAgents(
       node,
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
+      ...(verdict !== 'alive' && {
+        verdict,
+        machine: isGuest ? undefined : parts.roster.nameOf(node as NodeId),
+      }),
       capabilities: offered.map(({ text }) => text),
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),

@@ -14,6 +14,7 @@ import {
   type WorkerState,
 } from '../../../protocol/calls/index.ts';
 import { isEnvelopeType } from '../../../protocol/messages.ts';
+import type { WorkEnd } from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AgentLink, type LocalAgent, sendError } from '../presence/index.ts';
 import { CallLink } from './call-link.ts';
@@ -32,6 +33,14 @@ interface Endpoint {
   readonly answersProbes: boolean;
   isStopping?: boolean;
 }
+
+/** The other ends of a call say nothing about the worker's health. */
+const workEnds = new Map<string, WorkEnd>([
+  ['ok', 'done'],
+  ['failed', 'failed'],
+  ['deadline', 'abandoned'],
+  ['cancelled', 'abandoned'],
+]);
 
 const sweepMs = 5_000;
 /** How long the calls of a disconnected caller go on. It covers a restart of the node or a move to another one. */
@@ -123,6 +132,7 @@ export class CallService {
 
   /** @param hasLeft the agent will not come back to its calls */
   disconnect({ did }: LocalAgent, hasLeft: boolean): void {
+    this.#parts.experience.health.abandon(did);
     const taken = this.#incoming.list(did);
     for (const call of taken) this.#incoming.remove(call);
     this.#reportState(taken, hasLeft ? 'restarted' : 'offline');
@@ -177,6 +187,7 @@ export class CallService {
     if (frame.type === 'call' && !this.#mayServe(frame)) return this.#answerFor(agent.did, frame, 'denied');
     if (frame.type === 'call' && !this.#outgoing.add(this.#open(agent.did, frame)))
       return this.#answerFor(agent.did, frame, 'overloaded');
+    if (frame.type === 'call') this.#trackHealth(agent.did, frame);
     if (frame.type === 'call_reply') this.#closeIncoming(agent, frame);
     this.#send(agent.did, frame, text);
   }
@@ -189,6 +200,16 @@ export class CallService {
     return (
       capabilities.names.admits(node, { kind: 'skill', name: skill }) &&
       capabilities.names.admitsAgent(to, node)
+    );
+  }
+
+  /** The mesh's own calls, such as searches, have no replicas to compare. A stream takes as long as its reader wants. */
+  #trackHealth(requester: Did, { to, id, skill, window }: FrameOf<'call'>): void {
+    if (skill.startsWith('amp:')) return;
+    this.#parts.experience.health.begin(
+      { requester, worker: to as Did, id },
+      skill,
+      window ? Infinity : undefined,
     );
   }
 
@@ -216,6 +237,7 @@ export class CallService {
       return this.#answerFor(from, frame, 'offline');
     }
     if (this.#link.isKnownToLackCalls(node)) return this.#answerFor(from, frame, 'unsupported');
+    if (frame.type === 'call' || frame.type === 'call_probe') this.#parts.presence.liveness.expect(node);
     this.#link.send(
       node,
       from,
@@ -296,6 +318,7 @@ export class CallService {
 
   #end(caller: Did, worker: Did, id: string, end: string): void {
     const call = this.#outgoing.take(caller, worker, id);
+    this.#parts.experience.health.end({ requester: caller, worker, id }, workEnds.get(end) ?? 'skipped');
     // These two only tell the caller how to send its call.
     if (call === undefined || end === 'restarted' || end === 'unsupported') return;
     const ended = { ...call, end };

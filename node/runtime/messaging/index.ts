@@ -3,6 +3,7 @@ export type { AgentService } from './agent-service.ts';
 export { isCallPacket } from './call-link.ts';
 export type { CallService, EndedCall } from './call-service.ts';
 export { withRecordedMessages } from './job-records.ts';
+export { livenessFilter } from './liveness-subscriptions.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';
 export type { Moderation } from './moderation-service.ts';

@@ -28,6 +28,7 @@ const callerSchema = z.object({
   attachment: attachmentSchema.loose(),
   /** `true` stands for a built-in token, whose key is that of the node. Release 0.6.0 sends neither. */
   credential: z.union([z.literal(true), credentialSchema]).optional(),
+  machine: z.object({ name: z.string(), labels: z.array(z.string()).readonly() }).optional(),
   actsForOthers: z.boolean().optional(),
   partAudience: z.array(z.string()).readonly().optional(),
 });
@@ -107,6 +108,7 @@ export function createCallReader(
       id,
       agent,
       name,
+      machine: caller.machine,
       owner: owner?.did ?? agent,
       isSameAgent: (other) => core.instances.mayActFor(agent, other),
       role,

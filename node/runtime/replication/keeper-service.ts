@@ -35,6 +35,7 @@ import { explainOutage, type Isolation, onlyCopyWarning, turnedAway } from './ex
 import { type KeyedEvents, observeAnswer } from './keyed-events.ts';
 import { KeyedLeases } from './keyed-leases.ts';
 import { describeCaller } from './local-callers.ts';
+import { cacheOwnMachine, type OwnMachine, zoneOf } from './own-machine.ts';
 import { PartitionService } from './partitions/partition-service.ts';
 import type { PartitionParts } from './partitions/parts.ts';
 import { type FetchReplicatedFile, ReplicatedFiles, withWorkStore } from './replicated-files.ts';
@@ -46,6 +47,8 @@ export interface ReplicationInit {
   readonly onDetachedWork?: (() => void) | undefined;
   /** The nodes that may become keepers (Raft voters). Must be the same on every node. @default all */
   readonly keepers?: readonly Did[] | undefined;
+  /** This machine's labels. The keepers are spread over the values of `zone`. */
+  readonly listLabels?: (() => readonly string[]) | undefined;
   /** This node never becomes a keeper. @default false */
   readonly neverKeeper?: boolean | undefined;
   /** An external store for the log. A group that uses Raft moves to it only when an operator orders that. */
@@ -80,6 +83,7 @@ export class KeeperService implements TimerOwner {
   readonly #keyed: KeyedEvents;
   readonly #leases: KeyedLeases;
   readonly #files: ReplicatedFiles;
+  readonly #readMachine: () => OwnMachine;
   readonly machine: KeeperMachine<QueueService>;
   readonly #onDetachedWork: (() => void) | undefined;
   readonly #init: ReplicationInit;
@@ -114,12 +118,15 @@ export class KeeperService implements TimerOwner {
       return external && { store: init.workStore, mustUpload: leader === core.self };
     };
     this.#files = new ReplicatedFiles(core.store, withWorkStore(fetchFile, findLog));
+    this.#readMachine = cacheOwnMachine(core, init.nodeName, init.listLabels);
     this.machine = new KeeperMachine(core.store, {
       self: core.self,
       sinceMs,
       name: init.nodeName.slice(0, 64),
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
       mayStore: (node) => tokens.identities.mayMachine(node, 'store'),
+      zone: () => zoneOf(this.#readMachine()),
+      commitMs: () => core.turn.commitMs,
       isNeverKeeper: init.neverKeeper === true,
       peers: () => core.transport.peers(),
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
@@ -161,6 +168,7 @@ export class KeeperService implements TimerOwner {
 
   ask(agent: LocalAgent, message: EdgeMessageOf<'queue'>): void {
     const caller = describeCaller(agent, this.#tokens, this.#core.clock.nowMs());
+    if (message.do === 'claim' || message.do === 'finish') caller.machine = this.#readMachine();
     const { role } = caller;
     const request = readQueueRequest(message);
     if (!request.ok) return sendError(agent, request.refusal, message.request);

@@ -16,6 +16,7 @@ import type { PresenceModule, Speaker } from '../presence/index.ts';
 import { findOperatorAgent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { type EvidenceSource, type EvidenceStore, EvidenceSync } from './evidence-sync.ts';
+import { HealthService } from './health-service.ts';
 import type { AppliedRules } from './learning-rules.ts';
 import { createLearningService, type LearningService } from './learning-service.ts';
 import { LoadService } from './load-service.ts';
@@ -41,6 +42,7 @@ export class ReputationModule implements EvidenceStore {
   readonly load: LoadService;
   readonly evidence: EvidenceSync;
   #outcomes: OutcomeService | undefined;
+  #health: HealthService | undefined;
   #learning: LearningService | undefined;
   #manifest: TeamManifest | undefined;
 
@@ -60,11 +62,17 @@ export class ReputationModule implements EvidenceStore {
       agents: presence.local,
       capabilitiesOf: (agent) => capabilities.capabilitiesOf(agent),
       entriesOf: (space) => spaces.envelopes(space),
+      wasLate: (requester, worker, id) => this.#health?.wasLate({ requester, worker, id }) === true,
       onAnswered: (rater, agent, answer) => this.learning.answered(rater, agent, answer),
       onHeld: (id, isHeld) => this.evidence.noted('outcome', id, isHeld),
     });
     this.#outcomes.start();
     return this.#outcomes;
+  }
+
+  get health(): HealthService {
+    this.#health ??= new HealthService(this.#parts.core, () => this.#parts.capabilities.notifyWatchers());
+    return this.#health;
   }
 
   get learning(): LearningService {

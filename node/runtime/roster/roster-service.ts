@@ -13,7 +13,6 @@ import {
 } from '../../../protocol/machines/index.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
 import { hasRows } from '../core/index.ts';
-import { Absences } from './absences.ts';
 import { hasOlderNeighbour, isOutdated, listOwnOffers, type OwnState, readOwnState } from './own-entry.ts';
 import type { RosterComponents, RosterInit } from './roster-components.ts';
 import { entryForm, isOfferRecord, isSourceRecord, type RosterEntry } from './roster-entry.ts';
@@ -23,7 +22,6 @@ import { type HeldEntry, RosterTable, rosterBucket } from './roster-table.ts';
 interface RosterState {
   readonly table: RosterTable;
   readonly sync: RosterSync;
-  readonly absences: Absences;
   /** The machines whose entries came from the future, and by how much. */
   readonly aheadMs: Map<NodeId, number>;
   /** The entries whose attachments have been verified. */
@@ -53,11 +51,7 @@ export class RosterService {
     const { core, tokens } = this.#parts;
     const table = new RosterTable(core, tokens);
     const sync: RosterSync = new RosterSync(core, table, (text) => this.#admit(text) === 'new');
-    const absences: Absences = new Absences(core, (node) => {
-      if (this.#isSharing(node)) sync.offer(node, true);
-      else absences.end(node);
-    });
-    return { table, sync, absences, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
+    return { table, sync, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
   }
 
   get #state(): RosterState {
@@ -95,13 +89,15 @@ export class RosterService {
 
   /** Call it once a minute. */
   sweep(): void {
+    const { liveness } = this.#parts.presence;
+    liveness.sweep((node) => this.#isSharing(node));
     if (
       this.#made === undefined &&
       !hasOlderNeighbour(this.#parts) &&
       listOwnOffers(this.#parts).length === 0
     )
       return;
-    const { table, sync, absences } = this.#state;
+    const { table, sync } = this.#state;
     table.sweep();
     if (!this.#isGathering) this.#publish();
     sync.offerToSome();
@@ -109,7 +105,7 @@ export class RosterService {
     if (this.#parts.capabilities.isDhtNeeded) return;
     const up = this.listWatched();
     for (const [node, { body }] of table.entries)
-      if (body.isEphemeral && this.#isSharing(node) && !up.has(node)) absences.begin(node);
+      if (body.isEphemeral && this.#isSharing(node) && !up.has(node)) liveness.noteUnreachable(node);
   }
 
   get own(): OwnState {
@@ -150,7 +146,6 @@ export class RosterService {
 
   greet(node: NodeId): void {
     this.#made?.sync.offer(node);
-    this.noteHeard(node);
   }
 
   onPacket(from: NodeId, body: JsonObject): void {
@@ -162,14 +157,10 @@ export class RosterService {
     return typeof entry === 'string' && this.#admit(entry) !== 'refused' ? 'accept' : 'ignore';
   }
 
-  noteHeard(node: NodeId): void {
-    this.#made?.absences.end(node);
-  }
-
   /** Returns whether the node shares something, and no heartbeat would have shown its failure. */
   noteSendFailed(node: NodeId): boolean {
     const isNews = this.#parts.capabilities.isDhtNeeded && this.#isSharing(node);
-    if (isNews) this.#state.absences.begin(node);
+    if (isNews) this.#parts.presence.liveness.noteUnreachable(node);
     return isNews;
   }
 
@@ -182,7 +173,7 @@ export class RosterService {
     const aheadMs = entry.at - clock.nowMs();
     if (aheadMs > limits.clockSkewMs) this.#state.aheadMs.set(node, aheadMs);
     else this.#state.aheadMs.delete(node);
-    this.noteHeard(node);
+    this.#parts.presence.liveness.noteHeard(node);
     // This node was restored from a backup.
     if (node === self) this.#publishSoon();
     return 'new';
@@ -199,13 +190,18 @@ export class RosterService {
     return this.#made?.table.entries ?? noEntries;
   }
 
+  /** A machine's name for messages, or else the end of its id. */
+  nameOf(node: NodeId): string {
+    return this.entries.get(node)?.body.name ?? this.#parts.core.nameOfNode(node) ?? node.slice(-8);
+  }
+
   /** The nodes whose heartbeats arrive here. */
   listWatched(): ReadonlySet<NodeId> {
     return new Set([this.#parts.core.self, ...this.#parts.capabilities.index.nodesUp()]);
   }
 
   isOutOfReach(node: NodeId): boolean {
-    return this.#made?.absences.durationOf(node) !== undefined;
+    return this.#parts.presence.liveness.unreachableMsOf(node) !== undefined;
   }
 
   /** Whether nobody expects an answer from this machine any more. */
@@ -215,7 +211,7 @@ export class RosterService {
     return (
       entry?.isEphemeral === true &&
       !isWatched &&
-      (this.#state.absences.durationOf(node) ?? 0) > ephemeralMissedMs
+      (this.#parts.presence.liveness.unreachableMsOf(node) ?? 0) > ephemeralMissedMs
     );
   }
 
