@@ -29,9 +29,9 @@ export type Scene = Awaited<ReturnType<typeof startScene>>;
 /** The numbers of the keepers' nodes. */
 export async function readKeepers({ agent }: Pick<RunningAgent, 'agent'>) {
   const { items } = await agent.askNode({ type: 'queue', do: 'keepers' });
-  const keepers = items as { name: string; isLeader: boolean }[];
+  const keepers = items as { name: string }[];
   const toIndex = ({ name }: { name: string }) => Number(name.slice(1));
-  return { all: keepers.map(toIndex).sort(), leader: toIndex(keepers.find(({ isLeader }) => isLeader)!) };
+  return { all: keepers.map(toIndex).sort(), leader: toIndex(keepers[0]!) };
 }
 
 export async function startScene(mesh: TestMesh, role: 'leader' | 'follower') {

@@ -14,6 +14,7 @@ import {
 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { searchMark as mark, searchSkill } from '../../../protocol/own-marks.ts';
 import {
   type Delegation,
   privateMark,
@@ -48,8 +49,6 @@ import {
 import type { Placement } from './read-directory.ts';
 import { filterSchema } from './search-filter.ts';
 
-const mark = 'amp/1/search';
-const searchSkill = 'amp:search';
 /** Beside the request: for whom it is made. */
 const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */
@@ -273,6 +272,8 @@ export async function answerRequest(
 
 export interface AskOwnerInit {
   readonly timeoutMs: number;
+  /** How long to wait for a machine that answers no probe. @default the whole timeout */
+  readonly silenceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
   readonly delegation?: Delegation | undefined;
@@ -291,7 +292,7 @@ export async function callOwner(
     | OperationMessage
     | z.infer<typeof admitSchema>
     | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
-  { timeoutMs, signal, delegation, onPiece, placement }: AskOwnerInit,
+  { timeoutMs, silenceMs, signal, delegation, onPiece, placement }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
@@ -309,7 +310,7 @@ export async function callOwner(
   const awayMsMax = placement?.machine.isUnwatched ? unwatchedAwayMs : undefined;
   return agent.calls
     .call(
-      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
+      { skill: searchSkill, value, timeoutMs, silenceMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
       { replicas: () => [{ did: owner }], byMail, waits: awayMsMax === undefined },
     )
     .then(
@@ -322,6 +323,7 @@ export async function callOwner(
       (error: unknown) => {
         signal?.throwIfAborted();
         if (!(error instanceof AmpError)) return reasonOf(error);
+        if (error.facts.machine !== undefined) return 'it is offline';
         if (error.code === 'AMP-1505') return late;
         return awayMsMax !== undefined && ['offline', 'unknown'].includes(String(error.facts.kind))
           ? 'it is offline'

@@ -74,10 +74,11 @@ async function askOne(
   agent: Agent,
   { address }: SelectedSource,
   request: OperationRequest & { timeoutMs: number },
-  { signal, delegation, label }: AskAccess,
+  { signal, delegation, label, silenceMs }: AskAccess,
 ): Promise<Omit<Outcome, 'from'> | undefined> {
   const init = {
     timeoutMs: request.timeoutMs + graceMs,
+    silenceMs,
     signal,
     delegation,
     label,

@@ -23,7 +23,7 @@ const matchesMax = 10_000;
 const waitMsMax = 60_000;
 
 const text = z.string().min(1).max(1_000).optional();
-const selectors = { on: text, owner: text };
+const selectors = { on: text, owner: text, silenceMs: z.int().min(0).optional() };
 const scope = { ...selectors, since: text, until: text };
 const files = { path: text, timeoutMs: z.int().min(1).max(queryLimits.timeoutMsMax).optional() };
 const namedQueries = z
@@ -41,12 +41,15 @@ export function connectSources(agent: Agent, access: AskAccess = {}): Sources {
   ) {
     return async (request = {} as Request) => {
       checkOptions('The request', request, shape);
-      return run(agent, request, access);
+      const { silenceMs = access.silenceMs, ...rest } = request as Request & Pick<AskAccess, 'silenceMs'>;
+      return run(agent, rest as Request, { ...access, silenceMs });
     };
   }
 
   const find = (kind: 'lookup' | 'match' | 'changes', shape: z.ZodRawShape) =>
-    define({ ...scope, ...shape }, (_, request: object) => findRecords(agent, { ...request, kind }, access));
+    define({ ...scope, ...shape }, (_, request: object, own) =>
+      findRecords(agent, { ...request, kind }, own),
+    );
   const open = define({ ...placeShape, machine: text, source: text }, openRecord);
 
   return {

@@ -128,7 +128,8 @@ export class KeeperService implements TimerOwner {
       zone: () => zoneOf(this.#readMachine()),
       commitMs: () => core.turn.commitMs,
       isNeverKeeper: init.neverKeeper === true,
-      peers: () => core.transport.peers(),
+      // Servers come last, because only the first neighbours are asked to be keepers.
+      peers: () => [...new Set([...core.fullPeers(), ...core.transport.peers()])],
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       hasWorkStore: init.workStore !== undefined,
       foldedLengthMax: init.keptEntriesLengthMax,

@@ -1,0 +1,110 @@
+/** Four workers, of which the first can be sick, behind each way to hand out work. */
+import {
+  callForProposals,
+  connectAgent,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  getDone,
+  serveWork,
+} from '../../client/index.ts';
+import type { TestMesh } from '../../testing/index.ts';
+import { pause } from './scene.ts';
+
+/** Does one task on the worker with this number. */
+export type Work = (worker: number, input: string) => Promise<string>;
+/** Starts the workers, and returns a function that has one task done. */
+export type Way = (
+  mesh: TestMesh,
+  workers: readonly number[],
+  work: Work,
+  concurrency?: number,
+) => Promise<(input: string) => Promise<unknown>>;
+
+export const sicknesses = {
+  fails: () => pause(20).then(() => Promise.reject(new Error('The key has expired'))),
+  hangs: () => pause(9e7),
+  slow: () => pause(50_000),
+  flaps: (): Promise<unknown> => (Date.now() % 20_000 < 10_000 ? sicknesses.fails() : pause(1_000)),
+};
+
+const description = 'Weighs a parcel';
+export const weigh = defineSkill({ name: 'weigh', description, readOnly: true });
+const keyed = defineSkill({ name: 'weigh', description, state: { name: 'scales', initial: {} } });
+
+/** The sick one bids highest. */
+function startBidders(...[mesh, workers, work, concurrency]: Parameters<Way>) {
+  const agents = workers.map((at) =>
+    defineAgent({
+      name: `worker${at}`,
+      onBid: () => (at === 0 ? 0.99 : 0.6),
+      skills: [weigh.handle((input) => work(at, String(input)), { ...(concurrency && { concurrency }) })],
+    }),
+  );
+  return mesh.startOn(1, ...agents);
+}
+
+export const ways = {
+  async call(mesh, ...rest) {
+    await startBidders(mesh, ...rest);
+    return (input) => mesh.user.call(weigh, input, { timeoutMs: rest[2] ? 3_600_000 : 60_000 });
+  },
+
+  async 'call with a key'(mesh, workers, work, concurrency) {
+    const handle = (at: number) =>
+      keyed.handle((input) => work(at, String(input)), { ...(concurrency && { concurrency }) });
+    await mesh.startOn(1, ...workers.map((at) => defineAgent({ name: `worker${at}`, skills: [handle(at)] })));
+    return (input) =>
+      mesh.user.call(keyed, input, { key: input, timeoutMs: concurrency ? 3_600_000 : 60_000 });
+  },
+
+  async queue(mesh, workers, work, concurrency) {
+    const agents = await mesh.startOn(1, ...workers.map((at) => defineAgent({ name: `worker${at}` })));
+    for (const [at, { agent }] of agents.entries())
+      agent
+        .queue<string>('parcels')
+        .serve(({ value }) => work(workers[at]!, value), {
+          concurrency: concurrency ?? 1,
+          onProblem: () => undefined,
+        });
+
+    const queue = mesh.user.agent.queue('parcels');
+    return async (input) =>
+      queue.result(await queue.add(input, { timeoutMs: concurrency ? undefined : 60_000 }));
+  },
+
+  async coalition(mesh, ...rest) {
+    await startBidders(mesh, ...rest);
+    return (input) => mesh.user.formCoalition({ goal: 'Weigh', parts: { parcel: weigh.with(input) } });
+  },
+
+  async contract(mesh, ...rest) {
+    const to = (await startBidders(mesh, ...rest)).map(({ did }) => did);
+    const terms = {
+      to,
+      skills: [description],
+      bidMs: 1_000,
+      isClosedEarly: true,
+      leaseMs: 10_000,
+      endMs: 60_000,
+    };
+    return async (content) => {
+      const outcome = await callForProposals(mesh.user.agent, { ...terms, content });
+      if (!JSON.stringify(outcome).includes('"weighed"')) throw new Error(JSON.stringify(outcome));
+    };
+  },
+
+  async getDone(mesh, workers, work) {
+    for (const at of workers) {
+      const init = {
+        name: `worker${at}`,
+        key: await createAgentKey(),
+        capabilities: [{ text: description }],
+      };
+      serveWork(await connectAgent({ ...init, nodes: [mesh.addresses[1]!] }), {
+        work: ({ content }) => work(at, String(content)),
+      });
+    }
+    return (input) => getDone(mesh.user.agent, { capability: description }, input, { deadlineMs: 60_000 });
+  },
+} satisfies Record<string, Way>;
