@@ -15,6 +15,9 @@ export const gateFiles = [
   'test/gateway/receipts.system.test.ts',
   'test/teams/coalition-seeds.test.ts',
   'test/teams/contract-net-seeds.test.ts',
+  'test/liveness/sick.test.ts',
+  'test/liveness/table.test.ts',
+  'test/liveness/keepers.test.ts',
   'test/work/tasks.test.ts',
 
   // The installed package and Python.

@@ -1,6 +1,7 @@
 /** An agent's connection to the mesh: socket, join and failover, keys, local storage and files. */
 
 export { sha256 } from '@noble/hashes/sha2.js';
+export { holdDeadline } from '../hold-deadline.ts';
 export { makeId } from '../make-id.ts';
 export { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 export {
@@ -34,7 +35,6 @@ export type { Query } from './directory-cache.ts';
 export { discoverAll } from './discover-all.ts';
 export { type FindAgentsInit, findAgents, type Peer, type Peers } from './find-agents.ts';
 export { findLocalNodes } from './find-local-nodes.ts';
-export { holdDeadline } from './hold-deadline.ts';
 export {
   actOnlyForOthers,
   hasIdentities,

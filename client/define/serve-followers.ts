@@ -69,6 +69,8 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
   const remembered = new Map<string, Remembered>();
   /** By key: the turn that runs in this process. */
   const running = new Map<string, Promise<void>>();
+  /** The keys whose turn the keepers have given to this process. */
+  const wanted = new Set<string>();
   let isStopping = false;
 
   async function requestTurns(key: string): Promise<void> {
@@ -89,22 +91,30 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
   async function awaitTurn(key: string, call: Promise<unknown>): Promise<void> {
     const ended = Promise.allSettled([call]);
     while (!isStopping && (await within(ended, checkKeepersMs)) === undefined)
-      if (!running.has(key) && (await areKeepersAway(self.agent))) await followWithoutKeepers(key);
+      if (!wanted.has(key) && (await areKeepersAway(self.agent))) await followWithoutKeepers(key);
     await call;
   }
 
   async function followWithoutKeepers(key: string): Promise<void> {
     hint(`${self.name} follows "${key}" without the keepers, so lines may be delivered again later.`);
-    for (let isAway = true; isAway && !isStopping && !running.has(key); ) {
+    let isAway = true;
+    async function awaitKeepers(): Promise<void> {
+      while (isAway && !isStopping) isAway = await areKeepersAway(self.agent);
+    }
+    void awaitKeepers();
+
+    while (isAway && !isStopping && !wanted.has(key)) {
       const known = remembered.get(key);
       const isRecent = known !== undefined && Date.now() - known.atMs < rememberedMsMax;
       const work = { key, signal: self.signal, state: isRecent ? known.progress : { reported: [] } };
       const follows = isRecent ? known.follows : [undefined];
-      [isAway] = await Promise.all([areKeepersAway(self.agent), runAlone(work, () => follows, storeAfterMs)]);
+      await runAlone(work, () => follows, pauseMs);
     }
+    isAway = false;
   }
 
   async function takeTurn(work: KeyedWork<Progress>): Promise<void> {
+    wanted.add(work.key);
     // A handler that hangs in an earlier turn must not block this one.
     if (running.has(work.key)) await within(Promise.allSettled([running.get(work.key)]), quietTurnMs);
     const stored = work.state.cursor;
@@ -112,7 +122,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     if (known?.follows.includes(stored) && Date.now() - known.atMs < rememberedMsMax)
       work.state = known.progress;
     // The end of this turn may or may not be stored.
-    await runAlone(work, () => [stored, work.state.cursor], quietTurnMs);
+    await runAlone(work, () => [stored, work.state.cursor], quietTurnMs).finally(() =>
+      wanted.delete(work.key),
+    );
   }
 
   function runAlone(work: Turn, listFollowed: () => Remembered['follows'], quietMs: number): Promise<void> {

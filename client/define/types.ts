@@ -325,6 +325,7 @@ export interface Waiting {
 /** A bid that promises a time. The agent is then judged against that, and not against faster bidders. */
 export interface TimedBid {
   readonly confidence: number;
+  /** The longest time that it needs, which is also its time budget. */
   readonly timeMs?: number | undefined;
 }
 

@@ -15,6 +15,7 @@ import {
   type TaskPayload,
 } from '../../protocol/queue/requests.ts';
 import type { KeeperCounts } from '../../protocol/raft/redundancy.ts';
+import { holdDeadline } from '../hold-deadline.ts';
 import type { WorkTracker } from '../work-tracker.ts';
 
 /** The part of an agent that queues use. */
@@ -66,6 +67,7 @@ interface CallInit {
 
 const passing: ReadonlySet<ErrorCode> = new Set(['AMP-1505', 'AMP-2001', 'AMP-2007']);
 const electionMs = 6_000;
+const shortTimeoutMs = 15_000;
 const againMs = 100;
 /** A longer value travels as a file; beside a list of files only a short one fits. */
 const inlineLengthMax = { alone: 16 * 1024, besideFiles: 2 * 1024 } as const;
@@ -121,7 +123,7 @@ export class QueueLink {
     };
     for (let untilMs = Date.now() + timeoutMs; ; ) {
       try {
-        const found = (await this.#askOnce(message)) as QueueFound<Item>;
+        const found = (await this.#askOnce(message, untilMs)) as QueueFound<Item>;
         if (found.explain?.warning !== undefined) this.#init.onWarning?.(found.explain.warning);
         if (this.#hasStateFiles)
           for (const file of filesOfRequest(message as QueueRequest)) this.agent.blobs.forget?.(file);
@@ -186,12 +188,18 @@ export class QueueLink {
     return this.#permit;
   }
 
-  #askOnce(message: { readonly type: string }): Promise<unknown> {
+  #askOnce(message: { readonly type: string }, endsAt: number): Promise<unknown> {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const stop = this.agent.on('down', () =>
       reject(new AmpError('AMP-1505', 'The connection to the node was lost.')),
     );
-    this.agent.askNode(message).then(resolve, reject);
+    const asked = this.agent.askNode(message);
+    // `askNode` ends a longer wait by itself, and a timeout of 0 means one attempt.
+    const isShort = endsAt - Date.now() < shortTimeoutMs && (this.#init.timeoutMs ?? 0) > 0;
+    (isShort ? holdDeadline(this.agent, { what: 'The request', endsAt }, asked) : asked).then(
+      resolve,
+      reject,
+    );
     return promise.finally(stop);
   }
 }

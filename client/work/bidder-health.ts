@@ -13,20 +13,31 @@ const clearLead = 0.1;
 /** The part of a defined skill has a label of its own, which ends with that skill's tag. */
 export const kindOfSkill = (skill: string) => /\[skill:[^\]]+\]$/.exec(skill)?.[0] ?? skill;
 
+/** A bid that names nearly all the time that the call allows, as a default bid does, promises nothing. It gives 0. */
+export function readPromisedMs(timeMs: number, allowedMs: number): number {
+  return timeMs < 0.9 * allowedMs ? timeMs : 0;
+}
+
+export interface Preferences {
+  /** The requester rates the results, so that reputation means their quality. */
+  readonly isJudged: boolean;
+  /** The requester has a budget of money. */
+  readonly isPriced: boolean;
+}
+
 /**
  * Puts the avoided bidders last. A slow one stays if it is the cheapest, or its judged results are clearly the best.
- * @param isJudged whether the requester rates the results, so that reputation means their quality
  */
 export function weighHealth(
   candidates: readonly AskerCandidate[],
   health: HealthByWorker,
-  isJudged: boolean,
+  { isJudged, isPriced }: Preferences,
 ) {
   const healthy = candidates.filter(({ agent }) => health.get(agent)?.reason === undefined);
   const bestReputation = Math.max(...healthy.map(({ reputation }) => reputation));
   const isWorthWaitingFor = ({ agent, cost, reputation }: AskerCandidate) => {
     const rivals = healthy.filter((one) => one.agent !== agent);
-    const isCheapest = rivals.every((one) => cost.moneyMicros < one.cost.moneyMicros);
+    const isCheapest = isPriced && rivals.every((one) => cost.moneyMicros < one.cost.moneyMicros);
     const isBest = isJudged && rivals.every((one) => reputation > one.reputation + clearLead);
     return rivals.length > 0 && (isCheapest || isBest);
   };

@@ -36,7 +36,7 @@ import {
   sleep,
 } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
-import { kindOfSkill, trackParts, weighHealth } from './bidder-health.ts';
+import { kindOfSkill, readPromisedMs, trackParts, weighHealth } from './bidder-health.ts';
 import {
   gatherBids,
   Ratings,
@@ -103,7 +103,10 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     readHealth(agent, skills.map(kindOfSkill)),
   ]);
   const offered = bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
-  const { weighed: all, excused } = weighHealth(offered, health, init.judge !== undefined);
+  const { weighed: all, excused } = weighHealth(offered, health, {
+    isJudged: init.judge !== undefined,
+    isPriced: call.budget.moneyMicros !== undefined,
+  });
   const plainBidders = new Set(bids.flatMap(({ from, isPlain }) => (isPlain ? from : [])));
   const plain = hirePlain(
     agent.did,
@@ -111,8 +114,12 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     call.budget,
   );
   const weighed = all.filter((one) => !plainBidders.has(one.agent));
+  const allowedMs = call.endsAt - Date.now() - asked.bidMs;
   const promisedMs = Object.fromEntries(
-    all.map(({ agent: did, cost }) => [did, cost.timeMs || (excused.has(did) ? call.itemMs : 0)]),
+    all.map(({ agent: did, cost }) => [
+      did,
+      readPromisedMs(cost.timeMs, allowedMs) || (excused.has(did) ? call.itemMs : 0),
+    ]),
   );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
   const candidates = init.isSpread === true ? spreadItems(able, skills) : able;

@@ -28,6 +28,7 @@ import {
   discoverAll,
   findTravel,
   hashing,
+  holdDeadline,
   makeId,
   type OwnEffect,
   readHealth,
@@ -36,6 +37,7 @@ import {
   trackWork,
 } from '../connection/index.ts';
 import { type AnnouncedSkills, findAnnouncedSkills } from './announced-skills.ts';
+import { readPromisedMs } from './bidder-health.ts';
 import { createPlainWorkers } from './plain-workers.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
 
@@ -83,13 +85,18 @@ export async function callForProposals(
   agent: Agent,
   init: CallInit,
 ): Promise<ContractOutcome & { readonly unreadBidCount?: number }> {
+  const endsAt = Date.now() + init.endMs;
   // If the reputation query fails, treat all bidders as unknown.
-  const [reputations, announced, travel, health] = await Promise.all([
-    askReputations(agent, init).catch(() => ({})),
-    findAnnouncedSkills(agent, init.skills, init.to).catch(() => undefined),
-    findTravel(agent, init.to),
-    readHealth(agent, [init.skills.join()]),
-  ]);
+  const [reputations, announced, travel, health] = await holdDeadline(
+    agent,
+    { what: 'The contract', endsAt, outcome: 'not-started' },
+    Promise.all([
+      askReputations(agent, init).catch(() => ({})),
+      findAnnouncedSkills(agent, init.skills, init.to).catch(() => undefined),
+      findTravel(agent, init.to),
+      readHealth(agent, [init.skills.join()]),
+    ]),
+  );
   const avoided = init.to.filter((did) => health.get(did)?.reason !== undefined);
   // Its sickness has lowered the reputation of a bidder on trial, which needs work to show that it has recovered.
   const best = Math.max(0.5, ...Object.values<number>(reputations));
@@ -105,7 +112,7 @@ export async function callForProposals(
     bidsMax: bidsPerCallMax,
     deadlineAt: nowMs + init.bidMs + travel(init.to),
     leaseMs: init.leaseMs,
-    endsAt: nowMs + init.endMs,
+    endsAt,
   };
   return runCall(
     agent,
@@ -255,7 +262,7 @@ async function runCall(
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));
       note({ kind: 'bid', from, offer: input.body.offer });
-      promisedMs.set(from, input.body.offer?.cost.timeMs ?? 0);
+      promisedMs.set(from, readPromisedMs(input.body.offer?.cost.timeMs ?? 0, cfp.endsAt - cfp.deadlineAt));
       step({
         ...input,
         reputation: call.reputations?.[from] ?? 0.5,

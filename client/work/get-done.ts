@@ -10,7 +10,15 @@ import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import { atMostOnceVersion, needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { endOfError, makeId, preferHealthy, readHealth, sleep, trackWork } from '../connection/index.ts';
+import {
+  endOfError,
+  holdDeadline,
+  makeId,
+  preferHealthy,
+  readHealth,
+  sleep,
+  trackWork,
+} from '../connection/index.ts';
 import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 import { onceGone } from './watch-departure.ts';
 
@@ -80,8 +88,17 @@ export async function getDone(
     let end: ReturnType<typeof trackWork> | undefined;
     const kind = 'capability' in targets ? targets.capability : String(targets);
     try {
-      const [best, others] = await findOrCall(agent, targets, errors.length === 0 || isDegraded, init.signal);
-      const health = await readHealth(agent, [kind]);
+      const deadline = {
+        what: 'The task',
+        endsAt: Date.now() + (init.deadlineMs ?? Infinity),
+        outcome: 'not-started',
+      } as const;
+      const finding = findOrCall(agent, targets, errors.length === 0 || isDegraded, init.signal);
+      const [[best, others], health] = await holdDeadline(
+        agent,
+        deadline,
+        Promise.all([finding, readHealth(agent, [kind])]),
+      );
       const idleFirst = best.toSorted((a, b) => countBusy(a) - countBusy(b));
       const found = [
         ...new Set([...preferHealthy(health, idleFirst, (did) => did), ...idleFirst, ...others]),

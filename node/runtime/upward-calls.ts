@@ -73,7 +73,7 @@ export class UpwardCalls
 
   /** Callers cache the replicas of a skill together with their verdicts. */
   onVerdict(): void {
-    this.#modules.capabilities.notifyWatchers();
+    this.#modules.capabilities.watchers.notify();
   }
 
   /** Sends a message on behalf of a local agent, with the same checks as the agent's own messages. */

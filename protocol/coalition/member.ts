@@ -8,15 +8,8 @@
 import type { Did, MessageId } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
 import { type Award, type Failure, noBid, type Progress, type Result } from '../contract-net/bodies.ts';
-import {
-  type CancelTimer,
-  type Ignored,
-  ignore,
-  type Machine,
-  type Persist,
-  type SetTimer,
-  type TimerFired,
-} from '../machine.ts';
+import type { CancelTimer, Ignored, Machine, Persist, SetTimer, TimerFired } from '../machine.ts';
+import { ignore } from '../machine.ts';
 import type { Dissolve, Invite } from './bodies.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
 import { readTerm, termMax } from './fencing.ts';
@@ -36,6 +29,8 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   const heardAtMs = new Map<Did, number>();
   const repeats = createRepeats();
   const items = createItemAwards(state);
+  /** An award has overtaken the roster. A heartbeat makes the coordinator repeat it. */
+  let hasMissedAward = false;
   return { step };
 
   function step(input: MemberInput): readonly MemberEffect[] {
@@ -47,6 +42,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
       case 'refuse-invite':
         return state.phase === 'considering' ? depart(input.reason) : ignore('not-considering');
       case 'award-received':
+        hasMissedAward ||= readTerm(input.body.fencing) > state.term;
         return ignoreStranger(input.from) ?? followAward(input);
       case 'progress-received':
         return ignoreStranger(input.from) ?? recordHeartbeat(input);
@@ -113,7 +109,8 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     if (body.version >= known.version) state.roster = body;
     const stopped = body.accepted.flatMap((task) => markAccepted(task));
     if (isNewLead) follow(body.coordinator ?? null, body.term, atMs);
-    return persistThen([...stopped, ...(isNewLead ? awardAgain() : []), ...reassign(atMs)]);
+    const beats = isNewLead && hasMissedAward ? [armTimer('beat', atMs)] : [];
+    return persistThen([...stopped, ...beats, ...(isNewLead ? awardAgain() : []), ...reassign(atMs)]);
   }
 
   /**

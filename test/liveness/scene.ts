@@ -26,7 +26,7 @@ export const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve
 
 export type Scene = Awaited<ReturnType<typeof startScene>>;
 
-/** The numbers of the keepers' nodes. */
+/** The numbers of the keepers' nodes. The founder comes first, and leads until a fault. */
 export async function readKeepers({ agent }: Pick<RunningAgent, 'agent'>) {
   const { items } = await agent.askNode({ type: 'queue', do: 'keepers' });
   const keepers = items as { name: string }[];

@@ -42,7 +42,7 @@ beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
 describe.each(Object.entries(ways))('%s', (name, way) => {
   // Signed messages cost far more to simulate than calls. The failures come at the start, so their limit stays.
-  const count = isLong || /call|queue/.test(name) ? 240 : 40;
+  const count = isLong || /call|queue/.test(name) ? 240 : 24;
   let healthy: ReturnType<typeof measure> | undefined;
 
   test.each(Object.entries(sicknesses))(

@@ -17,7 +17,7 @@ const faults = {
 } satisfies Record<string, Fault>;
 
 /** When the fault begins, relative to the operation. Each handler takes a second. */
-const moments = { 'long before': -60_000, 'just before': -200, during: 600 };
+const moments = { 'long before': -60_000, 'just before': -200, during: 400 };
 const lateMsMax = 8_000;
 
 function runAll(seed: number, role: 'leader' | 'follower', fault: Fault, atMs: number) {

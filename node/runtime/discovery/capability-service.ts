@@ -54,6 +54,7 @@ import {
 } from './capability-search.ts';
 import { createDenseService, type DenseEmbedder, type DenseService } from './dense-service.ts';
 import { type DhtHost, DhtService, type DhtServiceComponents } from './dht-service.ts';
+import { DirectoryWatchers } from './directory-watchers.ts';
 import { packBeacon, readBeaconNotes } from './liveness-packets.ts';
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
@@ -104,7 +105,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   readonly #own: OwnRecords;
   readonly #searching: CapabilitySearch;
 
-  #watchers: Map<Did, () => void> | undefined;
+  readonly watchers = new DirectoryWatchers();
 
   constructor(parts: CapabilityServiceComponents, init: CapabilityServiceInit = {}) {
     const { core, directory, embedder } = parts;
@@ -169,7 +170,8 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
 
   /** Let the gossip index take something in. */
   step(input: GossipIndexInput): void {
-    const beacon = input.type === 'presence-received' && this.#watchers ? input.beacon.body : undefined;
+    const beacon =
+      input.type === 'presence-received' && !this.watchers.isEmpty ? input.beacon.body : undefined;
     const hasReturned =
       beacon && this.index.awayAt(beacon.node as NodeId).some((did) => !beacon.away?.includes(did));
     admitProofs(this.#core, input);
@@ -178,18 +180,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     if (!hasReturned && !effects.some(({ type }) => type === 'capability-changed' || type === 'node-up'))
       return;
     this.names.isOutdated = true;
-    this.notifyWatchers();
-  }
-
-  notifyWatchers(): void {
-    const watchers = this.#watchers?.values() ?? [];
-    this.#watchers = undefined;
-    for (const notify of watchers) notify();
-  }
-
-  /** Calls `notify` once, when a capability changes or an agent becomes available again. */
-  onceChanged(agent: Did, notify: () => void): void {
-    this.#watchers = (this.#watchers ?? new Map()).set(agent, notify);
+    this.watchers.notify();
   }
 
   #perform(effect: GossipIndexEffect): void {

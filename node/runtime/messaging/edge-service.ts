@@ -156,7 +156,7 @@ export class EdgeService {
   #answer(agent: LocalAgent, query: EdgeMessageOf<'query'>): void {
     const { request, what } = query;
     if (query.watch === true)
-      this.#parts.capabilities.onceChanged(agent.did, () =>
+      this.#parts.capabilities.watchers.once(agent.did, () =>
         this.#parts.presence.local.get(agent.did)?.link?.send(directoryChanged),
       );
     const say = (found: Found) =>

@@ -82,7 +82,7 @@ export class ReputationModule implements EvidenceStore {
   }
 
   get health(): HealthService {
-    this.#health ??= new HealthService(this.#parts.core, () => this.#parts.capabilities.notifyWatchers());
+    this.#health ??= new HealthService(this.#parts.core, () => this.#parts.capabilities.watchers.notify());
     return this.#health;
   }
 

@@ -1,7 +1,9 @@
 /** Makes a deadline hold while the agent's own node is away. `python/ampmesh/liveness.py` does the same. */
-import { AmpError } from '../../protocol/errors.ts';
-import type { Agent } from './agent-types.ts';
-import { within } from './wait.ts';
+import { AmpError } from '../protocol/errors.ts';
+
+interface NodeLink {
+  askNode(message: { readonly type: string } & Record<string, unknown>): Promise<unknown>;
+}
 
 export interface DeadlineInit {
   /** The subject of the error's sentence. */
@@ -22,7 +24,11 @@ const timerMsMax = 2 ** 31 - 1;
  * Settles as `work` does, which must end at its deadline while the node answers.
  * @throws AmpError AMP-1505 with `facts.kind` `node-unreachable` if the node is away at or after the deadline
  */
-export function holdDeadline<Value>(agent: Agent, init: DeadlineInit, work: Promise<Value>): Promise<Value> {
+export function holdDeadline<Value>(
+  agent: NodeLink,
+  init: DeadlineInit,
+  work: Promise<Value>,
+): Promise<Value> {
   const leftMs = init.endsAt - Date.now();
   if (!(leftMs < timerMsMax)) return work;
 
@@ -30,15 +36,24 @@ export function holdDeadline<Value>(agent: Agent, init: DeadlineInit, work: Prom
     let isOver = false;
     let timer = setTimeout(check, Math.max(0, leftMs));
 
-    async function check(): Promise<void> {
-      const isAnswered =
-        agent.isUp && (await within(Promise.allSettled([agent.listAgents([agent.did])]), answerMs));
-      if (isOver) return;
-      if (isAnswered) timer = setTimeout(check, answerMs);
-      else fail(describeUnreachable(init));
+    function check(): void {
+      timer = setTimeout(fail, answerMs);
+      // Without a connection this times out at once. A refusal is an answer too.
+      agent
+        .askNode({ type: 'query', what: 'agents', filter: { agents: [] } })
+        .then(checkAgain, (error) => (Object(error).code === 'AMP-1505' ? fail() : checkAgain()));
     }
 
-    function fail(error: AmpError): void {
+    function checkAgain(): void {
+      clearTimeout(timer);
+      if (!isOver) timer = setTimeout(check, answerMs);
+    }
+
+    function fail(): void {
+      if (isOver) return;
+      isOver = true;
+      clearTimeout(timer);
+      const error = describeUnreachable(init);
       reject(error);
       init.late?.abort(error);
     }
