@@ -56,6 +56,10 @@ export class GuardedTransport {
     return this.#port.lags?.bind(this.#port);
   }
 
+  receivedCountOf(node: NodeId): number | undefined {
+    return this.#port.receivedCountOf?.(node);
+  }
+
   get roundTrips(): Transport['roundTrips'] {
     return this.#port.roundTrips?.bind(this.#port);
   }
