@@ -83,8 +83,7 @@ export function newTicket(): string {
 
 /** Whether the agent's node reports that it cannot reach the keepers. It first waits for an election. */
 export function areKeepersAway(agent: QueueAgent): Promise<boolean> {
-  // Any other answer, also that there is no such queue, comes from the keepers or says nothing about them.
-  return new QueueLink(agent, 'amp-probe').call('stats', {}, { timeoutMs: electionMs }).then(
+  return new QueueLink(agent, undefined).call('keepers', {}, { timeoutMs: electionMs }).then(
     () => false,
     (error: unknown) => error instanceof AmpError && error.code === 'AMP-2001',
   );

@@ -3,12 +3,14 @@
 import asyncio
 import json
 import logging
+import math
 import os
 import signal
 import sys
+import time
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .asking import Answer, Budget, ask
@@ -27,6 +29,7 @@ from .jobs import Job, Space, take_seat
 from .journal import StepRequest, read_journal
 from .keys import Key, read_agent_key
 from .limiter import Limiter, freeing_place
+from .liveness import Liveness, holding_deadline, watch_liveness
 from .llm import call_llm, call_llm_until_answered
 from .lost_voters import hold_rounds
 from .memory import Memory
@@ -103,7 +106,7 @@ class Agent(Handlers, Steps):
         """Set by the host of a replica. It announces the proof that the agent is an instance."""
         self.name, self._description, self._failover = name, description, failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
-        self._key: Key | None = None
+        self._replica_key: Key | None = None
         """Set for a replica in a test."""
         self._script: Callable[[str], str] | None = None
         self._threshold, self._at_once = threshold, at_once
@@ -111,7 +114,7 @@ class Agent(Handlers, Steps):
         self._seen: dict[str, None] = {}
         self._queue_workers: list[tuple[str, Callable[[QueuedTask], Any]]] = []
         self._asking: list[str] = []
-        self._ballots = CastBallots()
+        self._cast_ballots = CastBallots()
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
     def skill(
@@ -265,7 +268,7 @@ class Agent(Handlers, Steps):
         first = [] if self._certify else capabilities
         mesh_name = qualify("agent", self.name)
         join = {"type": "join", "name": mesh_name, "capabilities": first, "threshold": 0}
-        key = self._key or (read_agent_key(mesh_name) if self._failover else None)
+        key = self._replica_key or (read_agent_key(mesh_name) if self._failover else None)
         connection = Connection(self._find, join, self._hear, key)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
@@ -282,8 +285,8 @@ class Agent(Handlers, Steps):
         connection.on_reconnect.append(outgoing.reconnected)
         self._bidder = Bidder(connection, mesh_name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
-        self._following = Followers(self.name, self._followers, connection, self.sources)
-        turns = [self._following.handler] if self._followers else []
+        self._log_turns = Followers(self.name, self._log_followers, connection, Sources(self._post_to_sources))
+        turns = [self._log_turns.handler] if self._log_followers else []
         state_workers = list_state_workers(connection, self._typed + turns)
         await connection.open()
         self._joined = connection
@@ -299,7 +302,7 @@ class Agent(Handlers, Steps):
             await connection.announce(record)
 
     def _start(self, connection: Connection) -> None:
-        self._following.start(self.call)
+        self._log_turns.start(self.call)
         super()._start(connection)
 
     @property
@@ -409,12 +412,15 @@ class Agent(Handlers, Steps):
             raise misuse("`decide` takes `voters` or `who`, but not both.")
         if (who is None and not voters) or isinstance(voters, str):
             raise misuse('`decide` needs voters=["name", …], or the result of `find` as `voters`.')
+        ends_at = time.monotonic() + timeout
         if who is not None:
-            found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
+            with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+                found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
             voters = [did for did in found if did != self.did][:count]
         if not voters:
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
-        peers = [await resolve(self._connection, voter) for voter in voters]
+        with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+            peers = [await resolve(self._connection, voter) for voter in voters]
         distinct = list({one.identity or one.did: one for one in peers}.values())
         if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
@@ -425,7 +431,14 @@ class Agent(Handlers, Steps):
             return await decide(self._connection, question, options, names, rule, timeout, who is None, vote)
 
         async with freeing_place():
-            return await hold_rounds(self._connection, distinct, hold)
+            with holding_deadline(self._connection, "The vote", ends_at):
+                return await hold_rounds(self._connection, distinct, hold)
+
+    async def watch_liveness(
+        self, agents: Sequence[str], listener: Callable[[Liveness], object]
+    ) -> Callable[[], object]:
+        """Get the verdict on the machine of each of these DIDs, and each change. Returns a function that stops."""
+        return await watch_liveness(self._connection, agents, listener)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
         """A plain function that asks the mesh, to pass as a tool to an LLM framework. `budget` applies to each call."""
@@ -502,13 +515,19 @@ class Agent(Handlers, Steps):
         node = self._joined.node if self._joined else self._find()[0]
         return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until, on=on)
 
-    @property
+    # Unlike a property, this lets a subclass have an attribute of the same name.
+    @cached_property
     def sources(self) -> Sources:
         """Query, grep and follow the logs, databases and history of all machines."""
         return Sources(self._post_to_sources)
 
     async def _post_to_sources(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        return await post_to_sources(self._joined.node if self._joined else self._find()[0], operation, request)
+        if self._joined is None:
+            return await post_to_sources(self._find()[0], operation, request)
+
+        ends_at = time.monotonic() + (request.get("timeoutMs") or math.inf) / 1000
+        with holding_deadline(self._joined, f"The request `{operation}`", ends_at):
+            return await post_to_sources(self._joined.node, operation, request)
 
     @property
     def documents(self) -> Documents:
@@ -595,11 +614,11 @@ class Agent(Handlers, Steps):
                 if not (self._tasks.is_working() and message["query"] in self._asking):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
-                self._ballots.note_invitation(message)
+                self._cast_ballots.note_invitation(message)
                 refusal = None if voter else "it has no `on_ballot` handler"
                 spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:
-                spawn(answer_ballot(self._connection, message, self._ballots.once(space, voter)))
+                spawn(answer_ballot(self._connection, message, self._cast_ballots.once(space, voter)))
             case "invite" if space not in self._seats and (
                 skill := self._bidder.offered.get(message.get("thread", ""))
             ):

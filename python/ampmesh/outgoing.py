@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .connection import Connection
+from .machine_watch import MachineWatch
 from .values import to_json, unpack
 from .wire import AmpError, Message
 
@@ -22,8 +23,6 @@ TICK_SECONDS, PROBE_SECONDS = 0.5, 1
 SILENT_TICKS = 4
 # An agent that is still running reconnects to its node within this time.
 OFFLINE_TICKS = 10
-# By then, the other hosts have replaced the instances of a silent host.
-LOST_HOST_TICKS = 40
 # A call that cannot be repeated goes only to a replica that was heard within this time, if there is a choice.
 FRESH_SECONDS = 3
 WINDOW, PROBE_MAX, WORKERS_MAX, BACKLOG_MAX = 16, 1000, 4096, 16_384
@@ -47,6 +46,8 @@ class Request:
     traceparent: str | None = None
     is_idempotent: bool = False
     on_item: Callable[[Any], Awaitable[object]] | None = None
+    silence: float | None = None
+    """How long to wait for a silent machine. By default an instance's until it is lost, else until the deadline."""
 
 
 @dataclass(eq=False)
@@ -56,6 +57,8 @@ class Attempt:
     ends_at: float
     is_idempotent: bool
     has_alternative: Callable[[], bool]
+    is_suspect: bool = False
+    """A call that cannot be repeated is then sent only after the worker has answered a probe."""
     events: asyncio.Queue[Message] = field(default_factory=asyncio.Queue)
     id: str = ""
     number: int = 0
@@ -88,8 +91,6 @@ class Worker:
     others_load: int = 0
     mail_count: int = 0
     used_at: float = 0
-    failures: int = 0
-    failed_at: float = 0
 
     def hear(self) -> None:
         self.state, self.heard_at, self.quiet_ticks, self.away_ticks = "alive", time.monotonic(), None, 0
@@ -104,6 +105,7 @@ class OutgoingCalls:
         self._connection = connection
         self._workers: dict[str, Worker] = {}
         self._ticking: asyncio.Task[None] | None = None
+        self.machines = MachineWatch(connection, self._on_suspect)
         self.mail_until: dict[str, float] = {}
         """By worker and skill: until when it gets mail without another try."""
 
@@ -118,19 +120,39 @@ class OutgoingCalls:
             self._workers[did] = Worker(did)
         return self._workers[did]
 
+    def is_silent_too_long(self, did: str, request: Request) -> bool:
+        silence = self.machines.silence_of(did)
+        return silence is not None and request.silence is not None and silence.silent_seconds >= request.silence
+
+    def _explain(self, worker: Worker, usual: str) -> str:
+        """Replaces the usual reason for a worker's silence, if a machine is to blame."""
+        if not self._connection.is_up:
+            return "the caller's own node is unreachable"
+        silence = self.machines.silence_of(worker.did)
+        return silence.describe_silence() if silence else usual
+
+    def _on_suspect(self, did: str) -> None:
+        worker = self.view(did)
+        if worker.state == "alive":
+            worker.state = "silent"
+        self._review(worker)
+
     async def attempt(self, worker: Worker, one: Attempt) -> Message:
         """The reply, or an error in its place."""
         connection, request = self._connection, one.request
 
         def expire() -> None:
-            late = failure("deadline", f"it took more than {request.seconds:g} s")
-            self._give_up(worker, one, late if one.id else failure("offline", "it does not answer"))
+            late = failure("deadline", self._explain(worker, f"it took more than {request.seconds:g} s"))
+            unsent = failure("offline", self._explain(worker, _TROUBLES["silent"]))
+            self._give_up(worker, one, late if one.id else unsent)
 
         timer = connection.loop.call_later(one.ends_at - time.monotonic(), expire)
         if self._ticking is None or self._ticking.done():
             self._ticking = connection.spawn(self._tick())
+        if one.is_suspect or worker.state != "alive":
+            self.machines.need(worker.did)
         is_fresh = time.monotonic() - worker.heard_at < FRESH_SECONDS
-        is_known = worker.instance is not None and (is_fresh or not one.has_alternative())
+        is_known = not one.is_suspect and worker.instance is not None and (is_fresh or not one.has_alternative())
         # Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
         if self._is_open and worker.state == "alive" and (one.is_idempotent or is_known):
             self._send(worker, one)
@@ -217,14 +239,17 @@ class OutgoingCalls:
 
     async def _tick(self) -> None:
         await asyncio.sleep(TICK_SECONDS)
-        while busy := self._list_busy():
+        while (busy := self._list_busy()) or not self.machines.is_idle:
+            self.machines.end_unneeded()
             for worker in busy if self._is_open else []:
                 if worker.quiet_ticks is not None:
                     worker.quiet_ticks += 1
+                if worker.quiet_ticks is not None or worker.state != "alive":
+                    self.machines.need(worker.did)
                 limit = SILENT_TICKS + 2 * (worker.round_trip or 0) / TICK_SECONDS
                 if worker.state == "alive" and (worker.quiet_ticks or 0) > limit:
                     worker.state = "silent"
-                worker.away_ticks += worker.state == "offline" or (worker.state == "unreachable" and worker.is_instance)
+                worker.away_ticks += worker.state == "offline"
                 if worker.state != "alive":
                     self._review(worker)
                 self._probe_quiet(worker, PROBE_SECONDS)
@@ -232,10 +257,14 @@ class OutgoingCalls:
 
     def _review(self, worker: Worker) -> None:
         """Ends the attempts that should not wait for this worker any longer."""
-        why = _TROUBLES[worker.state]
+        why = self._explain(worker, _TROUBLES[worker.state])
+        silence = self.machines.silence_of(worker.did)
+        # By then, the other hosts have replaced the instances of a silent host.
+        is_replaced = worker.is_instance and silence is not None and silence.verdict == "lost"
         for one in [*worker.unsent, *worker.sent.values()]:
             can_move = (not one.id or (one.is_idempotent and one.received == 0)) and one.has_alternative()
-            if can_move or worker.away_ticks >= (OFFLINE_TICKS if worker.state == "offline" else LOST_HOST_TICKS):
+            is_over = is_replaced if one.request.silence is None else self.is_silent_too_long(worker.did, one.request)
+            if can_move or is_over or worker.away_ticks >= OFFLINE_TICKS:
                 unknown = failure("unknown", f"{why}, so the outcome is unknown")
                 self._give_up(worker, one, unknown if one.id else failure("offline", why))
 
@@ -253,6 +282,7 @@ class OutgoingCalls:
             worker.state = "offline"
         elif kind != "congested":
             worker.hear()
+            self.machines.end(worker.did)
         if frame["type"] == "call_item":
             if one.events.qsize() > BACKLOG_MAX:
                 self._give_up(worker, one, failure("failed", "it ignores the window of the stream"))
@@ -275,9 +305,10 @@ class OutgoingCalls:
         if state in ("offline", "unreachable"):
             worker.state, worker.away_ticks = state, worker.away_ticks if worker.state == state else 0
             for one in list(worker.unsent):
-                self._end(worker, one, failure("offline", _TROUBLES["offline"]))
+                self._end(worker, one, failure("offline", self._explain(worker, _TROUBLES["offline"])))
             return self._review(worker)
         worker.hear()
+        self.machines.end(worker.did)
         worker.instance = status.get("instance")
         if state == "alive":
             waiting, worker.unsent = (worker.unsent, []) if self._is_open else ([], worker.unsent)

@@ -26,6 +26,8 @@ class Scope(TypedDict, total=False):
     since: str
     until: str
     timeout: float
+    silence: float
+    """The seconds to wait for a machine that answers no probe. By default, the whole timeout."""
 
 
 class LineFilter(Scope, total=False):
@@ -66,12 +68,17 @@ class Sources:
         self,
         sql: str | dict[str, str],
         *,
+        whole: bool | None = None,
+        explain: bool | None = None,
         merge: str | None = None,
         contains: str | None = None,
         **scope: "Unpack[Scope]",
     ) -> Result:
-        """Run read-only SQL at each source that has its tables, and then `merge` over the table `parts`."""
-        return await self._send("query", sql=sql, merge=merge, contains=contains, **scope)
+        """Run read-only SQL. With `whole`, it is one statement over the rows of all sources.
+
+        Otherwise it runs at each source that has its tables, and then `merge` runs over the table `parts`.
+        """
+        return await self._send("query", sql=sql, whole=whole, explain=explain, merge=merge, contains=contains, **scope)
 
     @recorded("sources.grep")
     async def grep(
@@ -109,7 +116,15 @@ class Sources:
         return await self._send("changes", **scope)
 
     async def _send(
-        self, operation: str, *, timeout: float | None = None, ignore_case: bool | None = None, **fields: object
+        self,
+        operation: str,
+        *,
+        timeout: float | None = None,
+        silence: float | None = None,
+        ignore_case: bool | None = None,
+        **fields: object,
     ) -> Result:
+        if silence is not None:
+            fields["silenceMs"] = round(silence * 1_000)
         timeout_ms = None if timeout is None else round(timeout * 1_000)
         return await self._post(operation, {**fields, "timeoutMs": timeout_ms, "ignoreCase": ignore_case})
