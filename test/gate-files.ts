@@ -4,6 +4,8 @@
  */
 export const gateFiles = [
   // The core protocols.
+  'test/access/servers.system.test.ts',
+  'test/access/servers.test.ts',
   'test/calls/failover.test.ts',
   'test/calls/nodes.system.test.ts',
   'test/conformance/conformance.system.test.ts',
@@ -27,6 +29,9 @@ export const gateFiles = [
   'test/python/wheel.system.test.ts',
 
   // One end-to-end test of each feature.
+  'apps/sources/scan/follow-rotations.system.test.ts',
+  'test/sources/accounting.system.test.ts',
+  'test/sources/requests.system.test.ts',
   'sim/programs/programs.system.test.ts',
   'test/agents/dev.system.test.ts',
   'test/agents/on-call.test.ts',
@@ -61,6 +66,7 @@ export const gateFiles = [
   'test/work/seeds.system.test.ts',
 
   // Privacy.
+  'test/graph/erasing-calls.system.test.ts',
   'test/graph/erasing.system.test.ts',
   'test/permissions/table.test.ts',
   'test/permissions/threats.test.ts',
