@@ -49,12 +49,17 @@ export async function searchLines(text: string, flags: LineFlags): Promise<void>
 
 async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
   const context = readWhole('--context', flags.context);
-  const result = await runOperation(flags, 'grep', {
-    ...readScope(flags),
-    ...filter,
-    context,
-    limit: readWhole('--limit', flags.limit),
-  });
+  const result = await runOperation(
+    flags,
+    'grep',
+    {
+      ...readScope(flags),
+      ...filter,
+      context,
+      limit: readWhole('--limit', flags.limit),
+    },
+    (early) => early.records.map((record) => print(showRecord(record))),
+  );
   const { records, total, firstAt, lastAt } = result;
   if (flags.json === true) print(json(result));
   else for (const record of records) print(showRecord(record));
@@ -74,7 +79,8 @@ async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
 
 /** Runs until it is interrupted. A lasting gap is reported when it begins. */
 async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: LineFlags): Promise<never> {
-  const { since, until, ...scope } = readScope(flags);
+  // A silent host keeps its place in the cursor, so the others need not wait for it.
+  const { since, until, ...scope } = { ...readScope(flags), silenceMs: 2_000 };
   if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined)
     throw new AmpError(
       'AMP-1502',

@@ -1,6 +1,7 @@
 /** What `ampmesh query` and `ampmesh search --grep` share: their connection, their progress and their last lines. */
 
 import { describeGapLines, describeMachines } from '../apps/sources/client/describe-coverage.ts';
+import { lostAfterMs } from '../protocol/liveness.ts';
 import {
   type FileScope,
   type MeshCoverage,
@@ -16,10 +17,16 @@ import { readSpanMs } from './number-flags.ts';
 import { note, progressBar } from './screen.ts';
 import { streamSources } from './stream-sources.ts';
 
-export interface SourceFlags extends AgentFlags, Omit<FileScope, 'timeoutMs'> {
+export interface SourceFlags extends AgentFlags, Omit<FileScope, 'timeoutMs' | 'silenceMs'> {
+  readonly silence?: string | undefined;
   readonly timeout?: string | undefined;
   readonly asMe?: boolean;
 }
+
+export const silenceFlag = [
+  '--silence <time>',
+  'how long to wait for a machine that does not answer at all (default: 20s in a terminal, else the timeout)',
+] as const;
 
 /** A time is read here, because the node may have another zone. */
 export function readScope(flags: SourceFlags): FileScope {
@@ -32,15 +39,28 @@ export function readScope(flags: SourceFlags): FileScope {
 export async function runOperation<Name extends keyof Sources>(
   flags: SourceFlags,
   name: Name,
-  request: NonNullable<Parameters<Sources[Name]>[0]>,
+  given: NonNullable<Parameters<Sources[Name]>[0]>,
+  printEarly?: (result: Awaited<ReturnType<Sources[Name]>>) => void,
 ): Promise<Awaited<ReturnType<Sources[Name]>>> {
+  const isWatched = process.stdout.isTTY && flags.json !== true;
+  const request = {
+    ...given,
+    silenceMs: readSpanMs('--silence', flags.silence) ?? (isWatched ? lostAfterMs : undefined),
+  };
+  function onEvent(event: SourceEvent): void {
+    if (event.type !== 'provisional' || !isWatched) return showEvent(event);
+    note('PROVISIONAL RESULT');
+    printEarly?.(event.result as never);
+    note(...describeGapLines(event.result.coverage.gaps), 'Waiting for the rest. Ctrl-C ends the wait.');
+  }
+
   const node = findNodes(flags, 'agent')[0]!;
   const isLocal = node.keyFile !== undefined && node.httpUrl.startsWith('http:');
-  const streamed = isLocal && !flags.asMe ? await streamSources(node, name, request, showEvent) : undefined;
+  const streamed = isLocal && !flags.asMe ? await streamSources(node, name, request, onEvent) : undefined;
   if (streamed !== undefined) return streamed as never;
 
   const { withSources } = await import('./with-sources.ts');
-  return withSources<unknown>(flags, showEvent, (sources) => sources[name](request as never)) as never;
+  return withSources<unknown>(flags, onEvent, (sources) => sources[name](request as never)) as never;
 }
 
 export function showEvent(event: SourceEvent): void {

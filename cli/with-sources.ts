@@ -15,7 +15,14 @@ export async function withSources<Result>(
   return asAgent(
     flags,
     key,
-    (agent) => act(connectSources(agent, { onProgress }), agent),
+    (agent) =>
+      act(
+        connectSources(agent, {
+          onProgress,
+          onProvisional: (result) => onEvent({ type: 'provisional', result }),
+        }),
+        agent,
+      ),
     'agent',
     reconnectMs,
   );

@@ -14,7 +14,7 @@ import {
 import { addNodeFlags } from '../node-flags.ts';
 import { onFlag } from '../on-flag.ts';
 import { block, json, note, print, table } from '../screen.ts';
-import { readScope, reportCoverage, runOperation, type SourceFlags } from '../source-flags.ts';
+import { readScope, reportCoverage, runOperation, type SourceFlags, silenceFlag } from '../source-flags.ts';
 
 interface QueryFlags extends SourceFlags, Pick<SourceQuery, 'whole' | 'explain' | 'merge' | 'contains'> {
   readonly csv?: boolean;
@@ -52,6 +52,7 @@ export function addQueryCommand(program: Command): void {
     .option('--since <time>', 'read only from this time on: 30m, 08:05, 2026-03-09 or 2026-03-09T08:05Z')
     .option('--until <time>', 'read only up to this time')
     .option('--timeout <time>', 'how long each source may work, up to 4m (default: 35s)')
+    .option(...silenceFlag)
     .option('--as-me', 'also ask the sources that are shared with the id that "ampmesh whoami" prints')
     .addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
     .action(query);
@@ -70,7 +71,7 @@ async function query(words: readonly string[], flags: QueryFlags): Promise<void>
 
   const request = { sql: readQueries(words), whole, explain, merge, contains, ...readScope(flags) };
   const window = readWindow(request, Date.now());
-  const result = await runOperation(flags, 'query', request);
+  const result = await runOperation(flags, 'query', request, (early) => printRows(early, flags));
   if (flags.json === true) print(json(result));
   else if (explain && !flags.csv)
     for (const [name, place, sql] of result.rows) print(`${name}, at ${place}:`, block(String(sql), '  '));

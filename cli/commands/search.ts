@@ -62,6 +62,7 @@ export function addSearchCommand(program: Command): void {
     .option('--until <time>', 'search only up to this time')
     .option('--no-follow', 'do not search again for the names in the best passages')
     .option('--timeout <time>', 'how long to wait for the results from each shared folder', usualTimeout)
+    .option(silenceFlag[0], `with --grep or --regex: ${silenceFlag[1]}`)
     .option(
       '--as-me',
       'also search documents that are shared privately with you. The command identifies you by the id that "ampmesh whoami" prints',

@@ -4,7 +4,7 @@ import type { Response } from 'express';
 import { connectSources } from '../../apps/sources/client/index.ts';
 import { connectAgent, createAgentKey, type NodeAddress } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SourceEvent, Sources } from '../../protocol/sources/index.ts';
+import type { MeshCoverage, SourceEvent, Sources } from '../../protocol/sources/index.ts';
 
 export const streamType = 'application/x-ndjson';
 /** The node does its other work between two batches. */
@@ -21,11 +21,16 @@ export async function streamOperation(
   const send = (event: SourceEvent) => response.write(`${JSON.stringify(event)}\n`);
   const onProgress = (doneCount: number, total: number) =>
     signal.aborted || response.writableEnded || send({ type: 'progress', doneCount, total });
+  const onProvisional = (result: { coverage: MeshCoverage; rows?: readonly unknown[] }) =>
+    send({
+      type: 'provisional',
+      result: { ...result, ...(result.rows && { rows: result.rows.slice(0, batchRows) }) },
+    });
   response.type(streamType);
 
   try {
     const result: { rows?: readonly unknown[] } = await operate(
-      connectSources(agent, { signal, onProgress }),
+      connectSources(agent, { signal, onProgress, onProvisional }),
     );
     const { rows = [] } = result;
     for (let at = 0; at < rows.length && !signal.aborted; at += batchRows) {

@@ -5,8 +5,10 @@ import { excludesRequester, readDirectory, searchDocuments } from '../../apps/do
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { lostAfterMs } from '../../protocol/liveness.ts';
 import { did } from '../../protocol/message-fields.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
+import { takeFinalResult, takeFirstResult } from './final-results.ts';
 import type { PageViewer } from './person.ts';
 import { searchSchema, showSearch } from './search.ts';
 
@@ -31,13 +33,17 @@ export interface PageSources extends Sources {
 }
 
 /** `label` has the DIDs of the private sources from which the view has taken a value. */
-export const sourcesBodySchema = z.looseObject({ label: z.array(did).max(5_000).optional() });
+export const sourcesBodySchema = z.looseObject({
+  label: z.array(did).max(5_000).optional(),
+  takesProvisional: z.boolean().optional(),
+  finalId: z.string().optional(),
+});
 
 /** `signal` ends the work of the sources when the page no longer waits. */
 export async function operateAs(
   { person, access }: PageViewer,
   name: string,
-  { label: owners = [], ...body }: z.infer<typeof sourcesBodySchema>,
+  { label: owners = [], takesProvisional, finalId, ...body }: z.infer<typeof sourcesBodySchema>,
   signal: AbortSignal,
 ) {
   const agent = await person!.agent();
@@ -55,6 +61,13 @@ export async function operateAs(
     throw new AmpError('AMP-1502', `Your operations are ${Object.keys(operations).join(', ')}.`);
 
   try {
+    if (finalId !== undefined) return await takeFinalResult(agent.did, signal, finalId);
+    if (takesProvisional && name !== 'machines' && name !== 'documents')
+      return await takeFirstResult(agent.did, signal, (own, onProvisional) =>
+        connectSources(agent, { signal: own, label, onProvisional, silenceMs: lostAfterMs })[
+          name as keyof Sources
+        ](body as never),
+      );
     return await operations[name as keyof PageSources]!(body as never);
   } catch (error) {
     if (signal.aborted) return undefined;

@@ -1,5 +1,6 @@
 /** Questions to the sources of four simulated hosts, of which the first has a fault. */
 import { expect, test } from 'vitest';
+import { connectSources } from '../../apps/sources/client/index.ts';
 import { countSql, type Fleet, nameOf, pass, runFleet } from '../fleet/simulated-fleet.ts';
 
 async function count({ sources }: Fleet, silenceMs?: number) {
@@ -55,4 +56,20 @@ test('stalls and restarts of up to 15 s lose no rows', () =>
       expect(await count(fleet, 20_000)).toMatchObject({ rowCount: 4 });
       await pass(10_000);
     }
+  }));
+
+test('a provisional result comes as soon as only a suspect is missing, and the final one has its rows', () =>
+  runFleet({ hostCount: 4 }, async ({ asker, world }) => {
+    const early: object[] = [];
+    world.machines!.freeze(0);
+    const final = connectSources(asker, { onProvisional: (result) => early.push(result) }).query({
+      sql: countSql,
+    });
+
+    await pass(3_000);
+    expect(early).toMatchObject([
+      { rows: { length: 3 }, coverage: { isComplete: false, gaps: [{ machine: nameOf(0) }] } },
+    ]);
+    world.machines!.thaw(0);
+    expect(await final).toMatchObject({ rows: { length: 4 }, coverage: { isComplete: true } });
   }));

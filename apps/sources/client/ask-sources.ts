@@ -20,9 +20,10 @@ import { askOwner, excludesRequester } from '../../documents/client/index.ts';
 import { callCodeSource } from './call-code-source.ts';
 import { fanOut } from './fan-out.ts';
 import type { SourceAccess } from './list-sources.ts';
+import { awaitedGap, type ProvisionalAccess, watchAwaited } from './provisional.ts';
 import type { SelectedSource, Selection } from './select-sources.ts';
 
-export interface AskAccess extends SourceAccess {
+export interface AskAccess extends SourceAccess, Omit<ProvisionalAccess, 'signal'> {
   /** Called whenever a source has answered or failed. */
   readonly onProgress?: ((doneCount: number, total: number) => void) | undefined;
 }
@@ -55,12 +56,13 @@ export async function askSources<Name extends OperationName>(
 ): Promise<Outcome<OperationReply<Name>>[]> {
   let doneCount = 0;
   access.onProgress?.(0, sources.length);
+  const watch = watchAwaited(agent, sources, access);
 
   const outcomes = await fanOut(
     sources,
     ({ machine }) => machine,
     async (from) => {
-      const outcome = await askOne(agent, from, requestFor(from), access);
+      const outcome = await askOne(agent, from, requestFor(from), access).finally(watch(from));
       if (outcome?.privateOwner && hasData(outcome.reply)) access.onPrivate?.(outcome.privateOwner);
       doneCount += 1;
       access.onProgress?.(doneCount, sources.length);
@@ -72,9 +74,9 @@ export async function askSources<Name extends OperationName>(
 
 async function askOne(
   agent: Agent,
-  { address }: SelectedSource,
+  { address, machine }: SelectedSource,
   request: OperationRequest & { timeoutMs: number },
-  { signal, delegation, label, silenceMs }: AskAccess,
+  { signal, delegation, label, silenceMs, suspects }: AskAccess,
 ): Promise<Omit<Outcome, 'from'> | undefined> {
   const init = {
     timeoutMs: request.timeoutMs + graceMs,
@@ -85,6 +87,11 @@ async function askOne(
     placement: address.placement,
   };
   const isAnnounced = address.guarantees?.includes(operationTag(request.kind)) === true;
+
+  if (suspects?.has(machine)) {
+    // An outsider must not learn of a private source, and only its owner could say who is one.
+    return address.isRestricted ? undefined : { gap: awaitedGap };
+  }
 
   if ('skill' in address) {
     // Code for an earlier release has neither tables nor a log.

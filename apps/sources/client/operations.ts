@@ -16,6 +16,7 @@ import { readCatalogue } from './catalogue.ts';
 import { findRecords, openRecord } from './find-records.ts';
 import { followRecords } from './follow-records.ts';
 import { grepSources } from './grep-sources.ts';
+import { runWithProvisional } from './provisional.ts';
 import { querySources } from './query-sources.ts';
 
 const namedQueriesMax = 8;
@@ -42,7 +43,7 @@ export function connectSources(agent: Agent, access: AskAccess = {}): Sources {
     return async (request = {} as Request) => {
       checkOptions('The request', request, shape);
       const { silenceMs = access.silenceMs, ...rest } = request as Request & Pick<AskAccess, 'silenceMs'>;
-      return run(agent, rest as Request, { ...access, silenceMs });
+      return runWithProvisional({ ...access, silenceMs }, (own) => run(agent, rest as Request, own));
     };
   }
 

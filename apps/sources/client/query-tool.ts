@@ -1,8 +1,10 @@
 /** The tool `query`, for a lead or an assistant. */
+
 import * as z from 'zod';
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { lostAfterMs } from '../../../protocol/liveness.ts';
 import {
   lacksData,
   type MeshCoverage,
@@ -48,7 +50,7 @@ function defineQueryTool(isWholeByDefault: boolean) {
       until: text,
     },
     async run({ sql: given, whole, merge, contains, ...scope }, context) {
-      const sources = connectSources(context.agent, context);
+      const sources = connectSources(context.agent, { silenceMs: lostAfterMs, ...context });
       if (given === undefined) {
         const catalogue = await sources.catalogue(scope);
         const listing = describeCatalogue(catalogue, readCharsMax(context));

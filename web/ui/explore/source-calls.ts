@@ -10,10 +10,17 @@ export async function callSources<Name extends keyof PageSources>(
   name: Name,
   request: Request<Name>,
   signal: AbortSignal,
+  onProvisional?: (result: Result<Name>) => void,
 ): Promise<Result<Name>> {
   // No request of a view may lack its label, so it is read here.
   const label = new URLSearchParams(location.hash.split('?')[1]).get('label')?.split(',');
-  return (await callNode(`page/sources/${name}`, { ...asJson({ ...request, label }), signal })).json();
+  const post = async (body: object) =>
+    (await callNode(`page/sources/${name}`, { ...asJson(body), signal })).json();
+
+  const first = await post({ ...request, label, takesProvisional: onProvisional && true });
+  if (first.finalId === undefined) return first;
+  onProvisional?.(first);
+  return post({ finalId: first.finalId });
 }
 
 /** Asks again when the request changes, and never returns the result of an earlier one. Without a request, it waits. */
@@ -27,8 +34,9 @@ export function useSources<Name extends keyof PageSources>(
   useEffect(() => {
     if (request === undefined) return undefined;
     const gone = new AbortController();
-    callSources(name, request, gone.signal).then(
-      (value) => setState({ key, value }),
+    const show = (value: Result<Name>) => setState({ key, value });
+    callSources(name, request, gone.signal, show).then(
+      show,
       ({ message }: Error) => gone.signal.aborted || setState({ key, error: message }),
     );
     return () => gone.abort();

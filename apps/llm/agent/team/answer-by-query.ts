@@ -2,9 +2,11 @@
  * Lets an LLM compute without tools: it writes one SQL statement as plain text. A small LLM does that far better than it
  * fills in a tool's arguments. The answer is the rows and the statement, because nothing can check that it fits the question.
  */
+
 import { AmpError } from '../../../../protocol/errors.ts';
 import { fenceRule, oneLine } from '../../../../protocol/fence.ts';
 import type { Gap } from '../../../../protocol/job/messages.ts';
+import { lostAfterMs } from '../../../../protocol/liveness.ts';
 import type { QueryResult } from '../../../../protocol/sources/index.ts';
 import { citeResult, connectSources, describeSchema, noteCoverage } from '../../../sources/client/index.ts';
 import { digestJson } from '../journal.ts';
@@ -34,7 +36,7 @@ export async function answerByQuery(member: Member, gaps: readonly Gap[], signal
   if (schema === undefined) return undefined;
 
   const { agent, ...access } = askOwnersFor(member);
-  const sources = connectSources(agent, { ...access, signal });
+  const sources = connectSources(agent, { ...access, signal, silenceMs: lostAfterMs });
   const blocks: Block[] = [
     { label: 'tables', text: schema },
     `${rules}\n\nToday is ${new Date().toLocaleDateString('sv')}.`,
