@@ -12,6 +12,7 @@ import { addNodeFlags } from '../node-flags.ts';
 import { onFlag } from '../on-flag.ts';
 import { block, json, note, print } from '../screen.ts';
 import type { LineFlags } from '../search-lines.ts';
+import { silenceFlag } from '../source-flags.ts';
 
 interface SearchFlags extends NodeChoice, LineFlags {
   readonly follow: boolean;

@@ -14,7 +14,8 @@ test('a worker that was given up after a crash keeps its next call, however long
       queueMicrotask(() => outgoing.receive({ type: 'call_status', ...route, state, ids: [] }));
     return sent.push(frame) > 0;
   }
-  const outgoing = openOutgoingCalls({ send, isUp: () => true } as CallLink);
+  const watch: CallLink['watch'] = () => () => undefined;
+  const outgoing = openOutgoingCalls({ send, watch, isUp: () => true } as CallLink);
   const request = { skill: 'work', value: 1, timeoutMs: 60_000 };
   const init = { request, payload: {}, timeoutMs: 60_000, isIdempotent: true, hasAlternative: () => false };
 

@@ -29,7 +29,7 @@ export async function runWithProvisional<Access extends ProvisionalAccess, Resul
   if (onProvisional === undefined) return run(access);
 
   const ended = new AbortController();
-  let second: Promise<unknown> | undefined;
+  let hasSecondRun = false;
   async function runWithout(suspects: ReadonlySet<string>): Promise<void> {
     const own = AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]);
     const result = await run({ ...access, suspects, signal: own, onProgress: undefined });
@@ -39,7 +39,8 @@ export async function runWithProvisional<Access extends ProvisionalAccess, Resul
   }
   function onOnlySuspects(suspects: ReadonlySet<string>): void {
     // The first run reports any error, which may also be gone once the suspects have answered.
-    second ??= Promise.allSettled([runWithout(suspects)]);
+    if (!hasSecondRun) void Promise.allSettled([runWithout(suspects)]);
+    hasSecondRun = true;
   }
   return run({ ...access, onOnlySuspects }).finally(() => ended.abort());
 }
