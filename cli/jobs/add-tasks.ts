@@ -24,6 +24,7 @@ import { showMoment } from './show-task.ts';
 type Worded =
   | 'from'
   | 'id'
+  | 'on'
   | 'priority'
   | 'delay'
   | 'key'
@@ -88,8 +89,8 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     throw new AmpError('AMP-1502', '--unique cannot be combined with --id or --files.');
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
   if (overlap !== undefined && cron === undefined) throw new AmpError('AMP-1502', '--overlap needs --cron.');
-  if (cron !== undefined && (after ?? keys) !== undefined)
-    throw new AmpError('AMP-1502', '--cron cannot be combined with --after or --keys.');
+  if (cron !== undefined && (after ?? keys ?? flags.on) !== undefined)
+    throw new AmpError('AMP-1502', '--cron cannot be combined with --after, --keys or --on.');
   if (flags.files === true && (flags.parse ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--files cannot be combined with --parse or --cron.');
   if (flags.files !== true) warnAboutValues(said, texts);
@@ -104,6 +105,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   const delayMs = readSpanMs('--delay', flags.delay);
   const terms = {
     key,
+    ...(flags.on !== undefined && { on: flags.on }),
     priority: readWhole('--priority', flags.priority),
     limit: readWhole('--limit', flags.limit),
     tries: readWhole('--tries', flags.tries),

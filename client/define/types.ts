@@ -208,7 +208,7 @@ export interface AgentDefinition {
       readonly goal: string;
     },
     self: Self,
-  ) => Maybe<number | undefined>;
+  ) => Maybe<number | TimedBid | undefined>;
   /** Returns an option, a list for the rules `approval` and `ranked`, or `undefined` to abstain. */
   readonly onBallot?: (ballot: Ballot, self: Self) => Maybe<string | readonly string[] | undefined>;
   /** Gets every broadcast, and returns an offer or `undefined`. @default offers the skill that matches, if any */
@@ -324,6 +324,13 @@ export interface Waiting {
   }[];
 }
 
+/** A bid that promises a time. The agent is then judged against that, and not against faster bidders. */
+export interface TimedBid {
+  readonly confidence: number;
+  /** The longest time that it needs, which is also its time budget. */
+  readonly timeMs?: number | undefined;
+}
+
 export interface CallInit {
   /** @default the least busy of the nearest agents that have the skill */
   readonly to?: AgentRef;
@@ -339,6 +346,8 @@ export interface CallInit {
   readonly onWaiting?: (waiting: Waiting) => unknown;
   /** Inside a handler, the deadline of its own call applies too. A suspension restarts the default. @default 60,000 */
   readonly timeoutMs?: number;
+  /** Without `key`: how long to wait for a silent machine that no replica can replace. @default `timeoutMs` */
+  readonly silenceMs?: number;
   /** Aborting it cancels the call, and the calls that its handler has made. */
   readonly signal?: AbortSignal;
   /** Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower. */
@@ -368,6 +377,8 @@ export interface VoteResult<Option extends string = string> {
   readonly ballots: Readonly<Record<string, readonly Option[]>>;
   /** The names of the voters without a counted ballot. */
   readonly missing: readonly string[];
+  /** The machines of those voters that are offline or do not answer, if there are any. */
+  readonly silentMachines?: readonly string[];
   /** How many malicious nodes the count tolerates. It is 0 unless the rule is `byzantine` and four nodes take part. */
   readonly toleratedFaults: number;
   /** Saved as JSON, `ampmesh certificate verify` checks it without a node. */

@@ -15,6 +15,7 @@ import {
   type TaskPayload,
 } from '../../protocol/queue/requests.ts';
 import type { KeeperCounts } from '../../protocol/raft/redundancy.ts';
+import { holdDeadline } from '../hold-deadline.ts';
 import type { WorkTracker } from '../work-tracker.ts';
 
 /** The part of an agent that queues use. */
@@ -65,6 +66,8 @@ interface CallInit {
 }
 
 const passing: ReadonlySet<ErrorCode> = new Set(['AMP-1505', 'AMP-2001', 'AMP-2007']);
+const electionMs = 6_000;
+const shortTimeoutMs = 15_000;
 const againMs = 100;
 /** A longer value travels as a file; beside a list of files only a short one fits. */
 const inlineLengthMax = { alone: 16 * 1024, besideFiles: 2 * 1024 } as const;
@@ -76,6 +79,14 @@ export function isPassing(error: unknown): error is AmpError {
 export function newTicket(): string {
   // `randomUUID` is faster, but browsers offer it only on secure origins.
   return crypto.randomUUID?.() ?? toBase64Url(crypto.getRandomValues(new Uint8Array(12)));
+}
+
+/** Whether the agent's node reports that it cannot reach the keepers. It first waits for an election. */
+export function areKeepersAway(agent: QueueAgent): Promise<boolean> {
+  return new QueueLink(agent, undefined).call('keepers', {}, { timeoutMs: electionMs }).then(
+    () => false,
+    (error: unknown) => error instanceof AmpError && error.code === 'AMP-2001',
+  );
 }
 
 export class QueueLink {
@@ -111,7 +122,7 @@ export class QueueLink {
     };
     for (let untilMs = Date.now() + timeoutMs; ; ) {
       try {
-        const found = (await this.#askOnce(message)) as QueueFound<Item>;
+        const found = (await this.#askOnce(message, untilMs)) as QueueFound<Item>;
         if (found.explain?.warning !== undefined) this.#init.onWarning?.(found.explain.warning);
         if (this.#hasStateFiles)
           for (const file of filesOfRequest(message as QueueRequest)) this.agent.blobs.forget?.(file);
@@ -176,12 +187,18 @@ export class QueueLink {
     return this.#permit;
   }
 
-  #askOnce(message: { readonly type: string }): Promise<unknown> {
+  #askOnce(message: { readonly type: string }, endsAt: number): Promise<unknown> {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const stop = this.agent.on('down', () =>
       reject(new AmpError('AMP-1505', 'The connection to the node was lost.')),
     );
-    this.agent.askNode(message).then(resolve, reject);
+    const asked = this.agent.askNode(message);
+    // `askNode` ends a longer wait by itself, and a timeout of 0 means one attempt.
+    const isShort = endsAt - Date.now() < shortTimeoutMs && (this.#init.timeoutMs ?? 0) > 0;
+    (isShort ? holdDeadline(this.agent, { what: 'The request', endsAt }, asked) : asked).then(
+      resolve,
+      reject,
+    );
     return promise.finally(stop);
   }
 }

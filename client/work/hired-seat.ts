@@ -8,9 +8,11 @@ import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toAmount } from '../../protocol/work/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
-import { watchPresence } from './presence.ts';
+import { endOfError, makeId, trackWork } from '../connection/index.ts';
+import { kindOfSkill } from './bidder-health.ts';
 import { requestTask } from './tasks.ts';
 import type { ItemWork } from './team-seat.ts';
+import { onceGone } from './watch-departure.ts';
 
 export interface Hired {
   /** The plain agents for each skill, the best first. */
@@ -45,6 +47,8 @@ export interface WorkersInit {
   readonly itemMs: number;
   /** A worker that is offline for this long loses its part, in ms. */
   readonly leaseMs: number;
+  readonly replaceWhen?: 'suspect' | 'lost' | undefined;
+  promisedMsOf(worker: Did): number | undefined;
   readonly onDone: (task: MessageId, worker: Did) => void;
 }
 
@@ -52,12 +56,26 @@ export interface WorkersInit {
  * Creates the proxy's work function: it gives each item to the best worker for the skill, and to the next if that one
  * fails.
  */
-export function giveToWorkers(agent: Agent, { workers }: Hired, { itemMs, leaseMs, onDone }: WorkersInit) {
+export function giveToWorkers(
+  agent: Agent,
+  { workers }: Hired,
+  { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }: WorkersInit,
+) {
   async function give(worker: Did, item: ItemWork): Promise<TeamContent> {
     const away = new AbortController();
-    const unwatch = watchPresence(agent, worker, leaseMs / 3, (awayMs) => {
-      if (awayMs > leaseMs)
-        away.abort(new AmpError('AMP-1408', 'The worker disconnected.', { agent: worker }));
+    const isLast = workers[item.skill]?.at(-1) === worker;
+    const unwatch = onceGone(
+      agent,
+      { did: worker, awayMs: leaseMs, endsOn: isLast ? 'lost' : replaceWhen },
+      (reason) =>
+        away.abort(new AmpError('AMP-1408', `The worker disconnected: ${reason}.`, { agent: worker })),
+    );
+    const task = makeId();
+    const end = trackWork(agent, {
+      kind: kindOfSkill(item.skill),
+      worker,
+      task,
+      promisedMs: promisedMsOf(worker),
     });
     try {
       const { goal, content = goal, revise, signal } = item;
@@ -65,12 +83,16 @@ export function giveToWorkers(agent: Agent, { workers }: Hired, { itemMs, leaseM
         agent,
         worker,
         revise === undefined ? content : { content, revise },
-        { skill: item.skill, deadlineMs: itemMs, signal: AbortSignal.any([signal, away.signal]) },
+        { task, skill: item.skill, deadlineMs: itemMs, signal: AbortSignal.any([signal, away.signal]) },
       );
+      end('done');
       item.keep(result);
       item.spend(toAmount(spent));
       onDone(item.task, worker);
       return result;
+    } catch (error) {
+      end(endOfError(error));
+      throw error;
     } finally {
       unwatch();
     }

@@ -47,7 +47,7 @@ export {
   wakeShare,
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
-export { watchPresence } from './presence.ts';
+export { modestCost } from './own-offer.ts';
 export { repeatedTaskNotice, truncationNote, unknownOutcomeReason, type WorkHand } from './run-work.ts';
 export {
   type ServeWorkInit,

@@ -17,6 +17,7 @@ from .directory import Peer
 from .followers import RecordBatch
 from .graph import Claim, Trace
 from .jobs import Job
+from .liveness import Liveness
 from .memory import Memory
 from .node import File
 from .queues import Queue, QueuedTask
@@ -51,6 +52,7 @@ __all__ = [
     "FileData",
     "HeldTask",
     "Job",
+    "Liveness",
     "Memory",
     "Message",
     "Offer",

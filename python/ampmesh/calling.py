@@ -3,7 +3,8 @@
 import dataclasses
 import inspect
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from typing import Annotated, Any, TypedDict
 
 from .connection import Connection
@@ -12,6 +13,7 @@ from .failover import call_replicas, failure_of
 from .journal import Step, StepRequest, read_journal
 from .keyed import KeyedCall, KeyOptions, check_key
 from .limiter import freeing_place, read_context
+from .liveness import holding_deadline
 from .mail import from_content, request_task, to_content
 from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, parse
 from .outgoing import OutgoingCalls, Request
@@ -46,6 +48,8 @@ class CallInit(TypedDict, total=False):
     """With `key`: gets the open approvals each time that the call is suspended."""
     timeout: float
     """In seconds, 60 by default. Inside a handler, the deadline of its own call applies too."""
+    silence: float
+    """Without `key`: the seconds to wait for a silent machine that no replica can replace. By default, `timeout`."""
     durable: bool
     """Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower."""
     traceparent: str | None
@@ -57,6 +61,7 @@ class CallInit(TypedDict, total=False):
 class CallOptions(KeyOptions):
     to: AgentRef | None = None
     timeout: float | None = None
+    silence: float | None = None
     default_timeout: float = 60
     durable: bool = False
     traceparent: str | None = None
@@ -92,6 +97,7 @@ class SkillCaller:
         parent = options if options.traceparent or not context else context
         traceparent, tracestate = read_trace_context(parent.traceparent, options.tracestate or parent.tracestate)
         request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
+        request.silence = options.silence
         if isinstance(skill, str):
             return (await self._send(skill, request, options))["value"]
         return await self._typed(skill, request, options)
@@ -162,13 +168,22 @@ class SkillCaller:
             await request.on_item(item)
         return {**reply, "value": None}
 
+    @contextmanager
+    def _before_start(self, request: Request) -> Iterator[None]:
+        """Holds the deadline during a lookup at the node. Its whole seconds count against the call."""
+        started_at = time.monotonic()
+        with holding_deadline(self._connection, request.skill, started_at + request.seconds, "not-started"):
+            yield
+        request.seconds = max(0.001, request.seconds - int(time.monotonic() - started_at))
+
     async def _by_meaning(self, request: Request, options: CallOptions) -> Any:
         connection = self._connection
-        worker = (
-            await resolve(connection, options.to)
-            if options.to
-            else (await find_by_meaning(connection, request.skill, probe=True))[0]
-        )
+        with self._before_start(request):
+            worker = (
+                await resolve(connection, options.to)
+                if options.to
+                else (await find_by_meaning(connection, request.skill, probe=True))[0]
+            )
         if worker.skill is None:
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)
 
@@ -208,9 +223,11 @@ class SkillCaller:
     async def _by_key(self, skill: Skill[Any, Any], request: Request, options: CallOptions) -> Message:
         """The call waits for a replica until its deadline, because the only one may be moving to another machine."""
         check_key(skill, options)
-        known = await list_known_replicas(self._connection, skill, False)
+        with self._before_start(request):
+            known = await list_known_replicas(self._connection, skill, False)
         if not known or any(one.has_tag(AUDIENCE_TAG) for one in known):
-            credential = request.head["credential"] = await self._read_credential()
+            with self._before_start(request):
+                credential = request.head["credential"] = await self._read_credential()
             if known and credential and options.delay and now_ms() + 1000 * options.delay > credential["expiresAt"]:
                 raise misuse(f"{skill.name} has an audience, and the caller's credential expires during the delay.")
 

@@ -7,11 +7,12 @@ from dataclasses import replace
 from .connection import Connection
 from .directory import Peer, list_agents
 from .instances import list_serving
+from .liveness import Liveness, watch_after
 from .votes import Decision
 from .wire import activity
 
 ROUNDS_MAX = 3
-# Nodes send no event when another node's agent goes offline.
+# No event announces a new instance, so a voter that is lost has its substitute sought this often.
 POLL_SECONDS = 1
 
 
@@ -22,10 +23,10 @@ async def hold_rounds(
 
     for count in range(1, ROUNDS_MAX if any(one.identity for one in voters) else 1):
         holding = asyncio.ensure_future(hold(voters))
-        following = voters
+        replacing = asyncio.ensure_future(_await_lost_voter(connection, voters, lost))
         try:
-            while following == voters and not (await asyncio.wait([holding], timeout=POLL_SECONDS))[0]:
-                following = await _replace_voters(connection, voters, lost)
+            await asyncio.wait([holding, replacing], return_when=asyncio.FIRST_COMPLETED)
+            following = replacing.result() if replacing.done() else voters
             # A host may be lost shortly before the deadline, when its instance still counts as online.
             if following == voters and (silent := _list_silent(holding, voters)):
                 following = await _replace_voters(connection, voters, lost, silent if count == 1 else ())
@@ -33,10 +34,30 @@ async def hold_rounds(
                 return holding.result()
         finally:
             holding.cancel()
+            replacing.cancel()
 
         activity(connection.name, "asks another replica for a lost ballot")
         voters = following
     return await hold(voters)
+
+
+async def _await_lost_voter(connection: Connection, voters: list[Peer], lost: set[str]) -> list[Peer]:
+    """Returns the next round's voters, as soon as one of these is lost."""
+    is_any_away = asyncio.Event()
+
+    def on_event(event: Liveness) -> None:
+        if not event.is_online or event.verdict != "alive":
+            is_any_away.set()
+
+    stop = watch_after(connection, [one.did for one in voters if one.identity], on_event)
+    try:
+        await is_any_away.wait()
+        while True:
+            if (following := await _replace_voters(connection, voters, lost)) != voters:
+                return following
+            await asyncio.sleep(POLL_SECONDS)
+    finally:
+        stop()
 
 
 def _list_silent(held: asyncio.Future[Decision], voters: list[Peer]) -> list[str]:
@@ -50,8 +71,9 @@ def _list_silent(held: asyncio.Future[Decision], voters: list[Peer]) -> list[str
 async def _replace_voters(
     connection: Connection, voters: list[Peer], lost: set[str], silent: Collection[str] = ()
 ) -> list[Peer]:
-    """Replaces the instances that are offline or `silent`, and adds them to `lost`."""
+    """Replaces the instances that are offline, suspect or `silent`, and adds them to `lost`."""
     listed = await list_agents(connection, [one.identity for one in voters if one.identity])
+    listed = [one for one in listed if "verdict" not in one]
 
     def choose(voter: Peer) -> Peer:
         online = {one["did"]: one for one in listed if one.get("identity") == voter.identity and one["isOnline"]}

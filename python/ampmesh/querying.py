@@ -26,6 +26,8 @@ class Scope(TypedDict, total=False):
     since: str
     until: str
     timeout: float
+    silence: float
+    """The seconds to wait for a machine that answers no probe. By default, the whole timeout."""
 
 
 class LineFilter(Scope, total=False):
@@ -114,7 +116,15 @@ class Sources:
         return await self._send("changes", **scope)
 
     async def _send(
-        self, operation: str, *, timeout: float | None = None, ignore_case: bool | None = None, **fields: object
+        self,
+        operation: str,
+        *,
+        timeout: float | None = None,
+        silence: float | None = None,
+        ignore_case: bool | None = None,
+        **fields: object,
     ) -> Result:
+        if silence is not None:
+            fields["silenceMs"] = round(silence * 1_000)
         timeout_ms = None if timeout is None else round(timeout * 1_000)
         return await self._post(operation, {**fields, "timeoutMs": timeout_ms, "ignoreCase": ignore_case})

@@ -70,11 +70,13 @@ class Queue:
         tries: int | None = None,
         after: list[str] | None = None,
         keys: list[str] | None = None,
+        on: str | None = None,
     ) -> str:
         """Add a JSON value as a task. Returns its id once a majority of the keepers has stored it."""
         id = id or new_id()
         terms = {"id": id, "priority": priority, "delayMs": delay and round(delay * 1000), "key": key, "tries": tries}
-        task = {name: term for name, term in {**terms, "after": after, "keys": keys}.items() if term is not None}
+        constraints = {"after": after, "keys": keys, "on": on}
+        task = {name: term for name, term in {**terms, **constraints}.items() if term is not None}
         await self._call("add", {"tasks": [{**task, **await self._pack(value)}]})
         return id
 

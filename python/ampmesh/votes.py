@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, get_args
 
 from .connection import Connection
+from .directory import list_agents
+from .liveness import FEATURE, Liveness, watch_after
 from .running import call
 from .wire import AmpError, Message, activity, log, new_id, now_ms, remember
 
@@ -47,6 +49,8 @@ class Decision:
     """The names of the voters without a counted ballot."""
     tolerated_faults: int = 0
     """How many malicious nodes the count tolerates. It is 0 unless the rule is "byzantine" and four nodes take part."""
+    silent_machines: list[str] = field(default_factory=list)
+    """The machines of missing voters that are offline or do not answer."""
 
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")
@@ -137,6 +141,7 @@ async def decide(
     if len(set(names.values())) < len(names):
         names = {did: f"{name} {did}" for did, name in names.items()}
     space = new_id()
+    started_at = now_ms()
     invited = [did for did in names if did != connection.did] or [*names]
     absent = await _invite(connection, space, question, invited, {**VOTE_ONLY, **({VOTE_MARK: vote} if vote else {})})
     try:
@@ -151,10 +156,16 @@ async def decide(
                 "AMP-1857", f"Only {len(joined)} of {len(names)} voters joined: {reasons}.", {"absent": [*absent]}
             )
         asked = {"type": "decide", "decision": new_id(), "space": space, "question": question, "rule": rule}
-        terms = {"options": list(options), "voters": joined, "deadlineAt": now_ms() + round(seconds * 1000)}
+        # Voters get at least half of the time, however long the invitations took.
+        deadline_at = max(started_at + round(seconds * 1000), now_ms() + round(seconds * 500))
+        terms: Message = {"options": list(options), "voters": joined, "deadlineAt": deadline_at}
+        if FEATURE in connection.features:
+            terms["closeEarly"] = {"absentWeight": silent}
         decided = await connection.decision({**asked, **terms}, seconds + GRACE_SECONDS)
     finally:
-        await connection.send(type="dissolve", space=space, reason="the vote is over")
+        # A node that is away must not hold back the error.
+        dissolving = connection.spawn(connection.send(type="dissolve", space=space, reason="the vote is over"))
+    await dissolving
     outcome, certificate = decided["outcome"], decided["certificate"]
     count, roster = _find_count(certificate), certificate.get("roster", {})
     reason = decided.get("reason", "tie-break" if "tieBreak" in count else None)
@@ -166,7 +177,9 @@ async def decide(
     if rule == "byzantine" and faults == 0:
         log.warning("This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.")
     missing = [name for name in names.values() if name not in ballots]
-    return Decision(outcome, reason, absent, certificate, ballots, missing, faults)
+    listed = await list_agents(connection, [did for did in names if names[did] in missing]) if missing else []
+    machines = sorted({one["machine"] for one in listed if "machine" in one})
+    return Decision(outcome, reason, absent, certificate, ballots, missing, faults, machines)
 
 
 def _find_count(value: Any) -> Message:
@@ -195,6 +208,16 @@ async def _invite(connection: Connection, space: str, goal: str, voters: Sequenc
     """Returns the agents that did not join, with their reasons."""
     absent = dict.fromkeys(voters, "no-answer")
     answered = asyncio.Event()
+    lost: set[str] = set()
+
+    def check() -> None:
+        if all(reason != "no-answer" or did in lost for did, reason in absent.items()):
+            answered.set()
+
+    def on_liveness(event: Liveness) -> None:
+        if event.verdict == "lost":
+            lost.add(event.agent)
+            check()
 
     def on_message(message: Message) -> None:
         if message.get("space") != space or message.get("from") not in absent:
@@ -203,10 +226,10 @@ async def _invite(connection: Connection, space: str, goal: str, voters: Sequenc
             del absent[message["from"]]
         elif message["type"] == "refuse":
             absent[message["from"]] = message["reason"]
-        if "no-answer" not in absent.values():
-            answered.set()
+        check()
 
     connection.listeners.add(on_message)
+    unwatch = watch_after(connection, voters, on_liveness)
     try:
         for did in voters:
             await connection.send(type="invite", to=did, space=space, goal=goal, ext=ext)
@@ -214,4 +237,5 @@ async def _invite(connection: Connection, space: str, goal: str, voters: Sequenc
             await asyncio.wait_for(answered.wait(), INVITATION_SECONDS + SECONDS_PER_VOTER * len(voters))
     finally:
         connection.listeners.remove(on_message)
+        unwatch()
     return absent

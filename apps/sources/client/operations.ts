@@ -16,6 +16,7 @@ import { readCatalogue } from './catalogue.ts';
 import { findRecords, openRecord } from './find-records.ts';
 import { followRecords } from './follow-records.ts';
 import { grepSources } from './grep-sources.ts';
+import { runWithProvisional } from './provisional.ts';
 import { querySources } from './query-sources.ts';
 
 const namedQueriesMax = 8;
@@ -23,7 +24,7 @@ const matchesMax = 10_000;
 const waitMsMax = 60_000;
 
 const text = z.string().min(1).max(1_000).optional();
-const selectors = { on: text, owner: text };
+const selectors = { on: text, owner: text, silenceMs: z.int().min(0).optional() };
 const scope = { ...selectors, since: text, until: text };
 const files = { path: text, timeoutMs: z.int().min(1).max(queryLimits.timeoutMsMax).optional() };
 const namedQueries = z
@@ -41,12 +42,15 @@ export function connectSources(agent: Agent, access: AskAccess = {}): Sources {
   ) {
     return async (request = {} as Request) => {
       checkOptions('The request', request, shape);
-      return run(agent, request, access);
+      const { silenceMs = access.silenceMs, ...rest } = request as Request & Pick<AskAccess, 'silenceMs'>;
+      return runWithProvisional({ ...access, silenceMs }, (own) => run(agent, rest as Request, own));
     };
   }
 
   const find = (kind: 'lookup' | 'match' | 'changes', shape: z.ZodRawShape) =>
-    define({ ...scope, ...shape }, (_, request: object) => findRecords(agent, { ...request, kind }, access));
+    define({ ...scope, ...shape }, (_, request: object, own) =>
+      findRecords(agent, { ...request, kind }, own),
+    );
   const open = define({ ...placeShape, machine: text, source: text }, openRecord);
 
   return {

@@ -3,13 +3,13 @@
  * part as a task and posts the result under the agent's name, where it is reviewed like any other.
  */
 
-import type { Agent } from '../../../../client/connection/index.ts';
+import { type Agent, watchLiveness } from '../../../../client/connection/index.ts';
 import {
   makeId,
   notItsDomain,
+  onceGone,
   readRequesterIdentity,
   waitFor,
-  watchPresence,
 } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
@@ -42,8 +42,6 @@ export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation'> {
 
 /** How long an agent that has not declared `taskOnly` has to accept the invitation. */
 const acceptMs = 1_000;
-/** The interval for checking that the agent is still online. */
-const presenceMs = 1_000;
 /** How long to wait for an offline agent. A restarted program is back within this time. */
 const awayMsMax = 30_000;
 const nameLengthMax = 64;
@@ -218,13 +216,21 @@ function watchAttachment(agent: Agent, did: Did, signal: AbortSignal) {
   let latest: string | undefined;
   /** The attachment through which the agent received the task. */
   let got: string | undefined;
-  const stop = watchPresence(agent, did, presenceMs, (awayMs, attachment) => {
+  const unwatch = watchLiveness(agent, [did], ({ isOnline, attachment }) => {
+    if (!isOnline) return;
     latest = attachment;
     if (isDelivered) got ??= attachment;
     if (got !== undefined && got !== attachment) end.abort(restarted);
-    if (awayMs > awayMsMax)
-      end.abort(new AmpError('AMP-1408', 'The agent disconnected and did not return.', { agent: did }));
   });
+  const forget = onceGone(agent, { did, awayMs: awayMsMax }, (reason) =>
+    end.abort(
+      new AmpError('AMP-1408', `The agent disconnected and did not return: ${reason}.`, { agent: did }),
+    ),
+  );
+  function stop(): void {
+    unwatch();
+    forget();
+  }
   return {
     signal: AbortSignal.any([signal, end.signal]),
     noteDelivered() {
