@@ -37,6 +37,7 @@ export const slowFiles = [
   'apps/llm/tools/mcp-tools.test.ts',
   'apps/llm/tools/sandbox.test.ts',
   'test/access/servers.test.ts',
+  'test/access/votes.test.ts',
   'extras/sim/studies/opinions.test.ts',
   'extras/test/agents/answers.test.ts',
   'extras/test/agents/any-bytes.test.ts',

@@ -13,11 +13,11 @@ import {
   type StartAgentsInit,
   startAgentsIn,
 } from '../client/define/index.ts';
-import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approvals.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { noMachine } from '../sim/machines/index.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
+import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import { createTestFaults, type TestFaults } from './test-faults.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
@@ -268,20 +268,6 @@ async function openMesh(
     );
   }
 
-  async function answerFirst(verdict: 'approve' | 'deny'): Promise<string | undefined> {
-    for (const { peer } of world.places) {
-      const asked = peer?.approvals.list().findLast(({ answer }) => answer === undefined);
-      if (asked !== undefined && peer?.approvals.answer(asked.id, { verdict }).ok) return asked.question;
-    }
-
-    const { peer } = world.places.find((place) => place.peer !== undefined) ?? {};
-    const stored = peer && (await listCallApprovals(peer));
-    const oldest = stored?.ok ? stored.value.at(-1) : undefined;
-    return oldest && (await answerAnyApproval(peer!, oldest.id, { verdict })).ok
-      ? oldest.question
-      : undefined;
-  }
-
   for (const { index } of world.places) world.boot(index);
   const [user]: [RunningAgent] = await start([defineAgent({ name: 'test-user' })], () => noMachine);
   return {
@@ -303,7 +289,7 @@ async function openMesh(
     answer: (verdict) =>
       step(
         'answer',
-        until(() => answerFirst(verdict)),
+        until(() => answerOldest(world, verdict)),
       ),
     sleep: (ms) => step('sleep', sleep(ms)),
   };

@@ -44,7 +44,7 @@ export {
   readRequesterIdentity,
   signDelegation,
 } from './identity.ts';
-export { identityOf, isAddressed, listServing, onePerAgent } from './instances.ts';
+export { identityOf, isAddressed, listNamed, listServing, onePerAgent } from './instances.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export { postToSources } from './post-to-sources.ts';

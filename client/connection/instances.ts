@@ -14,6 +14,14 @@ export function isAddressed(
   return wanted !== undefined && [did, name, identity, identityName].some((one) => one === wanted);
 }
 
+/** The agents that a name means. A lasting identity that is online has it before a plain agent, and a server's source last. */
+export function listNamed(agents: readonly AttachedAgent[], name: string): AttachedAgent[] {
+  const named = agents.filter((one) => isAddressed(one, name));
+  const lasting = named.filter(({ identity, isOnline }) => identity !== undefined && isOnline);
+  const members = named.filter(({ isServeOnly }) => !isServeOnly);
+  return [lasting, members].find(({ length }) => length > 0) ?? named;
+}
+
 /** The instances that can best take work. One that is stopping has withdrawn its capabilities. */
 export function listServing(instances: readonly AttachedAgent[]): AttachedAgent[] {
   const rank = ({ isOnline, capabilities }: AttachedAgent) =>

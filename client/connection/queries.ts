@@ -70,6 +70,8 @@ export interface AttachedAgent {
   readonly node: NodeId;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
+  /** It is a source on another machine, which is serve-only. */
+  readonly isServeOnly?: boolean;
   readonly isOnline: boolean;
   /** Both are set while the agent's machine is silent. */
   readonly verdict?: 'suspect' | 'lost';

@@ -17,6 +17,7 @@ import {
   findAgents,
   identityOf,
   isAddressed,
+  listNamed,
   listServing,
   onePerAgent,
   type Peer,
@@ -262,7 +263,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
         };
       }
       const all = await poll(listAll, (some) => some.some((one) => isAddressed(one, wanted)));
-      const named = onePerAgent(all.filter((one) => isAddressed(one, wanted)));
+      const named = onePerAgent(listNamed(all, wanted));
       const online = named.filter(({ isOnline }) => isOnline);
       if (online.length > 1)
         fail(`${online.length} agents are named "${wanted}". Use a DID or a result of \`find\`.`);

@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
-import { faultMax } from '../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../protocol/consensus/roster.ts';
 import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { votersMax } from '../../protocol/decisions/index.ts';
@@ -11,9 +10,11 @@ import { identityOf, listSilentMachines, makeId } from '../connection/index.ts';
 import { decide, findCount } from '../decisions/index.ts';
 import { connectSpace } from '../space/index.ts';
 import type { Caller } from './call-skills.ts';
-import { awaitLostVoter, replaceVoters, type Voter, voteMark } from './lost-voters.ts';
+import { awaitLostVoter, replaceVoters, voteMark } from './lost-voters.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
+import { readSurely } from './reconnect.ts';
 import type { VoteInit, VoteResult } from './types.ts';
+import { judgeMachines, spreadVoters, type Voter } from './vote-machines.ts';
 
 const shape = {
   question: z.string().min(1),
@@ -21,6 +22,7 @@ const shape = {
   voters: z.array(z.unknown(), 'expected a list of names, or the result of `find`').min(1),
   rule: z.enum(['majority', 'two-thirds', 'unanimity', 'approval', 'ranked', 'byzantine']).optional(),
   timeoutMs: milliseconds.optional(),
+  machinesMin: z.int().min(1).optional(),
 };
 
 type StartedVote = VoteInit<string> & { readonly startedAt: number };
@@ -49,10 +51,13 @@ export async function holdVote(
   const { agent, directory } = caller;
   const startedAt = Date.now();
   const agents = Map.groupBy(await Promise.all(init.voters.map(directory.resolve)), identityOf);
-  const chosen = [...agents.values()].map(([first]) => first!);
+  const distinct = [...agents.values()].map(([first]) => first!);
+  const chosen = await readSurely(agent, caller.signal, () => spreadVoters(agent, distinct, init.voters));
   const areNamesUnique = new Set(chosen.map(({ name }) => name)).size === chosen.length;
   const voters = areNamesUnique ? chosen : chosen.map((one) => ({ ...one, name: `${one.name} ${one.did}` }));
   if (voters.length > votersMax) fail(`A vote has at most ${votersMax} \`voters\`, not ${voters.length}.`);
+  if (voters.length < (init.machinesMin ?? 0))
+    fail(`\`machinesMin\` is more than the ${voters.length} voters.`);
   if (voters.some(({ did }) => did === agent.did) && !canVote)
     fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
 
@@ -112,7 +117,8 @@ async function holdRound(
       throw new AmpError(
         'AMP-1857',
         `${names.get(did)} does not vote: ${reason}.`,
-        {},
+        // Another replica may vote in its place.
+        { absent: [...refused.keys()] },
         undefined,
         'Leave it out of `voters`.',
       );
@@ -131,21 +137,25 @@ async function holdRound(
     const count = findCount(certificate);
     const choices = new Map(count?.ballots.map(({ voter, choice }) => [voter, choice]));
     const roster = certificate.roster as RosterRecord | undefined;
+    const cast = voters.filter((voter) => choices.has(voter));
+    const machines = await readSurely(agent, signal, () => judgeMachines(agent, cast, rule, roster));
+    const hasTooFew = outcome !== 'undecided' && machines.machineCount < (init.machinesMin ?? 0);
     const summary = {
-      outcome,
-      reason: decided.reason ?? (count?.tieBreak && 'tie-break'),
+      outcome: hasTooFew ? 'undecided' : outcome,
+      reason: hasTooFew ? 'too-few-machines' : (decided.reason ?? (count?.tieBreak && 'tie-break')),
       ballots: Object.fromEntries(
         [...names].flatMap(([did, name]) => (choices.has(did) ? [[name, choices.get(did)!]] : [])),
       ),
       missing: [...names].flatMap(([did, name]) => (choices.has(did) ? [] : name)),
-      toleratedFaults: roster?.label === 'byzantine' ? faultMax(roster.members.length) : 0,
+      ...machines,
     };
     const silentMachines = await listSilentMachines(
       agent,
       voters.filter((voter) => !choices.has(voter)),
     );
-    if (rule === 'byzantine' && summary.toleratedFaults === 0)
+    if (rule === 'byzantine' && roster?.label !== 'byzantine')
       hint('This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.');
+    else if (rule === 'byzantine' && machines.warning !== undefined) hint(machines.warning);
     return hideCertificate({ ...summary, ...(silentMachines.length > 0 && { silentMachines }), certificate });
   } finally {
     space.forget();

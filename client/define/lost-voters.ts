@@ -13,8 +13,7 @@ import {
 import type { Question } from '../decisions/index.ts';
 import type { Caller } from './call-skills.ts';
 import { readSurely } from './reconnect.ts';
-
-export type Voter = Pick<AttachedAgent, 'did' | 'name' | 'identity'>;
+import { MachineLoads, type Voter } from './vote-machines.ts';
 
 /** In an invitation: an id that all rounds of one vote share. */
 export const voteMark = 'amp/vote';
@@ -33,11 +32,17 @@ export async function replaceVoters(
   lost: Set<Did>,
   silent: readonly Did[] = [],
 ): Promise<readonly Voter[] | undefined> {
-  const identities = voters.flatMap(({ identity }) => identity ?? []);
+  const identities = voters.map(({ did, identity = did }) => identity);
   const listed = await readSurely(agent, signal, () => agent.listAgents(identities));
   const byIdentity = Map.groupBy(listed, ({ identity }) => identity);
 
+  const loads = new MachineLoads();
+  const current = new Set(voters.map(({ did }) => did));
+  for (const one of listed) if (current.has(one.did)) loads.take([one]);
+
   const next = voters.map((voter) => {
+    if (voter.identity === undefined) return voter;
+
     const instances = byIdentity.get(voter.identity) ?? [];
     const own = instances.find(({ did }) => did === voter.did);
     if (own !== undefined && isAnswering(own) && !silent.includes(voter.did)) return voter;
@@ -45,7 +50,7 @@ export async function replaceVoters(
     const others = listServing(
       instances.filter((one) => one !== own && isAnswering(one) && !lost.has(one.did)),
     );
-    const other = others.find(({ node }) => node !== own?.node) ?? others[0];
+    const other = loads.take(others.filter(({ node }) => node !== own?.node)) ?? others[0];
     if (other === undefined) return voter;
 
     lost.add(voter.did);

@@ -365,6 +365,8 @@ export interface VoteInit<Option extends string> {
   readonly voters: readonly AgentRef[];
   /** @default majority */
   readonly rule?: Exclude<DecideRule, 'weighted'>;
+  /** The vote is undecided unless this many machines cast its ballots. @default 1 */
+  readonly machinesMin?: number;
   /** @default 30,000 */
   readonly timeoutMs?: number;
 }
@@ -379,7 +381,11 @@ export interface VoteResult<Option extends string = string> {
   readonly missing: readonly string[];
   /** The machines of those voters that are offline or do not answer, if there are any. */
   readonly silentMachines?: readonly string[];
-  /** How many malicious nodes the count tolerates. It is 0 unless the rule is `byzantine` and four nodes take part. */
+  /** The number of machines that cast the counted ballots. */
+  readonly machineCount: number;
+  /** Set if one of them cast enough ballots to decide the vote. */
+  readonly warning?: string;
+  /** How many malicious machines the vote tolerates. It is 0 with a `warning`, and unless the rule is `byzantine` and four nodes take part. */
   readonly toleratedFaults: number;
   /** Saved as JSON, `ampmesh certificate verify` checks it without a node. */
   readonly certificate: Readonly<Record<string, unknown>>;

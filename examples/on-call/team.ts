@@ -107,12 +107,27 @@ async function askVoters(incident: OpenIncident, options: readonly string[]) {
   const question = `Choose the remedy for ${id}`;
 
   for (let count = 0; count < voteAgain.countMax; count++) {
+    const machinesMin = await self.step('count machines', () => chooseMachinesMin(incident));
     const vote = await self
-      .decide({ question, options, voters: runbook.voters, rule: 'byzantine' })
+      .decide({ question, options, voters: runbook.voters, rule: 'byzantine', machinesMin })
       .catch(async (error) => void (await report(incident, `could not hold the vote: ${error}`)));
     if (vote && (vote.outcome !== 'undecided' || vote.silentMachines === undefined)) return vote;
     await self.sleep(voteAgain.afterMs);
   }
   problems.add('Too few voters took part.');
   return undefined;
+}
+
+/** One less than the machines that run voters, up to three. So with enough machines, none decides or blocks alone. */
+async function chooseMachinesMin({ self, runbook: { voters } }: OpenIncident): Promise<number> {
+  const running = (await self.agent.listAgents()).filter(
+    ({ name, identityName = name, isOnline, isServeOnly, verdict }) =>
+      isOnline &&
+      !isServeOnly &&
+      !verdict &&
+      voters.includes(identityName.split('~')[0]!) &&
+      name.split('~')[1] === self.agent.name.split('~')[1],
+  );
+  const machineCount = new Set(running.map(({ node }) => node)).size;
+  return Math.max(1, Math.min(machineCount, voters.length, 4) - 1);
 }

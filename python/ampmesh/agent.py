@@ -48,6 +48,7 @@ from .streaming import Listeners
 from .tasks import Task, Tasks
 from .texts import without_none
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
+from .vote_machines import spread_voters
 from .votes import (
     CastBallots,
     Decision,
@@ -406,6 +407,7 @@ class Agent(Handlers, Steps):
         count: int = 5,
         rule: Rule = "majority",
         timeout: float = 10,
+        machines_min: int = 1,
     ) -> Decision:
         """Hold a signed vote among `voters`, or among up to `count` other agents whose capabilities match `who`."""
         if who is not None and voters:
@@ -421,14 +423,19 @@ class Agent(Handlers, Steps):
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
         with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
             peers = [await resolve(self._connection, voter) for voter in voters]
-        distinct = list({one.identity or one.did: one for one in peers}.values())
+            distinct = list({one.identity or one.did: one for one in peers}.values())
+            distinct = await spread_voters(self._connection, distinct, [] if who else voters)
+        if type(machines_min) is not int or not 1 <= machines_min <= len(distinct):
+            raise misuse(f"`machines_min` takes a number from 1 to that of the voters, {len(distinct)}.")
         if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
         vote = new_id() if any(one.identity for one in distinct) else None
 
         async def hold(chosen: list[Peer]) -> Decision:
             names = {one.did: one.name for one in chosen}
-            return await decide(self._connection, question, options, names, rule, timeout, who is None, vote)
+            return await decide(
+                self._connection, question, options, names, rule, timeout, who is None, vote, machines_min
+            )
 
         async with freeing_place():
             with holding_deadline(self._connection, "The vote", ends_at):

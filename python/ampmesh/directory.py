@@ -8,7 +8,7 @@ from typing import Any, Protocol, TypeVar
 
 from .connection import Connection
 from .environment import is_own_environment, read_address, skill_tag
-from .instances import identity_of, is_addressed, list_serving, one_per_agent
+from .instances import identity_of, is_addressed, list_by_name, list_serving, one_per_agent
 from .typed import Skill, misuse, suggest
 from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log
 
@@ -217,7 +217,7 @@ async def resolve(connection: Connection, ref: AgentRef) -> Peer:
         own = [one for one in list_serving(listed) if one["did"] == wanted]
         return next(map(_to_peer, own or one_per_agent(listed)), Peer(wanted, wanted))
     known = await _poll(lambda: list_agents(connection), lambda some: any(is_addressed(one, wanted) for one in some))
-    named = one_per_agent([one for one in known if is_addressed(one, wanted)])
+    named = one_per_agent(list_by_name(known, wanted))
     online = [one for one in named if one["isOnline"]]
     if len(online) > 1:
         raise misuse(f'{len(online)} agents are named "{wanted}". Use a DID or a result of `find`.')

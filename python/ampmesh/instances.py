@@ -18,6 +18,13 @@ def is_addressed(agent: Message, wanted: object) -> bool:
     return any(agent[field] == wanted for field in ("did", "name", "identity", "identityName") if field in agent)
 
 
+def list_by_name(agents: list[Message], name: str) -> list[Message]:
+    """A lasting identity that is online has a name before a plain agent, and a server's source last."""
+    named = [one for one in agents if is_addressed(one, name)]
+    lasting = [one for one in named if "identity" in one and one["isOnline"]]
+    return lasting or [one for one in named if not one.get("isServeOnly")] or named
+
+
 def list_serving(instances: list[Message]) -> list[Message]:
     """The instances that can best take work. One that is stopping has withdrawn its capabilities."""
 

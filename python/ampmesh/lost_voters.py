@@ -1,6 +1,7 @@
 """Holds a vote again if an instance is lost. It is the counterpart of client/define/lost-voters.ts."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Awaitable, Callable, Collection
 from dataclasses import replace
 
@@ -8,6 +9,7 @@ from .connection import Connection
 from .directory import Peer, list_agents
 from .instances import list_serving
 from .liveness import Liveness, watch_after
+from .vote_machines import take_least_loaded
 from .votes import Decision
 from .wire import activity
 
@@ -74,6 +76,8 @@ async def _replace_voters(
     """Replaces the instances that are offline, suspect or `silent`, and adds them to `lost`."""
     listed = await list_agents(connection, [one.identity for one in voters if one.identity])
     listed = [one for one in listed if "verdict" not in one]
+    current = {one.did for one in voters}
+    loads = Counter(one["node"] for one in listed if one["did"] in current)
 
     def choose(voter: Peer) -> Peer:
         online = {one["did"]: one for one in listed if one.get("identity") == voter.identity and one["isOnline"]}
@@ -83,6 +87,7 @@ async def _replace_voters(
             return voter
 
         lost.add(voter.did)
-        return replace(voter, did=max(others, key=lambda one: one["node"] != own.get("node"))["did"])
+        elsewhere = [one for one in others if one["node"] != own.get("node")]
+        return replace(voter, did=take_least_loaded(elsewhere or others, loads)["did"])
 
     return [choose(one) for one in voters]

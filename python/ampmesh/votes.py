@@ -10,6 +10,7 @@ from .connection import Connection
 from .directory import list_agents
 from .liveness import FEATURE, Liveness, watch_after
 from .running import call
+from .vote_machines import judge_machines
 from .wire import AmpError, Message, activity, log, new_id, now_ms, remember
 
 Rule = Literal["majority", "two-thirds", "unanimity", "weighted", "approval", "ranked", "byzantine"]
@@ -51,6 +52,10 @@ class Decision:
     """How many malicious nodes the count tolerates. It is 0 unless the rule is "byzantine" and four nodes take part."""
     silent_machines: list[str] = field(default_factory=list)
     """The machines of missing voters that are offline or do not answer."""
+    machine_count: int = 0
+    """The number of machines that cast the counted ballots."""
+    warning: str | None = None
+    """Set if one of them cast enough ballots to decide the vote. `tolerated_faults` is then 0."""
 
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")
@@ -132,6 +137,7 @@ async def decide(
     seconds: float,
     must_all_vote: bool,
     vote: str | None = None,
+    machines_min: int = 1,
 ) -> Decision:
     """`names` has the voters' names by DID. With `must_all_vote`, a voter that refuses is an error."""
     if isinstance(options, str):
@@ -149,7 +155,9 @@ async def decide(
         silent = list(absent.values()).count("no-answer")
         if must_all_vote and len(absent) > silent:
             did = next(one for one in absent if absent[one] != "no-answer")
-            raise AmpError("AMP-1857", f"{names[did]} does not vote: {absent[did]}. Leave it out of `voters`.")
+            what = f"{names[did]} does not vote: {absent[did]}. Leave it out of `voters`."
+            # Another replica may vote in its place.
+            raise AmpError("AMP-1857", what, {"absent": [*absent]})
         if len(joined) <= silent:
             reasons = "; ".join(set(absent.values()))
             raise AmpError(
@@ -172,14 +180,21 @@ async def decide(
     ballots = {names[one["voter"]]: one["choice"] for one in count.get("ballots", [])}
     if silent and outcome != "undecided" and not _is_upheld(rule, outcome, [*ballots.values()], len(joined) + silent):
         outcome, reason = "undecided", "too-few-joined"
+    cast = [one["voter"] for one in count.get("ballots", [])]
+    machine_count, harmless, warning = await judge_machines(connection, cast, rule)
+    if outcome != "undecided" and max(1, machine_count) < machines_min:
+        outcome, reason = "undecided", "too-few-machines"
     activity(connection.name, f"the vote ends: {outcome}")
     faults = (len(roster["members"]) - 1) // 3 if roster.get("label") == "byzantine" else 0
     if rule == "byzantine" and faults == 0:
         log.warning("This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.")
+    elif rule == "byzantine" and warning:
+        log.warning(warning)
+    faults = min(faults, harmless)
     missing = [name for name in names.values() if name not in ballots]
     listed = await list_agents(connection, [did for did in names if names[did] in missing]) if missing else []
     machines = sorted({one["machine"] for one in listed if "machine" in one})
-    return Decision(outcome, reason, absent, certificate, ballots, missing, faults, machines)
+    return Decision(outcome, reason, absent, certificate, ballots, missing, faults, machines, machine_count, warning)
 
 
 def _find_count(value: Any) -> Message:

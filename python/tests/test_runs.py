@@ -6,11 +6,13 @@ import json
 import random
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import partial
 from typing import Any, get_type_hints
 
 import pytest
 
 from ampmesh import Agent, AmpError, Ballot, Skill, State, StepError, Task, Topic
+from ampmesh.directory import list_agents
 from ampmesh.handlers import Handlers
 from ampmesh.recording import NEVER_RECORDED, RECORDED_BY_ITSELF
 from ampmesh.testing import Mesh
@@ -280,3 +282,42 @@ async def test_replicas_own_their_claims_and_cast_a_lost_ballot(mesh: Mesh) -> N
     await ada.crash(next(one for one in voters if one.name == "ada"))
     assert (await voting).ballots == {"ada": ["yes"], "bo": ["yes"]}
     assert sorted(one.name for one in voters) == ["ada", "ada", "bo"]
+
+
+@pytest.mark.mesh(nodes=2)
+async def test_a_vote_is_spread_over_machines_and_says_what_one_can_do(mesh: Mesh) -> None:
+    def make(name: str) -> Agent:
+        agent = Agent(name)
+        agent.on_ballot(lambda _: "yes")
+        return agent
+
+    voters = ["ada", "bo", "cy"]
+    for name in voters:
+        await mesh.deploy(partial(make, name), replicas=2)
+
+    decided = await mesh.user.decide("Go?", ["yes", "no"], voters=voters, machines_min=3, timeout=60)
+    assert (decided.outcome, decided.reason, decided.machine_count) == ("undecided", "too-few-machines", 2)
+    assert "2 of the 3" in str(decided.warning)
+
+
+async def test_only_a_skills_approvers_answer(mesh: Mesh) -> None:
+    agent = Agent("payer")
+    own = [(await list_agents(mesh.user._connection, [mesh.user.did]))[0]["node"]]
+    tip = Skill("tip", "Tips", approvers=own)
+    pay = Skill("pay", "Pays", approvers=own, state=State("paid"))
+    sell = Skill("sell", "Sells", approvers=["board"])
+
+    async def ask(text: str) -> str:
+        return str(bool(await agent.approval(text)))
+
+    for skill in (tip, pay, sell):
+        agent.skill(skill)(ask)
+    await mesh.start(agent)
+
+    for calling in (mesh.user.call(tip, "Go?"), mesh.user.call(pay, "Go?", key="ines")):
+        assert await asyncio.gather(calling, mesh.answer("approve")) == ["True", "Go?"]
+
+    selling = asyncio.ensure_future(mesh.user.call(sell, "Go?"))
+    with pytest.raises(AmpError, match="board"):
+        await mesh.answer("approve")
+    selling.cancel()

@@ -174,6 +174,40 @@ test('without the keepers, the watcher continues and a person is paged once', ()
     expect([service.actions.size, service.pages]).toEqual([0, [expect.stringContaining('500 /cart')]]);
   }));
 
+test.for([
+  ['choose another option', () => 'none'],
+  ['abstain', () => undefined],
+  ['never answer', () => new Promise<undefined>(() => undefined)],
+] as const)('on four machines, one whose voters all %s neither wins nor blocks the vote', ([, lie]) => {
+  const service = new Service();
+  const runbook = { ...service.runbook, llmQueries: 0, settleMs: 1_000 };
+  vi.spyOn(console, 'warn').mockReturnValue();
+
+  return testMesh({ nodes: 4, sources: service.sources }, async (mesh) => {
+    const liars: string[] = [];
+    const specialists = runbook.voters.map((name) => {
+      const honest = defineSpecialist(name, runbook);
+      return defineAgent({
+        ...honest,
+        onBallot(ballot, self) {
+          if (self.agent.node !== mesh.user.agent.node) return honest.onBallot!(ballot, self);
+          liars.push(name);
+          return lie();
+        },
+      });
+    });
+    const agents = [...specialists, defineWatcher('watcher', runbook), defineResponder(runbook)];
+    await Promise.all(agents.map((agent) => mesh.deploy(agent)));
+
+    service.cure = 'roll-back';
+    await mesh.until(() => mesh.logs.join().includes('waits for a person'), 120_000);
+    await mesh.answer('approve');
+
+    expect(await mesh.until(() => mesh.logs.find((line) => line.includes('closes')))).toMatch(/repaired$/);
+    expect([[...service.actions.values()], service.pages, liars.length]).toEqual([['roll-back'], [], 1]);
+  });
+});
+
 test('a denied remedy is neither applied nor proposed again, and the person is paged once', () =>
   play(async (service, { answer, end, sleep }) => {
     service.cure = 'roll-back';

@@ -76,6 +76,7 @@ export class ServerBoundary implements TransportGuard {
       .list()
       .map(({ node }) => node)
       .filter((node) => node !== otherNodes && !servers.has(node) && admissions.admits(node));
+    // The list is in descending order, so each member begins with its own successor.
     const ring = [...members.filter((node) => node < self), ...members.filter((node) => node > self)];
     // A recovery key is an operator without a machine.
     const named = operators.list().filter((node) => node !== self && nameOfNode(node) !== undefined);

@@ -1,0 +1,83 @@
+/** A machine controls the ballots of all voters that it runs. So a vote spreads them, and says what it then tolerates. */
+import type { Did } from '../../protocol/brand.ts';
+import { faultMax } from '../../protocol/consensus/quorum.ts';
+import type { RosterRecord } from '../../protocol/consensus/roster.ts';
+import { type Agent, type AttachedAgent, listServing } from '../connection/index.ts';
+import type { DecideRule } from '../decisions/index.ts';
+import type { AgentRef, VoteResult } from './types.ts';
+
+export type Voter = Pick<AttachedAgent, 'did' | 'name' | 'identity'>;
+
+/** Counts the voters of each machine. */
+export class MachineLoads {
+  readonly #counts = new Map<string, number>();
+
+  /** Takes the first of the instances whose machine has the fewest voters. */
+  take(instances: readonly AttachedAgent[]): AttachedAgent | undefined {
+    const countOf = ({ node }: AttachedAgent) => this.#counts.get(node) ?? 0;
+    const [least] = instances.toSorted((a, b) => countOf(a) - countOf(b));
+    if (least !== undefined) this.#counts.set(least.node, countOf(least) + 1);
+    return least;
+  }
+}
+
+/** Chooses an instance of each replicated voter, unless the caller has named one. */
+export async function spreadVoters(
+  agent: Agent,
+  voters: readonly Voter[],
+  refs: readonly AgentRef[],
+): Promise<readonly Voter[]> {
+  if (voters.every(({ identity }) => identity === undefined)) return voters;
+
+  const listed = await agent.listAgents(voters.map(({ did, identity = did }) => identity));
+  const byIdentity = Map.groupBy(listed, ({ did, identity = did }) => identity);
+  const named = new Set(
+    refs.map((ref) => (typeof ref === 'string' ? ref : (Object(ref).instanceOf ?? ref.did))),
+  );
+  const choices = voters.map(({ did, identity = did }, position) => {
+    const instances = byIdentity.get(identity) ?? [];
+    const own = instances.filter((one) => one.did === did);
+    const isPinned = own.some(
+      ({ name, identityName }) => named.has(did) || (name !== identityName && named.has(name)),
+    );
+    const others = listServing(instances).filter((one) => one.did !== did && one.verdict === undefined);
+    return { position, instances: isPinned ? own : [...own, ...others] };
+  });
+
+  const loads = new MachineLoads();
+  const spread = [...voters];
+  for (const { position, instances } of choices.sort((a, b) => a.instances.length - b.instances.length))
+    spread[position] = loads.take(instances) ?? voters[position]!;
+  return spread;
+}
+
+/** @param cast the voters whose ballots were counted */
+export async function judgeMachines(
+  agent: Agent,
+  cast: readonly Did[],
+  rule: DecideRule,
+  roster: RosterRecord | undefined,
+): Promise<Pick<VoteResult, 'machineCount' | 'toleratedFaults' | 'warning'>> {
+  const listed = cast.length === 0 ? [] : await agent.listAgents(cast);
+  const counts = [...Map.groupBy(listed, ({ node }) => node).values()]
+    .map(({ length }) => length)
+    .sort((a, b) => b - a);
+
+  // Half of the ballots cause a tie, which one of their voters may break.
+  const decisive =
+    { unanimity: cast.length, 'two-thirds': (2 * cast.length) / 3 }[rule as string] ?? cast.length / 2;
+  let held = cast.length - listed.length;
+  let harmlessCount = 0;
+  for (const count of counts) {
+    held += count;
+    if (held < decisive) harmlessCount += 1;
+  }
+
+  const agreedFaults = roster?.label === 'byzantine' ? faultMax(roster.members.length) : 0;
+  const warning = `One machine cast ${counts[0]} of the ${cast.length} ballots, so it could decide this vote.`;
+  return {
+    machineCount: counts.length,
+    toleratedFaults: Math.min(agreedFaults, harmlessCount),
+    ...(counts.length > 0 && harmlessCount === 0 && { warning }),
+  };
+}

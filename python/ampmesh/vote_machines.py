@@ -1,0 +1,54 @@
+"""Spreads voters over machines, and says what a vote tolerates. See client/define/vote-machines.ts."""
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import accumulate
+
+from .connection import Connection
+from .directory import AgentRef, Peer, list_agents
+from .instances import identity_of, list_serving
+from .wire import Message
+
+
+def take_least_loaded(instances: list[Message], loads: Counter[str]) -> Message:
+    least = min(instances, key=lambda one: loads[one["node"]])
+    loads[least["node"]] += 1
+    return least
+
+
+async def spread_voters(connection: Connection, voters: list[Peer], refs: Sequence[AgentRef]) -> list[Peer]:
+    """Chooses an instance of each replicated voter, unless the caller has named one."""
+    if not any(one.identity for one in voters):
+        return voters
+
+    listed = await list_agents(connection, [one.identity or one.did for one in voters])
+    named = {ref if isinstance(ref, str) else getattr(ref, "identity", None) or ref.did for ref in refs}
+
+    def list_choices(voter: Peer) -> list[Message]:
+        instances = [one for one in listed if identity_of(one) == (voter.identity or voter.did)]
+        own = [one for one in instances if one["did"] == voter.did]
+        if any(named & ({voter.did, one["name"]} - {one.get("identityName")}) for one in own):
+            return own
+        return own + [one for one in list_serving(instances) if one["did"] != voter.did and "verdict" not in one]
+
+    loads: Counter[str] = Counter()
+    spread = [*voters]
+    for position, choices in sorted(enumerate(map(list_choices, voters)), key=lambda one: len(one[1])):
+        if choices:
+            chosen = take_least_loaded(choices, loads)
+            spread[position] = replace(voters[position], did=chosen["did"], name=chosen["name"])
+    return spread
+
+
+async def judge_machines(connection: Connection, cast: list[str], rule: str) -> tuple[int, int, str | None]:
+    """The number of machines that cast these ballots, how many of them together cannot decide, and a warning."""
+    listed = await list_agents(connection, cast) if cast else []
+    counts = sorted(Counter(one["node"] for one in listed).values(), reverse=True)
+
+    # Half of the ballots cause a tie, which one of their voters may break.
+    decisive = {"unanimity": len(cast), "two-thirds": 2 * len(cast) / 3}.get(rule, len(cast) / 2)
+    harmless = sum(held + len(cast) - len(listed) < decisive for held in accumulate(counts))
+    if harmless or not counts:
+        return len(counts), harmless, None
+    return len(counts), 0, f"One machine cast {counts[0]} of the {len(cast)} ballots, so it could decide this vote."
