@@ -112,6 +112,17 @@ test('an edit repeats no line, or only the last second with a gap', async () => 
   expect([received, gaps.length]).toEqual([written.slice(101), 1]);
 });
 
+test('a log that begins with zeros is followed through a truncation', async () => {
+  const { pathOf, append, poll, written, received } = openFolder();
+  fs.writeFileSync(pathOf('app.log'), Buffer.alloc(40_000));
+  append('app.log', 100);
+  await poll();
+  moves.copyAndTruncate(pathOf('app.log'), pathOf('app.log.1'));
+  append('app.log', 3);
+  await poll();
+  expect(received).toEqual(written.slice(100));
+});
+
 test('two logs that begin alike are both followed', async () => {
   const { pathOf, append, poll, written, received } = openFolder();
   append('a.log', 100);

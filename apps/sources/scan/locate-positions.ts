@@ -79,7 +79,9 @@ export async function locatePositions(
     );
   await forEach(files, async (file) => {
     heads.set(file, await listHeads(file));
-    const own = byInode.get(file.inode)?.find(({ head }) => heads.get(file)!.includes(head[1]));
+    const own = byInode
+      .get(file.inode)
+      ?.find(({ head }) => head[0] === 0 || heads.get(file)!.includes(head[1]));
     if (own && own.offset > 0 && !own.isCopy && (await liesIn(file, own))) claim(file, own);
   });
   const others = files.filter(({ start, error }) => (start ?? error) === undefined);
@@ -91,10 +93,12 @@ export async function locatePositions(
 
   // 3. Content that has moved to another file, or within an edited one.
   const byHead = Map.groupBy(lost, ({ head }) => head[1]);
+  // These files began with zeros, or with a very long line.
+  const headless = byHead.get(0)?.filter(({ offset }) => offset > 0) ?? [];
   const byLog = Map.groupBy(known, ({ log }) => log);
   await forEach(others, async (file) => {
-    const alike = heads.get(file)!.flatMap((head) => byHead.get(head) ?? []);
-    const empty = byInode.get(file.inode)?.filter(({ head }) => head[0] === 0) ?? [];
+    const alike = [...heads.get(file)!.flatMap((head) => byHead.get(head) ?? []), ...headless];
+    const empty = byInode.get(file.inode)?.filter(({ head, offset }) => head[0] === 0 && offset <= 0) ?? [];
     const found = await selectInside(
       file,
       alike.filter((one) => lost.has(one)),

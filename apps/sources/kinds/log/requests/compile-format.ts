@@ -125,7 +125,8 @@ function matchUntil(next: string, name: string): string {
   if (next.startsWith('"')) return String.raw`[^"\\]*(?:\\.[^"\\]*)*`;
   if (next !== '' && next !== ' ') return `(?:(?!${escapeText(next)}).)*`;
   if (name === 'request') return String.raw`[A-Z]+ \S+ HTTP/[\d.]+|\S*`;
-  return next === '' && name === 'http_user_agent' ? '.*' : wordList;
+  if (/^upstream_|forwarded_for$/.test(name)) return wordList;
+  return next === '' && name === 'http_user_agent' ? '.*' : String.raw`\S*`;
 }
 
 export function toReader(source: string, groups: readonly Variable[]): LineReader {
