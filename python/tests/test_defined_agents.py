@@ -190,7 +190,8 @@ async def test_an_agent_keeps_own_attributes_whose_names_the_library_has_used_si
     for name, value in own.items():
         setattr(agent, name, value)
 
-    await mesh.start(agent)
+    reader = Agent("reader")
+    await mesh.start(agent, reader)
 
-    assert await agent.call(shout, "feed") == "FEED"
+    assert await reader.call(shout, "feed") == "FEED"
     assert {name: getattr(agent, name) for name in own} == own

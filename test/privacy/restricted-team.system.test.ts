@@ -326,7 +326,7 @@ describe('an application’s folder', () => {
       for (const [prompt, reply] of replies)
         if (shown.includes(prompt) && replies.delete(prompt)) child.stdin!.write(`${reply}\n`);
     }
-    expect(shown).toMatch(/pw_hash \(masked\).*Sharing/s);
+    expect(shown).toMatch(/pw_hash \(masked\).*--yes.*Sharing/s);
   });
 
   test('readers get no credential, and neither other tables nor masked columns', async () => {
