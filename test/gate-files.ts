@@ -4,6 +4,8 @@
  */
 export const gateFiles = [
   // The core protocols.
+  'test/access/servers.system.test.ts',
+  'test/access/servers.test.ts',
   'test/calls/failover.test.ts',
   'test/calls/nodes.system.test.ts',
   'test/conformance/conformance.system.test.ts',
@@ -15,6 +17,9 @@ export const gateFiles = [
   'test/gateway/receipts.system.test.ts',
   'test/teams/coalition-seeds.test.ts',
   'test/teams/contract-net-seeds.test.ts',
+  'test/liveness/sick.test.ts',
+  'test/liveness/table.test.ts',
+  'test/liveness/keepers.test.ts',
   'test/work/tasks.test.ts',
 
   // The installed package and Python.
@@ -24,6 +29,9 @@ export const gateFiles = [
   'test/python/wheel.system.test.ts',
 
   // One end-to-end test of each feature.
+  'apps/sources/scan/follow-rotations.system.test.ts',
+  'test/sources/accounting.system.test.ts',
+  'test/sources/requests.system.test.ts',
   'sim/programs/programs.system.test.ts',
   'test/agents/dev.system.test.ts',
   'test/agents/on-call.test.ts',
@@ -36,6 +44,8 @@ export const gateFiles = [
   'test/deploy/deploy.system.test.ts',
   'test/documents/search.system.test.ts',
   'test/fleet/real-nodes.system.test.ts',
+  'test/sources/whole/equality.system.test.ts',
+  'test/sources/whole/limits.system.test.ts',
   'test/improve/search.test.ts',
   'test/integrations/a2a.test.ts',
   'test/integrations/openai-api.system.test.ts',

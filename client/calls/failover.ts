@@ -1,8 +1,8 @@
 /** Chooses a replica for a call, and tries another whenever that is safe. */
 import type { Did } from '../../protocol/brand.ts';
 import { type CallError, chooseReplica, hasNotStarted } from '../../protocol/calls/index.ts';
-import { Breakers } from '../../protocol/work/index.ts';
-import { failureOf, type Outcome } from './errors.ts';
+import type { Avoidance } from '../../protocol/work/index.ts';
+import { type CallFailure, failureOf, type Outcome } from './errors.ts';
 import type { CallLink } from './link.ts';
 import { type CallRequest, type OutgoingCalls, probeMs } from './outgoing-calls.ts';
 import { encodeValue, packValue, unpackValue } from './values.ts';
@@ -14,6 +14,10 @@ export interface Replica {
   readonly identity?: Did | undefined;
   /** It is attached to the caller's node. */
   readonly isHere?: boolean | undefined;
+  /** The caller's node suspects its machine. */
+  readonly isSuspect?: boolean | undefined;
+  /** From the node's record of health. */
+  readonly health?: Partial<Avoidance> | undefined;
   /** It is known to take no calls, or must not get this one as a call. */
   readonly needsMail?: boolean | undefined;
   /** False if its version of the skill must not be repeated. */
@@ -37,6 +41,8 @@ export interface CallRoute<Worker extends Replica = Replica> {
 const passingKinds = new Set(['offline', 'stopping', 'congested', 'unknown']);
 /** These say nothing about the worker, so the call is sent again at once. */
 const resendKinds = new Set(['restarted', 'lost']);
+/** Puts a failing or overdue replica behind every busy one, and before a silent one. */
+const sickSlowdown = 20_000;
 const resendsMax = 5;
 const pauseMs = { first: 50, max: 1_000 };
 /** How long a worker that takes no calls gets mail without another try. */
@@ -44,15 +50,14 @@ const mailMs = 30_000;
 const rememberedMax = 4_096;
 
 export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: AbortSignal) {
-  const breakers = new Breakers();
   /** By worker and skill. */
   const mailUntil = new Map<string, number>();
   const usedAt = new WeakMap<object, number>();
   const mailCounts = new WeakMap<object, number>();
   let useCount = 0;
 
-  function choose<Worker extends Replica>(replicas: readonly Worker[], skill: string): Worker | undefined {
-    const chosen = chooseReplica(replicas, ({ did, isHere }) => {
+  function choose<Worker extends Replica>(replicas: readonly Worker[]): Worker | undefined {
+    const chosen = chooseReplica(replicas, ({ did, isHere, isSuspect, health }) => {
       const view = outgoing.viewOf(did);
       const { state, sent, unsent, roundTripMs, heardAt, othersLoad } = view;
       if (state !== 'alive') outgoing.recheck(view);
@@ -62,7 +67,8 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
           unsent.size +
           (mailCounts.get(view) ?? 0) +
           (Date.now() - heardAt < probeMs ? othersLoad : 0),
-        isSuspect: state !== 'alive' || breakers.isOpen(skill, did, Date.now()),
+        isSuspect: isSuspect || state !== 'alive',
+        slowdown: health?.reason && (health.slowdown ?? sickSlowdown),
         usedAt: usedAt.get(view),
         roundTripMs,
         isHere,
@@ -88,12 +94,11 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
     request: CallRequest,
     route: CallRoute<Worker>,
   ): Promise<unknown> {
-    const { skill, signal } = request;
-    const endsAt = Date.now() + request.timeoutMs;
+    const { skill, signal, endsAt = Date.now() + request.timeoutMs } = request;
     const encoded = await encodeValue(`The input of ${skill}`, request.value);
     let payload: Outcome | undefined;
     /** Why each replica is out: for good, or until the next pause. */
-    const tried = new Map<Did, { readonly replica: Worker; readonly error: CallError }>();
+    const tried = new Map<Did, { readonly replica: Worker; readonly error: CallFailure }>();
     let [resendCount, waitMs, isRetry, mayHaveRun] = [0, pauseMs.first, false, false];
 
     for (; ; isRetry = true) {
@@ -103,10 +108,13 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
       closed.throwIfAborted();
       signal?.throwIfAborted();
       const timeoutMs = endsAt - Date.now();
-      const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas, skill) : undefined;
+      const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas) : undefined;
       if (replica === undefined) {
         const refusals = [...tried.values()];
-        const passing = refusals.filter(({ error }) => passingKinds.has(error.kind));
+        const passing = refusals.filter(
+          ({ error, replica: one }) =>
+            passingKinds.has(error.kind) && !outgoing.isSilentTooLong(one.did, request),
+        );
         const mayWait =
           route.waits && passing.length > 0 && !refusals.some(({ error }) => error.kind === 'overloaded');
         if (!mayWait || timeoutMs <= waitMs) throw summarize(request, refusals, mayWait === true, mayHaveRun);
@@ -132,21 +140,28 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
 
       const isIdempotent = request.isIdempotent === true && replica.isIdempotent !== false;
       const hasAlternative = () =>
-        replicas.some((one) => one !== replica && outgoing.viewOf(one.did).state === 'alive');
-      const { error, itemCount, ...reply } = await outgoing.attempt(did, {
+        replicas.some(
+          (one) => one !== replica && !one.isSuspect && outgoing.viewOf(one.did).state === 'alive',
+        );
+      const {
+        error: reported,
+        itemCount,
+        ...reply
+      } = await outgoing.attempt(did, {
         request,
         payload,
         timeoutMs,
         isIdempotent,
         hasAlternative,
         isInstance: replica.identity !== undefined,
+        isSuspect: replica.isSuspect,
       });
+      const error = reported && { ...reported, machine: outgoing.silentMachineOf(did) };
       const mayRepeat =
         error !== undefined &&
         itemCount === 0 &&
         (hasNotStarted(error.kind) || (error.kind === 'unknown' && isIdempotent));
       if (!mayRepeat) {
-        breakers.note(skill, did, error !== undefined, Date.now());
         const value = await unpackValue(reply, link.blobs, did);
         route.onAnswered?.(replica);
         if (error === undefined) return value;
@@ -171,7 +186,7 @@ const interrupted = { kind: 'unknown', message: 'its process ended during the st
 /** The error of a call that no replica has taken. It has the code of the most telling refusal, and names the others. */
 function summarize(
   { skill, timeoutMs }: CallRequest,
-  refusals: readonly { readonly replica: Replica; readonly error: CallError }[],
+  refusals: readonly { readonly replica: Replica; readonly error: CallFailure }[],
   hasWaited: boolean,
   mayHaveRun: boolean,
 ) {
@@ -187,6 +202,7 @@ function summarize(
   const failure = failureOf(first.replica.name ?? first.replica.did, skill, {
     kind: hasWaited ? 'deadline' : first.error.kind,
     message,
+    machine: first.error.machine,
   });
   return Object.assign(failure, {
     facts: { ...failure.facts, outcome: mayHaveRun ? 'unknown' : 'not-started' },

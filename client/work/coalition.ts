@@ -31,24 +31,33 @@ import {
   createMemoryStore,
   findTravel,
   type OwnEffect,
+  readHealth,
   runMachine,
   sleep,
 } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
+import { kindOfSkill, readPromisedMs, trackParts, weighHealth } from './bidder-health.ts';
 import {
   gatherBids,
   Ratings,
-  type ReceivedBid,
   spreadItems,
   type TeamCall,
   TeamExperience,
   toCandidate,
 } from './coalition-call.ts';
-import type { Coalition, CoalitionEnd, CoalitionInit, ItemResult, ItemVerdict } from './coalition-types.ts';
+import type {
+  Coalition,
+  CoalitionEnd,
+  CoalitionEvent,
+  CoalitionInit,
+  ItemResult,
+  ItemVerdict,
+} from './coalition-types.ts';
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
+import { watchMembers } from './watch-members.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
 
 /** How long to wait for the space to close: several event loop turns of a busy node. */
@@ -89,14 +98,32 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     init.onEvent?.({ kind: 'bid', from }),
   );
   const bidders = bids.map(({ from }) => from);
-  const experience = await TeamExperience.ask(agent, call.goal, bidders);
-  const weigh = (some: readonly ReceivedBid[]) =>
-    some.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
-  const plain = hirePlain(agent.did, weigh(bids.filter((bid) => bid.isPlain === true)), call.budget);
-  const weighed = weigh(bids.filter((bid) => bid.isPlain !== true));
+  const [experience, health] = await Promise.all([
+    TeamExperience.ask(agent, call.goal, bidders),
+    readHealth(agent, skills.map(kindOfSkill)),
+  ]);
+  const offered = bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
+  const { weighed: all, excused } = weighHealth(offered, health, {
+    isJudged: init.judge !== undefined,
+    isPriced: call.budget.moneyMicros !== undefined,
+  });
+  const plainBidders = new Set(bids.flatMap(({ from, isPlain }) => (isPlain ? from : [])));
+  const plain = hirePlain(
+    agent.did,
+    all.filter((one) => plainBidders.has(one.agent)),
+    call.budget,
+  );
+  const weighed = all.filter((one) => !plainBidders.has(one.agent));
+  const allowedMs = call.endsAt - Date.now() - asked.bidMs;
+  const promisedMs = Object.fromEntries(
+    all.map(({ agent: did, cost }) => [
+      did,
+      readPromisedMs(cost.timeMs, allowedMs) || (excused.has(did) ? call.itemMs : 0),
+    ]),
+  );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
   const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
-  const running = runCoalition(agent, { ...call, hired: plain?.hired }, init, ratings);
+  const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };
 }
@@ -133,13 +160,21 @@ interface RunningCoalition {
 function runCoalition(
   agent: Agent,
   call: SavedCall,
-  init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'store'>,
+  init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'onLiveness' | 'store'>,
   ratings: Ratings,
   saved?: string,
 ): RunningCoalition {
   const { coalition } = call;
   const store = init.store ?? createMemoryStore();
-  const note = init.onEvent ?? (() => undefined);
+  const promisedMsOf = (member: Did) => call.promisedMs?.[member];
+  const track = trackParts(agent, {
+    promisedMsOf,
+    capabilityOf: (member, skill) => ratings.of(member, skill)?.capability,
+  });
+  function note(event: CoalitionEvent): void {
+    track(event);
+    init.onEvent?.(event);
+  }
   const judge = init.judge ?? acceptAll;
   const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receive });
   const space = followSpace(agent, coalition);
@@ -160,6 +195,7 @@ function runCoalition(
     budget: call.budget,
     sizeMax: call.sizeMax,
     leaseMs: call.leaseMs,
+    leaderlessMs: call.leaderlessMs,
     itemMs: call.itemMs,
     formingMs: call.formingMs,
     endsAt: call.endsAt,
@@ -170,6 +206,11 @@ function runCoalition(
   const account = openLedger(store, coalition, granted).step;
   const shell = runMachine({ step: stepAndNote }, perform, store);
   const { step } = shell;
+  const watched = watchMembers(agent, (event) => {
+    init.onLiveness?.(event);
+    if (call.replaceWhen !== undefined && (event.verdict === call.replaceWhen || event.verdict === 'lost'))
+      step({ type: 'member-silent', atMs: Date.now(), agent: event.agent });
+  });
 
   function perform(effect: OwnEffect<AskerEffect>, cause: AskerInput): void {
     switch (effect.type) {
@@ -191,6 +232,7 @@ function runCoalition(
         if (effect.members.every((did) => did === agent.did)) return;
         return void space.post({ type: 'broadcast', query: call.goal }).catch(() => undefined);
       case 'send-invite':
+        if (call.replaceWhen ?? init.onLiveness) watched.add(effect.to);
         seeRoster(effect.body);
         return voice.perform(effect);
       case 'send-review':
@@ -230,7 +272,7 @@ function runCoalition(
   }
 
   function openOwnSeat(hired: Hired): Seat {
-    const { itemMs, leaseMs } = call;
+    const { itemMs, leaseMs, replaceWhen } = call;
     const onDone = (task: MessageId, worker: Did) => void doneBy.set(task, worker);
     const saved = store.load(memberBucket, coalition);
     const seat = serveSeat({
@@ -239,7 +281,7 @@ function runCoalition(
       coalition,
       asker: agent.did,
       saved,
-      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, onDone }) },
+      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
       onOwn: receive,
@@ -278,6 +320,7 @@ function runCoalition(
     const outcome = await signOutcome(agent, effect.outcome);
     account({ type: 'close-ledger', atMs: Date.now() });
     shell.cancelTimers();
+    watched.stop();
     ending();
     const said = { ...effect.body, outcome: outcome as Record<string, unknown> };
     const inSpace = new Set(space.members());
@@ -366,6 +409,7 @@ function runCoalition(
       dissolve: () => step({ type: 'withdraw', atMs: Date.now() }),
       stop() {
         shell.stop();
+        watched.stop();
         ending();
         ownSeat?.stop();
         space.forget();

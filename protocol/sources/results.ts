@@ -11,6 +11,8 @@ export interface SourceScope {
   readonly on?: string | undefined;
   /** Sources, by name or pattern, separated by commas. */
   readonly owner?: string | undefined;
+  /** How long to wait for a machine that answers no probe. A slow one keeps its time. @default the whole timeout */
+  readonly silenceMs?: number | undefined;
   /** A time such as `30m`, `08:05` or `2026-03-09T08:05Z`. */
   readonly since?: string | undefined;
   readonly until?: string | undefined;
@@ -121,6 +123,8 @@ export interface OpenRequest extends Pick<SourceRecord, 'file' | 'line' | 'place
 /** A line of an operation's reply as a stream. A reader skips the types that it does not know. */
 export type SourceEvent =
   | { readonly type: 'progress'; readonly doneCount: number; readonly total: number }
+  /** Only suspect machines are missing. It has at most the first rows. */
+  | { readonly type: 'provisional'; readonly result: { readonly coverage: MeshCoverage } }
   /** The rows of a query come in batches, before its result. */
   | { readonly type: 'rows'; readonly rows: readonly unknown[] }
   | { readonly type: 'result'; readonly result: object }

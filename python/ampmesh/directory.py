@@ -58,6 +58,12 @@ class Replica:
     needs_mail: bool = False
     listed: Message = field(default_factory=dict)
     """Its entry in the node's list of agents."""
+    health: Message = field(default_factory=dict)
+    """Its entry in the node's record of health, if it has one."""
+
+    @property
+    def is_suspect(self) -> bool:
+        return "verdict" in self.listed
 
     def has_tag(self, tag: str) -> bool:
         return tag in self.record.get("tags", [])
@@ -78,10 +84,18 @@ async def find_replicas(
             return named
         # An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent says why.
         peer = await resolve(connection, to)
-        return [next((one for one in known if one.did == peer.did), Replica(peer.did, peer.name, {}))]
+        listed = next(iter(await list_agents(connection, [peer.did])), {})
+        return [next((one for one in known if one.did == peer.did), Replica(peer.did, peer.name, {}, listed=listed))]
     if not (found := known or await _poll(lambda: list_known_replicas(connection, skill, True), bool)):
         raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
     return found
+
+
+async def _read_health(connection: Connection, kind: str) -> dict[str, Message]:
+    if "health" not in connection.features:
+        return {}
+    found = await connection.request(type="query", what="health", filter={"kinds": [kind]})
+    return {one["agent"]: one for one in found["items"]}
 
 
 async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is_fresh: bool) -> list[Replica]:
@@ -103,6 +117,7 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
             hits += [hit for hit in others if hit["agent"] not in best]
         listed = {hit["agent"]: {"did": hit["agent"], "name": hit["agent"]} for hit in hits}
         listed.update((one["did"], one) for one in hits and await list_agents(connection, list(listed)))
+        health = await _read_health(connection, skill.name) if len(hits) > 1 else {}
         is_watched = can_watch and found.get("explain", {}).get("via") == "gossip"
         return WATCHED_SECONDS if is_watched else UNWATCHED_SECONDS, [
             Replica(
@@ -112,6 +127,7 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
                 listed[did].get("node", node) == connection.node_did,
                 CALLS_TAG not in record["tags"],
                 listed[did],
+                health.get(did, {}),
             )
             for did, node, record in ((hit["agent"], hit.get("node"), hit["record"]) for hit in hits)
         ]

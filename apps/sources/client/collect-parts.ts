@@ -23,7 +23,7 @@ export interface QueryRun {
   readonly agent: Agent;
   readonly access: AskAccess;
   readonly selection: Selection;
-  readonly request: Pick<SourceQuery, 'path' | 'contains' | 'timeoutMs'>;
+  readonly request: Pick<SourceQuery, 'owner' | 'path' | 'contains' | 'timeoutMs'>;
   readonly window: TimeWindow;
 }
 
@@ -41,6 +41,13 @@ export const invalid = (what: string, todo = 'A query without SQL lists the tabl
 export const isCut = ({ reply }: Part) => reply?.result?.isCut === true;
 export const hasResult = ({ reply }: Part) => reply?.result !== undefined;
 export const findError = (parts: readonly Part[]) => parts.find(({ reply }) => reply?.error)?.reply?.error;
+
+export const rejectPart = (part: Part, reason = 'its reply is invalid'): Part => ({
+  ...part,
+  reply: undefined,
+  rowCount: undefined,
+  gap: failed(reason),
+});
 
 export const describeLimit = ({ bytesMax }: Part) =>
   `${countOf(queryLimits.rowsMax, 'row')} or ${Math.floor(bytesMax / 1_024)} KiB`;
@@ -87,7 +94,17 @@ async function askOnce(
   bytesMax: number,
 ): Promise<Part[]> {
   const { path, contains, timeoutMs = queryLimits.timeoutMs } = run.request;
-  const common = { kind: 'query', ...run.window, path, contains, compared, timeoutMs, bytesMax } as const;
+  const asksAll = (run.request.owner ?? path ?? run.access.owners ?? run.access.among) === undefined;
+  const common = {
+    kind: 'query',
+    asksAll,
+    ...run.window,
+    path,
+    contains,
+    compared,
+    timeoutMs,
+    bytesMax,
+  } as const;
   const outcomes = await askSources(
     run.agent,
     { ...run.selection, sources },

@@ -16,18 +16,24 @@ import {
   checkTables,
   collectParts,
   describeLimit,
+  hasResult,
   invalid,
   isCut,
   type Part,
   type QueryRun,
+  rejectPart,
 } from './collect-parts.ts';
 import { describeCopies } from './find-copies.ts';
 import { type Computed, nameRows, stackRows } from './query-rows.ts';
-import { selectSources } from './select-sources.ts';
+import { type SelectedSource, selectSources } from './select-sources.ts';
+import { checkServerPart, leaveOutFailing } from './server-parts.ts';
 import { queryWhole } from './whole/query-whole.ts';
 
 const sizeAdvice =
   'Group at the sources, or if the query does, make fewer groups: give a shorter time window, a filter or a coarser key.';
+const zonelessConversion = /(?<!TIMESTAMPTZ\)? |'UTC'\)? )\bAT TIME ZONE(?! 'UTC')/i;
+const zoneAdvice =
+  'Times are in UTC and have no zone, so AT TIME ZONE takes them for local times. To convert one, write time::TIMESTAMPTZ AT TIME ZONE.';
 const tablesProblem =
   'A table of this query does not exist, or its tables are in different sources. The option "whole" joins across sources.';
 
@@ -61,6 +67,8 @@ export async function querySources(
       : queryEach(run, request));
     if (results.length === 0 && gaps.length === 0)
       gaps.push(failed('Nothing was computed, because no source sent a usable result'));
+    if (zonelessConversion.test(JSON.stringify([sql, merge])))
+      gaps.push({ severity: 'assumed', text: zoneAdvice });
     return {
       ...stackRows(results),
       query: { ...request, ...toIsoWindow(window) },
@@ -74,10 +82,11 @@ export async function querySources(
 async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Computed> {
   const queries = Object.entries(typeof sql === 'string' ? { parts: sql } : sql);
   const { sources } = run.selection;
-  const collected = await collectParts(
+  const received = await collectParts(
     run,
     queries.map(([, text]) => ({ sources, sqlFor: () => text })),
   );
+  const collected = received.map((own) => own.map(checkServerPart));
   for (const own of collected) {
     checkSql(own);
     checkTables(run.selection, own, tablesProblem);
@@ -89,17 +98,30 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
   if (usable.some(({ length }) => length === 0)) return { results: [], parts, gaps: [] };
   if (!isMerged) return { results: usable[0]!, parts, gaps: [] };
 
-  const body = { sql: merge, tables: Object.fromEntries(queries.map(([name], at) => [name, usable[at]])) };
-  const { gaps = [], ...merged } = await postToSources<Rows & { gaps?: Gap[] }>(
-    run.agent,
-    'merge',
-    body,
-    run.access.signal,
-  );
+  /** A table that none of these sources has keeps its columns. */
+  function mergeSome(chosen: ReadonlySet<SelectedSource>) {
+    const tables = queries.map(([name], at) => {
+      const own = listUsable(
+        collected[at]!.filter(({ from }) => chosen.has(from)),
+        true,
+      );
+      return [name, own.length > 0 ? own : [{ ...usable[at]![0], rows: [] }]];
+    });
+    const body = { sql: merge, tables: Object.fromEntries(tables) };
+    return postToSources<Rows & { gaps?: Gap[] }>(run.agent, 'merge', body, run.access.signal);
+  }
+
+  const sent = parts.filter((part) => hasResult(part) && !isCut(part));
+  const layouts = new Map(sent.map(({ from, reply }) => [from, JSON.stringify(reply!.result!.columns)]));
+  const { value, reasons } = await leaveOutFailing(layouts, mergeSome);
+  const { gaps = [], ...merged } = value;
   if (merged.isCut)
     gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
   for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
-  return { results: [merged], parts, gaps };
+  const checked = parts.map((part) =>
+    reasons.has(part.from) ? rejectPart(part, reasons.get(part.from)) : part,
+  );
+  return { results: [merged], parts: checked, gaps };
 }
 
 function noteCut(part: Part, isMerged: boolean): Part {

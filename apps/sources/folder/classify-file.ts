@@ -5,12 +5,15 @@ import { fileBytesMax } from '../../documents/client/attachment-reader.ts';
 import { isPlainText } from '../../documents/host/extract/is-plain-text.ts';
 import { isTranscript } from '../../documents/host/extract/read-transcript.ts';
 import { hasLogName, packedName, withoutRotation } from '../../host/release/rotations.ts';
+import type { Input } from '../kinds/index.ts';
 import { type OpenText, openText } from '../kinds/log/open-text.ts';
 import { chooseLogFormat, timedShareMin } from '../kinds/log/read-log.ts';
 import type { TimeSettings } from '../kinds/log/timestamps.ts';
 import { readTableLayout } from '../kinds/table/read-table.ts';
-import type { RecordFile } from '../scan/scan.ts';
+import type { FileInput } from '../source.ts';
 import type { Inclusion } from './inclusions.ts';
+
+type RecordFile = FileInput<Extract<Input, FileInput>['kind']>;
 
 export interface ClassifiedFile extends RecordFile {
   readonly bytes: number;
@@ -36,7 +39,7 @@ type Kind = RecordFile['kind'] | 'untimed';
 const jobName = /\d{5}(?:_\d+)?\.(?:out|err)$|\.[oe]\d{5,}$/;
 /** Prose, code, settings and media are not opened. */
 const otherName =
-  /\.(?:mdx?|markdown|rst|org|adoc|tex|rtf|ipynb|[cm]?[jt]sx?|map|s?css|pyc?|go|rs|rb|php|java|class|kt|cs|[cho]|[ch]pp|sh|sql|ya?ml|toml|xml|svg|webp|heic|tiff?|mp[34]|mov|tar|tgz|msg)$/i;
+  /\.(?:mdx?|markdown|rst|org|adoc|tex|rtf|ipynb|[cm]?[jt]sx?|map|s?css|pyc?|go|rs|rb|php|java|class|kt|cs|[cho]|[ch]pp|sh|sql|ya?ml|toml|xml|svg|webp|heic|tiff?|mp[34]|mov|tar|tgz|msg|parquet)$/i;
 /** PostgreSQL's csvlog has no header. */
 const csvLogStart = /^\d{4}-\d\d-\d\d [\d:.]{12} [\w+-]+,/;
 /** Other names need several lines with times. */
@@ -114,7 +117,7 @@ function judgeContent(name: string, text: OpenText, listed: Listed): Kind | unde
 
   const format = chooseLogFormat(text, listed);
   if (hasLogName(name) || jobName.test(name))
-    return format === undefined && /[^\s\0]/.test(head) ? 'untimed' : 'log';
+    return !format?.share && /[^\s\0]/.test(head) ? 'untimed' : 'log';
   return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
 }
 

@@ -31,6 +31,7 @@ import {
   identifyLater,
   isInAnnouncedAudience,
 } from './identity-queries.ts';
+import { answerHealth } from './list-health.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
@@ -97,6 +98,8 @@ export function answerQuery(
       return accept({
         items: commons.openAsks.list(query.text ?? '', components.core.clock.nowMs()),
       });
+    case 'health':
+      return answerHealth(components, agent, query);
     case 'experience':
       return answerExperience(components, query);
     default:
@@ -233,6 +236,7 @@ export function listAgents(
     !isUnlisted(body) &&
     isWithinReach(core, body) &&
     (viewer === undefined || isInAnnouncedAudience(parts, viewer, body.tags));
+  const isGuest = viewer !== undefined && local.get(viewer)?.link?.access?.limits !== undefined;
   const known = attachments.filter((one) => isKnown(parts, one));
   const roundTrips = core.transport.roundTrips?.();
   const unconnectedMs = planTravelMs(roundTrips);
@@ -247,6 +251,7 @@ export function listAgents(
     const offered = records.map(({ body }) => body).filter(isListed);
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
+    const verdict = parts.presence.liveness.verdictOf(node as NodeId);
     const isServeOnly = node !== core.self && core.servers.has(node);
     const instance = isServeOnly ? undefined : core.instances.find(agent);
     return {
@@ -261,6 +266,10 @@ export function listAgents(
       isHere: node === core.self,
       ...(isServeOnly && { isServeOnly }),
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
+      ...(verdict !== 'alive' && {
+        verdict,
+        machine: isGuest ? undefined : parts.roster.nameOf(node as NodeId),
+      }),
       capabilities: offered.map(({ text }) => text),
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),

@@ -7,10 +7,11 @@ import {
   listKeySpellings,
   readRowTime,
   toCellNeedles,
+  toForeignKeys,
 } from '../../scan/rows.ts';
-import type { RecordFile, Scan } from '../../scan/scan.ts';
+import type { Scan } from '../../scan/scan.ts';
 import { yieldTurn } from '../../scan/turns.ts';
-import { isSharedTable } from '../../source.ts';
+import { type FileInput, isSharedTable } from '../../source.ts';
 import { readSqlite, type SqliteBatch, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 import { findTimeRange, scannedRowsMax } from './time-range.ts';
 
@@ -20,7 +21,7 @@ const pastMsMin = 86_400_000;
 
 const toTexts = (row: readonly SqliteCell[]) => row.map((cell) => String(cell ?? ''));
 
-export async function readDatabase(input: RecordFile, scan: Scan): Promise<void> {
+export async function readDatabase(input: FileInput, scan: Scan): Promise<void> {
   const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
     if (!isSharedTable(input, table.name)) continue;
@@ -46,7 +47,7 @@ export async function readDatabase(input: RecordFile, scan: Scan): Promise<void>
 }
 
 /** Returns `undefined` if the table has nothing for this request. */
-async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
+async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
   const { file } = input;
   const { collector, unmask } = scan;
   const table = source.name;
@@ -66,6 +67,7 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
   if (time === undefined && collector.pastBytes > 0) return undefined;
   if (hasBound(scan.window) && time?.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
   collector.begin?.(file, false);
+  const foreignKeys = toForeignKeys(source.foreignKeys, (name) => isSharedTable(input, name));
 
   /** Returns the masked rows. */
   async function add(batch: SqliteBatch) {
@@ -80,6 +82,7 @@ async function openRows(source: SqliteTable, input: RecordFile, scan: Scan) {
         file,
         table,
         place,
+        foreignKeys,
       });
     }
     return rows;
