@@ -17,6 +17,9 @@ export const gateFiles = [
   'test/gateway/receipts.system.test.ts',
   'test/teams/coalition-seeds.test.ts',
   'test/teams/contract-net-seeds.test.ts',
+  'test/liveness/sick.test.ts',
+  'test/liveness/table.test.ts',
+  'test/liveness/keepers.test.ts',
   'test/work/tasks.test.ts',
 
   // The installed package and Python.
@@ -41,6 +44,8 @@ export const gateFiles = [
   'test/deploy/deploy.system.test.ts',
   'test/documents/search.system.test.ts',
   'test/fleet/real-nodes.system.test.ts',
+  'test/sources/whole/equality.system.test.ts',
+  'test/sources/whole/limits.system.test.ts',
   'test/improve/search.test.ts',
   'test/integrations/a2a.test.ts',
   'test/integrations/openai-api.system.test.ts',

@@ -1,6 +1,7 @@
 /** An agent's connection to the mesh: socket, join and failover, keys, local storage and files. */
 
 export { sha256 } from '@noble/hashes/sha2.js';
+export { holdDeadline } from '../hold-deadline.ts';
 export { makeId } from '../make-id.ts';
 export { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 export {
@@ -53,3 +54,5 @@ export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './ru
 export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';
+export { listSilentMachines, watchIfSlow, watchLiveness } from './watch-liveness.ts';
+export { endOfError, type HealthByWorker, preferHealthy, readHealth, trackWork } from './worker-health.ts';

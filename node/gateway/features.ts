@@ -3,12 +3,14 @@ import { callsFeature, stepsFeature } from '../../protocol/calls/index.ts';
 import { crowdsFeature } from '../../protocol/crowds.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
+import { livenessFeature } from '../../protocol/liveness.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { rosterFeature } from '../../protocol/machines/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
+import { healthFeature } from '../../protocol/work/index.ts';
 
 const features = [
   'amp/1',
@@ -31,7 +33,9 @@ const features = [
   stepsFeature,
   directJobsFeature,
   erasableFeature,
+  healthFeature,
   learningFeature,
+  livenessFeature,
   longFeature,
   privacyFeature,
   rosterFeature,

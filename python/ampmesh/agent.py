@@ -3,9 +3,11 @@
 import asyncio
 import json
 import logging
+import math
 import os
 import signal
 import sys
+import time
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import cached_property, partial
@@ -27,6 +29,7 @@ from .jobs import Job, Space, take_seat
 from .journal import StepRequest, read_journal
 from .keys import Key, read_agent_key
 from .limiter import Limiter, freeing_place
+from .liveness import Liveness, holding_deadline, watch_liveness
 from .llm import call_llm, call_llm_until_answered
 from .lost_voters import hold_rounds
 from .memory import Memory
@@ -409,12 +412,15 @@ class Agent(Handlers, Steps):
             raise misuse("`decide` takes `voters` or `who`, but not both.")
         if (who is None and not voters) or isinstance(voters, str):
             raise misuse('`decide` needs voters=["name", …], or the result of `find` as `voters`.')
+        ends_at = time.monotonic() + timeout
         if who is not None:
-            found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
+            with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+                found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
             voters = [did for did in found if did != self.did][:count]
         if not voters:
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
-        peers = [await resolve(self._connection, voter) for voter in voters]
+        with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+            peers = [await resolve(self._connection, voter) for voter in voters]
         distinct = list({one.identity or one.did: one for one in peers}.values())
         if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
@@ -425,7 +431,14 @@ class Agent(Handlers, Steps):
             return await decide(self._connection, question, options, names, rule, timeout, who is None, vote)
 
         async with freeing_place():
-            return await hold_rounds(self._connection, distinct, hold)
+            with holding_deadline(self._connection, "The vote", ends_at):
+                return await hold_rounds(self._connection, distinct, hold)
+
+    async def watch_liveness(
+        self, agents: Sequence[str], listener: Callable[[Liveness], object]
+    ) -> Callable[[], object]:
+        """Get the verdict on the machine of each of these DIDs, and each change. Returns a function that stops."""
+        return await watch_liveness(self._connection, agents, listener)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
         """A plain function that asks the mesh, to pass as a tool to an LLM framework. `budget` applies to each call."""
@@ -509,7 +522,12 @@ class Agent(Handlers, Steps):
         return Sources(self._post_to_sources)
 
     async def _post_to_sources(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        return await post_to_sources(self._joined.node if self._joined else self._find()[0], operation, request)
+        if self._joined is None:
+            return await post_to_sources(self._find()[0], operation, request)
+
+        ends_at = time.monotonic() + (request.get("timeoutMs") or math.inf) / 1000
+        with holding_deadline(self._joined, f"The request `{operation}`", ends_at):
+            return await post_to_sources(self._joined.node, operation, request)
 
     @property
     def documents(self) -> Documents:

@@ -8,6 +8,7 @@ from typing import Any
 
 from .connection import Connection
 from .directory import Replica
+from .liveness import holding_deadline
 from .outgoing import PROBE_SECONDS, Attempt, OutgoingCalls, Request
 from .values import encode, pack, unpack
 from .wire import REMEMBERED_MAX, AmpError, Message
@@ -30,8 +31,8 @@ NOT_STARTED = {
 RESENDS_MAX, MAIL_SECONDS = 5, 30
 # A round trip that is longer by this much weighs as one open call, up to a limit.
 REQUEST_SECONDS, DISTANCE_MAX = 0.05, 4
-# The circuit breaker.
-FAILURES_MAX, OPEN_SECONDS = 5, 60
+# Puts a failing or overdue replica behind every busy one.
+SICK_SLOWDOWN = 20_000
 
 _CODES = {
     "deadline": "AMP-1505",
@@ -48,6 +49,8 @@ def failure_of(worker: str, skill: str, error: Message, data: Any = None) -> Amp
     outcome = "not-started" if kind in NOT_STARTED else "failed" if kind == "failed" else "unknown"
     verb = {"not-started": "did not start", "failed": "failed at", "unknown": "did not finish"}[outcome]
     facts = {"outcome": outcome, "kind": kind, "reason": error["message"], "name": name, "data": data}
+    if error.get("machine"):
+        facts["machine"] = error["machine"]
     reason = error["message"] if name in (None, "Error", "AmpError") else f"{name}: {error['message']}"
     return AmpError(_CODES.get(kind, "AMP-1407"), f"{worker} {verb} {skill}: {reason}.", facts)
 
@@ -61,11 +64,12 @@ def _choose(outgoing: OutgoingCalls, replicas: list[Replica]) -> Replica:
         view = views[replica.did]
         if view.state != "alive":
             outgoing.recheck(view)
-        is_failing = view.failures >= FAILURES_MAX and now - view.failed_at < OPEN_SECONDS
+        slowdown = replica.health.get("slowdown", SICK_SLOWDOWN) if "reason" in replica.health else 1
         others = view.others_load if now - view.heard_at < PROBE_SECONDS else 0
         distance = 0 if view.round_trip is None else min(DISTANCE_MAX, (view.round_trip - nearest) // REQUEST_SECONDS)
         count = len(view.sent) + len(view.unsent) + view.mail_count + others
-        return view.state != "alive" or is_failing, count + distance + (0 if replica.is_here else 0.5), view.used_at
+        weight = (count + 1) * slowdown + distance + (0 if replica.is_here else 0.5)
+        return view.state != "alive" or replica.is_suspect, weight, view.used_at
 
     chosen = min(replicas, key=cost) if len(replicas) > 1 else replicas[0]
     views[chosen.did].used_at = now
@@ -87,7 +91,8 @@ async def call_replicas(
     resends, pause, is_retry, may_have_run = 0, 0.05, False, False
     while True:
         out = {one.did for one in tried}
-        replicas, is_retry = [one for one in await list_replicas(is_retry) if one.did not in out], True
+        with holding_deadline(connection, skill, ends_at, "unknown" if may_have_run else "not-started"):
+            replicas, is_retry = [one for one in await list_replicas(is_retry) if one.did not in out], True
         has_calls = "calls" in connection.features
         if payload is None and has_calls and not all(one.needs_mail for one in replicas):
             payload = await pack(connection.node, encoded)
@@ -95,7 +100,7 @@ async def call_replicas(
             raise AmpError("AMP-1211", "The agent has left the mesh.")
         left = ends_at - time.monotonic()
         if not replicas or (left <= 0 and tried):
-            kinds = {error["kind"] for error in tried.values()}
+            kinds = {error["kind"] for one, error in tried.items() if not outgoing.is_silent_too_long(one.did, request)}
             may_wait = bool(kinds & PASSING) and "overloaded" not in kinds
             if not may_wait or left <= pause:
                 raise _summarize(request, tried, may_wait, may_have_run)
@@ -115,16 +120,20 @@ async def call_replicas(
                 view.mail_count -= 1
 
         def has_alternative(others: list[Replica] = replicas, own: Replica = replica) -> bool:
-            return any(one is not own and outgoing.view(one.did).state == "alive" for one in others)
+            return any(
+                one is not own and not one.is_suspect and outgoing.view(one.did).state == "alive" for one in others
+            )
 
         attempt = Attempt(request, payload, ends_at, request.is_idempotent and replica.is_idempotent, has_alternative)
+        attempt.is_suspect = replica.is_suspect
         view.is_instance = "identity" in replica.listed
         reply = await outgoing.attempt(view, attempt)
         error = reply.get("error")
+        if error and (silence := outgoing.machines.silence_of(replica.did)):
+            error["machine"] = silence.machine
         kind = error and error["kind"]
         may_repeat = kind in NOT_STARTED or (kind == "unknown" and attempt.is_idempotent)
         if error is None or not may_repeat or attempt.received > 0:
-            view.failures, view.failed_at = 0 if error is None else view.failures + 1, time.monotonic()
             value = await unpack(connection.node, reply, replica.did)
             if error is None:
                 return replica, value
@@ -150,7 +159,7 @@ def _summarize(request: Request, tried: dict[Replica, Message], has_waited: bool
     waited = f", and {request.seconds:g} s have passed" if has_waited else ""
     message = "".join([error["message"], waited, *(f"; {one.name}: {why['message']}" for one, why in rest[:4])])
     summary = failure_of(
-        first.name, request.skill, {"kind": "deadline" if has_waited else error["kind"], "message": message}
+        first.name, request.skill, {**error, "kind": "deadline" if has_waited else error["kind"], "message": message}
     )
     summary.facts["outcome"] = "unknown" if may_have_run else "not-started"
     return summary

@@ -2,12 +2,11 @@
 
 import asyncio
 import json
-import time
-from contextlib import suppress
 from typing import Any
 
 from .connection import Connection
-from .directory import Peer, list_agents
+from .directory import Peer
+from .liveness import Liveness, watch_after
 from .values import encode, invalid, pack, to_json, unpack
 from .wire import CALL_MARK, AmpError, Content, Message, new_id, now_ms
 
@@ -81,13 +80,7 @@ async def request_task(
             "ext": {"amp/skill": label, **({} if facts is None else {CALL_MARK: facts})},
         }
         await connection.send(type="award", id=award, to=worker.did, task=task, fencing=1, content=content, **terms)
-        seen_at = time.monotonic()
-        while time.monotonic() - seen_at < LEASE_SECONDS:
-            with suppress(asyncio.TimeoutError):
-                return await asyncio.wait_for(inbox.get(), 1)
-            if not has_lease or any(one["isOnline"] for one in await list_agents(connection, [worker.did])):
-                seen_at = time.monotonic()
-        raise AmpError("AMP-1408", f"{worker.name} went offline.")
+        return await (_read_while_online(connection, worker, inbox) if has_lease else inbox.get())
 
     with connection.inbox(is_end) as inbox:
         try:
@@ -110,3 +103,27 @@ async def request_task(
         f"{worker.name} failed at the task: {end['reason']}.",
         {"outcome": {"failure": "failed", "decline": "not-started"}.get(end["type"], "unknown")},
     )
+
+
+async def _read_while_online(connection: Connection, worker: Peer, inbox: asyncio.Queue[Message]) -> Message:
+    timer: asyncio.TimerHandle | None = None
+    gone = {"type": "gone", "reason": ""}
+
+    def on_event(event: Liveness) -> None:
+        nonlocal timer
+        gone["reason"] = "" if event.verdict == "alive" else f": {event.describe_silence()}"
+        if not event.is_online:
+            timer = timer or connection.loop.call_later(LEASE_SECONDS, inbox.put_nowait, gone)
+        elif timer:
+            timer.cancel()
+            timer = None
+
+    stop = watch_after(connection, [worker.did], on_event)
+    try:
+        if (message := await inbox.get()) is gone:
+            raise AmpError("AMP-1408", f"{worker.name} went offline{gone['reason']}.")
+        return message
+    finally:
+        stop()
+        if timer:
+            timer.cancel()

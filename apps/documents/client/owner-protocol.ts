@@ -272,6 +272,8 @@ export async function answerRequest(
 
 export interface AskOwnerInit {
   readonly timeoutMs: number;
+  /** How long to wait for a machine that answers no probe. @default the whole timeout */
+  readonly silenceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
   readonly delegation?: Delegation | undefined;
@@ -290,7 +292,7 @@ export async function callOwner(
     | OperationMessage
     | z.infer<typeof admitSchema>
     | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
-  { timeoutMs, signal, delegation, onPiece, placement }: AskOwnerInit,
+  { timeoutMs, silenceMs, signal, delegation, onPiece, placement }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
   if (delegation?.folders?.includes(owner) === false)
@@ -308,7 +310,7 @@ export async function callOwner(
   const awayMsMax = placement?.machine.isUnwatched ? unwatchedAwayMs : undefined;
   return agent.calls
     .call(
-      { skill: searchSkill, value, timeoutMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
+      { skill: searchSkill, value, timeoutMs, silenceMs, signal, isIdempotent, awayMsMax, onItem: onPiece },
       { replicas: () => [{ did: owner }], byMail, waits: awayMsMax === undefined },
     )
     .then(
@@ -321,6 +323,7 @@ export async function callOwner(
       (error: unknown) => {
         signal?.throwIfAborted();
         if (!(error instanceof AmpError)) return reasonOf(error);
+        if (error.facts.machine !== undefined) return 'it is offline';
         if (error.code === 'AMP-1505') return late;
         return awayMsMax !== undefined && ['offline', 'unknown'].includes(String(error.facts.kind))
           ? 'it is offline'

@@ -49,13 +49,14 @@ export function askSource(
 
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
   const { identifiers = [] } = request;
-  const { signal, delegation, own, label, isClue, onPrivate } = access;
+  const { signal, delegation, own, label, isClue, onPrivate, silenceMs } = access;
   const { placement } = owner;
   // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
   const asked = { text, limit: passagesWanted, records: request };
   const init = {
     timeoutMs: timeoutMs[owner.hasRecords ? 'records' : 'documents'],
+    silenceMs,
     signal,
     delegation,
     placement,

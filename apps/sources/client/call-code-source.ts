@@ -31,7 +31,7 @@ export async function callCodeSource(
   request: SourceRequest | OperationRequest,
   init: AskOwnerInit & Labelled,
 ): Promise<CodeReply | string | undefined> {
-  const { signal, delegation, timeoutMs } = init;
+  const { signal, delegation, timeoutMs, silenceMs } = init;
   const privateOwner = source.isRestricted ? await admitRequester(agent, source, delegation) : undefined;
   if (source.isRestricted && privateOwner === undefined) return undefined;
   if (typeof privateOwner === 'string') return privateOwner;
@@ -47,7 +47,7 @@ export async function callCodeSource(
     const value = privateOwner && delegation ? { ...asked, delegation } : asked;
     const awayMsMax = source.placement.machine.isUnwatched ? unwatchedAwayMs : undefined;
     const output = await agent.calls.call(
-      { skill: source.skill, value, signal, timeoutMs, awayMsMax, isIdempotent: true },
+      { skill: source.skill, value, signal, timeoutMs, silenceMs, awayMsMax, isIdempotent: true },
       { replicas: () => replicas, byMail: () => Promise.reject(new Error('its node takes no calls')) },
     );
     const { data } = sourceReplySchema.safeParse(output);

@@ -1,10 +1,12 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
+
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { readAudienceTags, restrictedTag } from '../../../protocol/privacy/index.ts';
 import { operationTags, sourceSkill } from '../../../protocol/sources/index.ts';
 import type { Owner } from '../../documents/client/find-owners.ts';
 import { type ListedSource, type Placement, readDirectory } from '../../documents/client/index.ts';
+import type { AskOwnerInit } from '../../documents/client/owner-protocol.ts';
 import { listOwners, type SearchInit } from '../../documents/client/search-documents.ts';
 
 export interface CodeSource {
@@ -33,7 +35,8 @@ export interface Unanswered {
 export type SourceAccess = Pick<
   SearchInit,
   'on' | 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal' | 'label' | 'isClue' | 'onPrivate'
->;
+> &
+  Pick<AskOwnerInit, 'silenceMs'>;
 
 export const idOf = (source: Source) => ('skill' in source ? source.id : source.agent);
 export const nodeOf = ({ placement }: Source) => placement?.machine.node;
