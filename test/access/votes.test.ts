@@ -1,5 +1,11 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import {
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  type StartAgentsInit,
+  startAgents,
+} from '../../client/index.ts';
 import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { testMesh } from '../../testing/index.ts';
@@ -42,7 +48,7 @@ test.for([
 
 /** The office (0) and two more machines are trusted, and machine 3 is Bob's. */
 function inTeam(play: (deploy: typeof deployOn) => Promise<void>) {
-  let certify: NonNullable<Parameters<typeof startAgents>[1]>['certify'];
+  let certify: NonNullable<StartAgentsInit['certify']>;
 
   async function deployOn(place: number, agents = honest) {
     const connect = async () => ({ key: await createAgentKey(), nodes: [addressOfPlace(place)] });

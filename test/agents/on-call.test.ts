@@ -175,8 +175,8 @@ test('without the keepers, the watcher continues and a person is paged once', ()
   }));
 
 test.for([
-  ['choose another option', () => 'none'],
-  ['abstain', () => undefined],
+  ['choose another option', (): string => 'none'],
+  ['abstain', (): undefined => undefined],
   ['never answer', () => new Promise<undefined>(() => undefined)],
 ] as const)('on four machines, one whose voters all %s neither wins nor blocks the vote', ([, lie]) => {
   const service = new Service();
@@ -231,7 +231,7 @@ test('the finding of an LLM reaches the person, and its unlisted remedy does not
     },
     ({ prompt }) => {
       if (!prompt.includes('That failed')) return 'Let me look.';
-      const cause = prompt.includes('Rows: ["expired"]') ? 'A certificate has expired' : undefined;
+      const cause = prompt.includes('Rows: [["web') ? 'A certificate has expired' : undefined;
       return JSON.stringify({ sql: "FROM lines WHERE text LIKE '%expired%'", cause, remedy: 'renew' });
     },
   ));
