@@ -156,7 +156,7 @@ test('a coalition, a vote, a topic and a deposit happen once, and a found agent 
       'decide restart (helper: restart)',
       'publish',
       'traces.deposit',
-      'approval approved',
+      'approval approved by machine n0',
       'step',
       'call helper: 4',
     ]);
