@@ -149,7 +149,7 @@ function toEntry(record: Noted): FlowEntry | [] {
   const { verdict, option, reason, by = '', approver } = Object(readResult(record));
   if (kind !== 'approval' || verdict === undefined)
     return { ...head, type: 'step', state: 'done', output: describeResult(record) };
-  const who = approver ? { by: approver.node, name: nameApprover({ by, approver }) } : { by };
+  const who = approver ? { by, name: nameApprover({ by, approver }) } : { by };
   return {
     ...head,
     type: 'decided',

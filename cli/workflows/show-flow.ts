@@ -7,6 +7,7 @@ import {
   type FlowShown,
   outputText,
 } from '../../apps/workflows/index.ts';
+import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { suggest } from '../../protocol/suggest.ts';
@@ -46,7 +47,7 @@ function wordsOfEntry(entry: FlowEntry, name: string): string | undefined {
     case 'failed':
       return `← ${name} ${entry.reason}`;
     case 'decided':
-      return `${entry.isApproved ? 'approved' : 'denied'}${entry.by && ` by ${entry.name ?? 'the key'} …${entry.by.slice(-8)}`}${entry.text && `: ${entry.text}`}`;
+      return `${entry.isApproved ? 'approved' : 'denied'}${entry.by && ` by ${nameDecider(entry)}`}${entry.text && `: ${entry.text}`}`;
     case 'said':
       return entry.text;
     case 'step':
@@ -151,4 +152,9 @@ export function printFlowStep({ steps, entries }: FlowShown, name: string, isJso
     if (text.length > lineLength) print(block(text, flowMargin));
   }
   if (step.output !== undefined) print('output', block(outputText(step.output), flowMargin));
+}
+
+/** In a call's history, `by` is the name of a token instead of a key. */
+function nameDecider({ name, by }: { readonly name?: string | undefined; readonly by: string }): string {
+  return isDid(by) ? `${name ?? 'the key'} …${by.slice(-8)}` : (name ?? by);
 }
