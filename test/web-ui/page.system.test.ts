@@ -110,7 +110,7 @@ describe.runIf(hasChromium)('the web UI', () => {
 
     await page.getByText('Complete', { exact: true }).waitFor();
     expect(await region('Approvals').textContent()).toMatch(
-      /Approvedby ada \(operator\).*Within budget.*buy_market_data/,
+      /Approvedby machine \S+, as ada \(operator\).*Within budget.*buy_market_data/,
     );
     const answer = await region('The answer').textContent();
     for (const part of ['52700', 'about 146,000', markup]) expect(answer).toContain(part);
