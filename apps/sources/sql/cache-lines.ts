@@ -99,7 +99,7 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
     shape: SegmentShape,
   ): Promise<readonly LineFacts[]> {
     const toTimed = (texts: readonly string[]) =>
-      addTimes(input, texts, lines.format, segments.at(-1)?.facts[0]);
+      addTimes(input, texts, lines.format, segments.at(-1)?.facts[0], shape);
     // Masking and storing cost most, so a block that is probably not wanted gets only its times read.
     const isLikely = segments.length > 0 && isWanted(segments.at(-1)!, context);
     const isMasked = needsMasker(shape, context);

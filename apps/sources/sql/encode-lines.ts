@@ -1,15 +1,15 @@
 /** Encodes lines as rows for DuckDB's CSV reader. It copies bytes, because a string for each row costs several times as much. */
 import { createRequest, fields } from '../kinds/log/requests/fields.ts';
 import type { RequestReader } from '../kinds/log/requests/request-reader.ts';
-import { fullShape } from './segment-shape.ts';
+import { fullShape, hasOnlyNumbers } from './segment-shape.ts';
 
 /** ASCII's unit separator. No field is quoted. */
 export const separator = 0x1f;
 const newline = 0x0a;
 /** These would end a field or a row, so they become their symbols among Unicode's Control Pictures. */
 const reserved = ['\0', '\r', '\x1f'];
-/** Three numbers, a duration and the separators. */
-const overheadBytesMax = 96;
+/** Three numbers, those of a request, and the separators. */
+const overheadBytesMax = 128;
 const noRequest = createRequest();
 
 export interface NumberedLines {
@@ -31,8 +31,11 @@ export function encodeLines(
   { columns, contains } = fullShape,
 ) {
   const hasText = columns.includes('text');
+  const hasLine = columns.includes('line');
+  const hasTime = columns.includes('at_ms');
   const positions = fields.flatMap((field, at) => (columns.includes(field) ? at : []));
-  const joined = texts.join('\n');
+  // Numbers have no reserved character.
+  const joined = hasOnlyNumbers({ columns }) ? '' : texts.join('\n');
   let text = joined;
   for (const mark of reserved)
     if (text.includes(mark)) text = text.replaceAll(mark, String.fromCharCode(0x2400 + mark.charCodeAt(0)));
@@ -41,7 +44,7 @@ export function encodeLines(
   const neededBytes = 3 * (textBytes + 1) + overheadBytesMax * texts.length;
   if (shared.length < neededBytes) shared = Buffer.allocUnsafe(Math.ceil(1.25 * neededBytes));
   const bytes = shared;
-  bytes[bytes.write(text)] = newline;
+  if (hasText) bytes[bytes.write(text)] = newline;
 
   const lines = text === joined ? texts : text.split('\n');
   const isAscii = textBytes === text.length;
@@ -50,14 +53,14 @@ export function encodeLines(
 
   for (let at = 0; at < texts.length; at += 1) {
     const start = end + 1;
-    end = isAscii ? start + texts[at]!.length : bytes.indexOf(newline, start);
+    if (hasText) end = isAscii ? start + texts[at]!.length : bytes.indexOf(newline, start);
     // The reader also counts the lines that are left out.
     const { values } = requests?.read(lines[at]!) ?? noRequest;
     if (contains !== undefined && !lines[at]!.includes(contains)) continue;
 
     to = writeNumber(bytes, to, fileNumber);
-    to = writeNumber(bytes, to, firstLine + at);
-    to = writeNumber(bytes, to, times[at]);
+    to = writeNumber(bytes, to, hasLine ? firstLine + at : undefined);
+    to = writeNumber(bytes, to, hasTime ? times[at] : undefined);
     if (hasText) {
       bytes.copyWithin(to, start, end);
       to += end - start;
@@ -69,6 +72,7 @@ export function encodeLines(
     }
     bytes[to++] = newline;
   }
+  if (to > bytes.length) throw new Error('its numbers are too long');
   return { text, rows: bytes.subarray(textBytes + 1, to) };
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { requestColumns } from '../kinds/log/requests/fields.ts';
+import { bitOf, fields, requestColumns } from '../kinds/log/requests/fields.ts';
 import { fieldsDirective } from '../kinds/log/requests/named-fields.ts';
 import {
   createRequestReader,
@@ -15,7 +15,7 @@ import {
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
 import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
-import type { SegmentShape } from './segment-shape.ts';
+import { fullShape, type SegmentShape } from './segment-shape.ts';
 
 /** What is known about consecutive lines of one file. */
 export interface LineFacts extends TimeWindow, Readonly<RequestCounts> {
@@ -53,6 +53,7 @@ export function addTimes(
   texts: readonly string[],
   format: TimeFormat | undefined,
   previous: LineFacts | undefined,
+  { columns } = fullShape,
 ): TimedLines {
   let lastAt = previous?.lastAt;
   let since = Infinity;
@@ -71,9 +72,11 @@ export function addTimes(
   const probe = createRequestReader(input, previous?.directive);
   const hasRequests = kindOf(input).lines?.kind !== 'text' && texts.some(probe.read);
 
+  const wanted = fields.reduce((bits, one) => (columns.includes(one) ? bits | bitOf(one) : bits), bitOf('status'));
+
   const facts = {
     file: input.file,
-    directive: texts.findLast((text) => text.startsWith(fieldsDirective)) ?? previous?.directive,
+    directive: texts.findLast((text) => text[0] === '#' && text.startsWith(fieldsDirective)) ?? previous?.directive,
     lastLine: (previous?.lastLine ?? 0) + texts.length,
     lastAt,
     ...(since <= until && { since, until }),
@@ -87,7 +90,7 @@ export function addTimes(
     texts,
     times,
     facts,
-    requests: hasRequests ? createRequestReader(input, previous?.directive) : undefined,
+    requests: hasRequests ? createRequestReader(input, previous?.directive, wanted) : undefined,
   };
 }
 
@@ -112,7 +115,7 @@ export async function writeSegment(
   const types = all.filter(([name]) => isStored(name)).map(([name, type]) => `'${name}': '${type}'`);
   const cells = all
     .slice(1)
-    .map(([name, type]) => (isStored(name) ? `"${name}"` : `NULL::${type} AS "${name}"`));
+    .map(([name, type]) => (shape.columns.includes(name) ? `"${name}"` : `NULL::${type} AS "${name}"`));
   const names = facts.map(({ file }) => quoteText(file));
   const file = names.length === 1 ? names[0] : `([${names.join()}]::VARCHAR[])[file]`;
   await cache.write(

@@ -44,10 +44,11 @@ const sampledLinesMax = 50;
 const lineCharsMax = 256 * 1024;
 const statusPosition = fields.indexOf('status');
 
-/** `directive` is the last `#Fields:` line before the first line that is read. */
+/** `directive` is the last `#Fields:` line before the first line that is read. `wanted` has the bits of the needed fields. */
 export function createRequestReader(
   { file, logFormats = [] }: Pick<SourceInput, 'file' | 'logFormats'>,
   directive?: string,
+  wanted = -1,
 ) {
   const counts: RequestCounts = { requestCount: 0, missedCount: 0, similarCount: 0, unknownFields: 0 };
   const declared = logFormats.flatMap((format) => compileLogFormat(format) ?? []);
@@ -57,7 +58,7 @@ export function createRequestReader(
   let otherCount = 0;
 
   function readExpected(line: string): Request | undefined {
-    return readFirst(declared, line) ?? readDirected?.(line) ?? readAsBefore?.(line);
+    return readFirst(declared, line) ?? readDirected?.(line) ?? readAsBefore?.(line, wanted);
   }
 
   function readAny(line: string): Request | undefined {
@@ -88,7 +89,7 @@ export function createRequestReader(
 
     if (!request?.values[statusPosition]) return void countUnread(line);
     counts.requestCount += 1;
-    counts.unknownFields |= ~request.known;
+    counts.unknownFields |= ~request.known & wanted;
     return request;
   }
 
