@@ -1,6 +1,6 @@
 /** Writes masked lines as a segment of the cache, with their times and the fields of access logs. */
 
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
@@ -113,16 +113,16 @@ export async function writeSegment(
   const all = Object.entries({ ...lineColumns, file: 'INTEGER' });
   const isStored = (name: string) => !(name in requestColumns) || shape.columns.includes(name);
   const types = all.filter(([name]) => isStored(name)).map(([name, type]) => `'${name}': '${type}'`);
-  const cells = all
-    .slice(1)
-    .map(([name, type]) => (shape.columns.includes(name) ? `"${name}"` : `NULL::${type} AS "${name}"`));
+  const cells = shape.columns.map((name) => `"${name}"`);
+  // A buffer costs time by its size.
+  const bufferBytes = Math.min(32_000_000, statSync(path).size + 65_536);
   const names = facts.map(({ file }) => quoteText(file));
   const file = names.length === 1 ? names[0] : `([${names.join()}]::VARCHAR[])[file]`;
   await cache.write(
     key,
-    `SELECT ${file} AS file, ${cells.join()}, ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
+    `SELECT ${[`${file} AS file`, ...cells].join()}, ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
       auto_detect = false, header = false, delim = chr(${separator}), quote = '', escape = '', new_line = '\\n',
-      max_line_size = 30000000, buffer_size = 32000000, force_not_null = ['text'], columns = {${types.join()}})`,
+      max_line_size = ${bufferBytes - 1_024}, buffer_size = ${bufferBytes}, force_not_null = ['text'], columns = {${types.join()}})`,
   );
   return facts;
 }

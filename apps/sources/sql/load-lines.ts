@@ -24,7 +24,7 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const inputs = await withoutCopies(await chooseInputs(context), context);
   const selectUnrepeated = compareFacilities(inputs, context);
   const usesColumn = (name: string) =>
-    names.usesColumn(name) || (name === 'text' && selectUnrepeated !== undefined);
+    names.usesColumn(name) || (name === 'text' && selectUnrepeated !== undefined) || (name === 'line' && inputs[0]?.kind === 'output');
   const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
   if (names.tables.has('requests'))
@@ -39,7 +39,8 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const paths = segments.filter((one) => isWanted(one, context)).map(({ path }) => path);
   const { contains } = order.request;
   const columns = `${selectNames(context)}, kind, file, line, epoch_ms(at_ms) AS time, text`;
-  const table = paths.length === 0 ? noRows : selectParquet(paths);
+  // A segment lacks the columns that no query has named.
+  const table = paths.length === 0 ? noRows : `(${noRows} UNION ALL BY NAME FROM ${selectParquet(paths)})`;
   const from = `FROM ${table} WHERE ${selectWindow(context, 'at_ms')}
     AND ${selectUnrepeated?.(table) ?? 'true'} AND ${await selectUncopied(inputs, context)}
     ${contains === undefined ? '' : `AND contains(text, ${quoteText(contains)})`}`;

@@ -55,5 +55,5 @@ export function selectWindow({ order: { request } }: QueryContext, column: strin
 
 /** A folder's name must not be taken for a partition. */
 export function selectParquet(paths: readonly string[]): string {
-  return `read_parquet([${paths.map(quoteText).join()}], hive_partitioning = false)`;
+  return `read_parquet([${paths.map(quoteText).join()}], hive_partitioning = false, union_by_name = ${paths.length > 1})`;
 }

@@ -4,7 +4,7 @@ import { fields } from '../kinds/log/requests/fields.ts';
 import type { QueryContext } from './query-context.ts';
 
 export interface SegmentShape {
-  /** Among `line`, `at_ms`, `text` and the fields of a request. The others are null. */
+  /** Among `line`, `at_ms`, `text` and the fields of a request. */
   readonly columns: readonly string[];
   /** Only the lines whose masked text contains this are stored. */
   readonly contains?: string | undefined;

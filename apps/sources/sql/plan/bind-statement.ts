@@ -34,9 +34,11 @@ export async function bindStatement(
   inspected: SqlNames,
   named: ReadonlySet<string>,
 ) {
+  // Another table's `duration` keeps its meaning.
+  const hasDuration = request.tables.some(({ layouts }) => layouts.flat().some(({ name }) => lower(name) === 'duration'));
   const agreed: AgreedTable[] = [];
   for (const name of inspected.tables) {
-    const fixed = findFixedColumns(name, inspected);
+    const fixed = findFixedColumns(name, inspected)?.filter((one) => one.name !== 'duration' || !hasDuration);
     const layouts = fixed ? [fixed] : request.tables.find((table) => table.name === name)!.layouts;
     const hasSenders = fixed !== undefined || historyTables.includes(name);
     const columns = (await agreeColumns(db, layouts)).map((column) => ({
