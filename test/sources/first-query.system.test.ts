@@ -12,15 +12,24 @@ const secret = 'MadeUp7Value';
 
 function openLog() {
   const lines = Array.from({ length: 3_000 }, (_, at) =>
-    toAccessLine({ second: at, customer: at % 9, path: at === 6 ? `/in?password=${secret}` : `/é/${at}`, status: 200, ms: at }),
+    toAccessLine({
+      second: at,
+      customer: at % 9,
+      path: at === 6 ? `/in?password=${secret}` : `/é/${at}`,
+      status: 200,
+      ms: at,
+    }),
   );
   const folder = makeFolder({ 'access.log': lines.join('') });
-  const inputs = [{ kind: 'log', file: 'access.log', path: join(folder, 'access.log'), modifiedAtMs: Date.now() }] as const;
+  const inputs = [
+    { kind: 'log', file: 'access.log', path: join(folder, 'access.log'), modifiedAtMs: Date.now() },
+  ] as const;
   const init = { cursorKey: Buffer.alloc(32), cacheFolder: join(folder, 'cache') };
   const { query } = askExit(openExit({ allowsQueries: true, listInputs: () => ({ inputs }) }, init));
   return {
     query: async (sql: string, scope = {}) => (await query(sql, scope)).rows,
-    readCacheBytes: () => globSync(`${folder}/cache/*.parquet`).reduce((sum, path) => sum + statSync(path).size, 0),
+    readCacheBytes: () =>
+      globSync(`${folder}/cache/*.parquet`).reduce((sum, path) => sum + statSync(path).size, 0),
   };
 }
 
@@ -55,7 +64,9 @@ test('in each format, a field that is read alone has the same value', () => {
     for (const [at, field] of fields.entries()) {
       const [narrow, full] = [bitOf(field) | bitOf('status'), -1].map((wanted) => {
         const { read, counts } = createRequestReader({ file }, undefined, wanted);
-        const values = readFileSync(file, 'utf8').split('\n').map((line) => read(line)?.values[at]);
+        const values = readFileSync(file, 'utf8')
+          .split('\n')
+          .map((line) => read(line)?.values[at]);
         return { values, isUnknown: counts.unknownFields & bitOf(field) };
       });
       expect(narrow, `${field} in ${file}`).toEqual(full);

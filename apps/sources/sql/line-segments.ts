@@ -72,11 +72,15 @@ export function addTimes(
   const probe = createRequestReader(input, previous?.directive);
   const hasRequests = kindOf(input).lines?.kind !== 'text' && texts.some(probe.read);
 
-  const wanted = fields.reduce((bits, one) => (columns.includes(one) ? bits | bitOf(one) : bits), bitOf('status'));
+  const wanted = fields.reduce(
+    (bits, one) => (columns.includes(one) ? bits | bitOf(one) : bits),
+    bitOf('status'),
+  );
 
   const facts = {
     file: input.file,
-    directive: texts.findLast((text) => text[0] === '#' && text.startsWith(fieldsDirective)) ?? previous?.directive,
+    directive:
+      texts.findLast((text) => text[0] === '#' && text.startsWith(fieldsDirective)) ?? previous?.directive,
     lastLine: (previous?.lastLine ?? 0) + texts.length,
     lastAt,
     ...(since <= until && { since, until }),

@@ -24,7 +24,9 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const inputs = await withoutCopies(await chooseInputs(context), context);
   const selectUnrepeated = compareFacilities(inputs, context);
   const usesColumn = (name: string) =>
-    names.usesColumn(name) || (name === 'text' && selectUnrepeated !== undefined) || (name === 'line' && inputs[0]?.kind === 'output');
+    names.usesColumn(name) ||
+    (name === 'text' && selectUnrepeated !== undefined) ||
+    (name === 'line' && inputs[0]?.kind === 'output');
   const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
   if (names.tables.has('requests'))

@@ -32,7 +32,9 @@ export function covers(stored: SegmentShape, needed: SegmentShape): boolean {
   return hasLines && needed.columns.every((column) => stored.columns.includes(column));
 }
 
-export const hasOnlyNumbers = ({ columns }: SegmentShape) => columns.every((one) => numberColumns.includes(one));
+export const hasOnlyNumbers = ({ columns }: SegmentShape) =>
+  columns.every((one) => numberColumns.includes(one));
 
 /** A number holds no credential, unless the owner masks fields by name. */
-export const needsMasker = (shape: SegmentShape, { order }: QueryContext) => !hasOnlyNumbers(shape) || Boolean(order.unmask?.length);
+export const needsMasker = (shape: SegmentShape, { order }: QueryContext) =>
+  !hasOnlyNumbers(shape) || Boolean(order.unmask?.length);

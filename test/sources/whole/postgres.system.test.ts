@@ -88,7 +88,9 @@ test.skipIf(!hasPostgres)(
     expect((await whole('SELECT DISTINCT cvv FROM items, wanted')).rows).toEqual([['[credential]']]);
     for (const guess of ["cvv = '4701'", "note = 'password=MadeUp7Value'"])
       expect((await whole(`SELECT count(*) FROM items WHERE ${guess}`)).rows).toEqual([[0]]);
-    expect((await whole("SELECT count(*) FROM items WHERE note = 'password=[credential]'")).rows).toEqual([[100]]);
+    expect((await whole("SELECT count(*) FROM items WHERE note = 'password=[credential]'")).rows).toEqual([
+      [100],
+    ]);
     expect(readLog().slice(earlier)).not.toMatch(/own_alias|< 78|\{"?4701|MadeUp7Value/);
 
     await addOwner('again', 2, [...inputs]);

@@ -35,7 +35,9 @@ export async function bindStatement(
   named: ReadonlySet<string>,
 ) {
   // Another table's `duration` keeps its meaning.
-  const hasDuration = request.tables.some(({ layouts }) => layouts.flat().some(({ name }) => lower(name) === 'duration'));
+  const hasDuration = request.tables.some(({ layouts }) =>
+    layouts.flat().some(({ name }) => lower(name) === 'duration'),
+  );
   const agreed: AgreedTable[] = [];
   for (const name of inspected.tables) {
     const fixed = findFixedColumns(name, inspected)?.filter((one) => one.name !== 'duration' || !hasDuration);

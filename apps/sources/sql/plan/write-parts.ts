@@ -28,7 +28,9 @@ export function writeParts(
     const columns = listSent(demand).map((column) => ({ ...column, sql: quoteName(column.name) }));
     const values = [...columns, ...expressions.values()];
     const queries = table.layouts.map((layout) => writeQuery(demand, layout));
-    const senders = table.columns.filter(({ name, isSender }) => isSender && !table.isFixed && inputs.has(name));
+    const senders = table.columns.filter(
+      ({ name, isSender }) => isSender && !table.isFixed && inputs.has(name),
+    );
 
     const key = JSON.stringify(queries);
     const equal = parts.get(key);
@@ -65,7 +67,8 @@ function writeQuery(demand: Demand, layout: Layout): PlannedPart['queries'][numb
   ];
   const read = table.columns.filter(
     (one) =>
-      (table.isFixed || !one.isSender) && (inputs.has(lower(one.name)) || (sent.includes(one) && findColumn(layout, one.name))),
+      (table.isFixed || !one.isSender) &&
+      (inputs.has(lower(one.name)) || (sent.includes(one) && findColumn(layout, one.name))),
   );
 
   const cells = [...keys, ...demand.aggregates.values().map(({ sql }) => sql), firstRows ? '1' : 'count(*)'];

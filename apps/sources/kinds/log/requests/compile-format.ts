@@ -1,7 +1,8 @@
 /** Compiles a format in the notation of nginx's `log_format` or Apache's `LogFormat` into a reader of lines. */
 import { createRequest, type Request, type Setter, setters } from './fields.ts';
 
-export type LineReader = (line: string) => Request | undefined;
+/** `wanted` has the bits of the fields that the caller needs. A reader may leave out the others. */
+export type LineReader = (line: string, wanted?: number) => Request | undefined;
 
 export interface Variable {
   /** A pattern without groups. Without it, the value ends where the format's next text begins. */
@@ -130,6 +131,36 @@ function matchUntil(next: string, name: string): string {
 }
 
 export function toReader(source: string, groups: readonly Variable[]): LineReader {
+  const readers = new Map([[-1, compileReader(source, groups)]]);
+  return (line, wanted = -1) => {
+    if (!readers.has(wanted)) readers.set(wanted, compileNarrowReader(source, groups, wanted));
+    return readers.get(wanted)!(line);
+  };
+}
+
+/** Capturing and setting a field costs more than matching it. */
+function compileNarrowReader(source: string, groups: readonly Variable[], wanted: number): LineReader {
+  const isKept = groups.map(({ set }) => (findSetBits(set!) & wanted) !== 0);
+  let at = 0;
+  const narrow = source.replaceAll(/\\.|\[(?:\\.|[^\]])*\]|\((?!\?)/gs, (token) =>
+    token === '(' && !isKept[at++] ? '(?:' : token,
+  );
+  return compileReader(
+    narrow,
+    groups.filter((_, position) => isKept[position]),
+  );
+}
+
+/** The fields that a setter writes. Each takes a number, or a number with a unit. */
+function findSetBits(set: Setter): number {
+  const request = createRequest();
+  for (const sample of ['200', '1s']) set(request, sample);
+  return (
+    request.values.reduce((bits, value, at) => (value === '' ? bits : bits | (1 << at)), request.known) || -1
+  );
+}
+
+function compileReader(source: string, groups: readonly Variable[]): LineReader {
   const pattern = new RegExp(source, 's');
   const steps = groups
     .map(({ set, isSubstitute = false }, at) => ({ set: set!, isSubstitute, group: at + 1 }))
