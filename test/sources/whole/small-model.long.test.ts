@@ -27,7 +27,7 @@ test.skipIf(url === undefined)(
     let rightCount = 0;
     for (const [question, sql] of questions) {
       const expected = (await oracle.query(sql)).rows[0]![0];
-      const { out, said } = await office.try('ask', question, '--timeout', '900');
+      const { out, said } = await office.try('ask', question, '--timeout', '420');
       const firstRow = /```text\n.*\n(.*)/.exec(out)?.[1]?.split('\t') ?? [];
       const isRight = firstRow.some(
         (cell) => cell === expected || Math.abs(Number(cell) - Number(expected)) < 0.01,
@@ -35,6 +35,9 @@ test.skipIf(url === undefined)(
       if (isRight) rightCount += 1;
       console.log(JSON.stringify({ question, expected, isRight, output: said }));
     }
+    // These need no statement.
+    for (const question of ['Why is the disk full?', 'What should we do about the upstream timeouts?'])
+      console.log(question, (await office.try('ask', question, '--timeout', '150')).said);
     expect(rightCount).toBeGreaterThanOrEqual(questions.length / 2);
   },
   7_200_000,
