@@ -1,11 +1,11 @@
 /** Writes masked lines as a segment of the cache, with their times and the fields of access logs. */
 
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
 import { credentialMask } from '../../host/release/credentials.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
-import { requestColumns } from '../kinds/log/requests/fields.ts';
+import { bitOf, fields, requestColumns } from '../kinds/log/requests/fields.ts';
 import { fieldsDirective } from '../kinds/log/requests/named-fields.ts';
 import {
   createRequestReader,
@@ -15,7 +15,7 @@ import {
 import type { TimeFormat } from '../kinds/log/timestamps.ts';
 import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
-import type { SegmentShape } from './segment-shape.ts';
+import { fullShape, type SegmentShape } from './segment-shape.ts';
 
 /** What is known about consecutive lines of one file. */
 export interface LineFacts extends TimeWindow, Readonly<RequestCounts> {
@@ -53,6 +53,7 @@ export function addTimes(
   texts: readonly string[],
   format: TimeFormat | undefined,
   previous: LineFacts | undefined,
+  { columns } = fullShape,
 ): TimedLines {
   let lastAt = previous?.lastAt;
   let since = Infinity;
@@ -71,9 +72,15 @@ export function addTimes(
   const probe = createRequestReader(input, previous?.directive);
   const hasRequests = kindOf(input).lines?.kind !== 'text' && texts.some(probe.read);
 
+  const wanted = fields.reduce(
+    (bits, one) => (columns.includes(one) ? bits | bitOf(one) : bits),
+    bitOf('status'),
+  );
+
   const facts = {
     file: input.file,
-    directive: texts.findLast((text) => text.startsWith(fieldsDirective)) ?? previous?.directive,
+    directive:
+      texts.findLast((text) => text[0] === '#' && text.startsWith(fieldsDirective)) ?? previous?.directive,
     lastLine: (previous?.lastLine ?? 0) + texts.length,
     lastAt,
     ...(since <= until && { since, until }),
@@ -87,7 +94,7 @@ export function addTimes(
     texts,
     times,
     facts,
-    requests: hasRequests ? createRequestReader(input, previous?.directive) : undefined,
+    requests: hasRequests ? createRequestReader(input, previous?.directive, wanted) : undefined,
   };
 }
 
@@ -110,16 +117,16 @@ export async function writeSegment(
   const all = Object.entries({ ...lineColumns, file: 'INTEGER' });
   const isStored = (name: string) => !(name in requestColumns) || shape.columns.includes(name);
   const types = all.filter(([name]) => isStored(name)).map(([name, type]) => `'${name}': '${type}'`);
-  const cells = all
-    .slice(1)
-    .map(([name, type]) => (isStored(name) ? `"${name}"` : `NULL::${type} AS "${name}"`));
+  const cells = shape.columns.map((name) => `"${name}"`);
+  // A buffer costs time by its size.
+  const bufferBytes = Math.min(32_000_000, statSync(path).size + 65_536);
   const names = facts.map(({ file }) => quoteText(file));
   const file = names.length === 1 ? names[0] : `([${names.join()}]::VARCHAR[])[file]`;
   await cache.write(
     key,
-    `SELECT ${file} AS file, ${cells.join()}, ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
+    `SELECT ${[`${file} AS file`, ...cells].join()}, ${quoteText(kind)} AS kind FROM read_csv(${quoteText(path)},
       auto_detect = false, header = false, delim = chr(${separator}), quote = '', escape = '', new_line = '\\n',
-      max_line_size = 30000000, buffer_size = 32000000, force_not_null = ['text'], columns = {${types.join()}})`,
+      max_line_size = ${bufferBytes - 1_024}, buffer_size = ${bufferBytes}, force_not_null = ['text'], columns = {${types.join()}})`,
   );
   return facts;
 }
