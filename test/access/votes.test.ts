@@ -1,11 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type StartAgentsInit,
-  startAgents,
-} from '../../client/index.ts';
+import type { StartAgentsInit } from '../../client/define/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
 import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { testMesh } from '../../testing/index.ts';
