@@ -98,9 +98,10 @@ export function addAccessCommand(program: Command): void {
     .summary(
       "share the new columns, copies and formats that a share withholds. Without a name: all shares' new formats",
     )
-    .action(async (name: string | undefined) => {
+    .option('--dry-run', 'list what it would share, and change nothing')
+    .action(async (name: string | undefined, { dryRun }: { dryRun?: boolean }) => {
       const { consentToFormats, consentToShares } = await import('../access/consent.ts');
-      await (name === undefined ? consentToFormats : consentToShares)(findFolders(name));
+      await (name === undefined ? consentToFormats : consentToShares)(findFolders(name), dryRun);
     });
   addNodeFlags(access.command('set [name]'))
     .summary('change who may read a shared folder; it applies at once')

@@ -16,7 +16,7 @@ import { addPart, type PartStatus, toPartName } from '../../server/service/index
 import { extendMasks } from '../../server/service/manage-parts.ts';
 import { openPart } from '../../server/service/part-kinds.ts';
 import { readPassword } from '../../server/service/parts/postgres-part.ts';
-import { recordAdded } from '../../server/service/record-consent.ts';
+import { previewAdded, recordAdded } from '../../server/service/record-consent.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { readDailyFlag } from '../access/rule-flags.ts';
@@ -115,7 +115,13 @@ export async function addPostgres(
   if (flags.mask !== undefined) checkChoices(await previewShare(share, 0), { mask: flags.mask });
   if (flags.dryRun === true)
     return void showPreview(
-      { target: url, audience: entry.with, ...noFiles, ...(await previewShare(share)) },
+      {
+        target: url,
+        audience: entry.with,
+        ...noFiles,
+        ...(await previewShare(share)),
+        ...(await previewAdded(name, entry, earlier === undefined)),
+      },
       flags,
     );
   if (isAsked) {

@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { SharePreview } from '../../server/service/preview-folder.ts';
+import { describePending } from '../access/describe-pending.ts';
 import { askLine } from '../confirm.ts';
 import { json, note, print, table } from '../screen.ts';
 
@@ -41,13 +42,15 @@ export function mayAsk({ yes, json: isJson, dryRun }: ReviewFlags): boolean {
 export function showPreview(preview: SharePreview, flags: ReviewFlags): void {
   if (flags.json === true) return print(json(preview));
   const { target, audience, fileCount, files, withheld, logs, tables } = preview;
+  const waiting = new Set(preview.waiting?.map(({ name }) => name));
+  const mark = (file: string) => (waiting.has(file) ? `${file} (waits for consent)` : file);
 
   print(`${printableLine(target)} would be shared with ${audience?.join(', ') ?? 'the whole mesh'}.`);
   if (fileCount > 0)
     print(
       '',
       `${countOf(fileCount, 'file')}:`,
-      ...files.slice(0, filesShownMax).map(({ file }) => `  ${printableLine(file)}`),
+      ...files.slice(0, filesShownMax).map(({ file }) => `  ${printableLine(mark(file))}`),
     );
   if (fileCount > filesShownMax) print(`  and ${fileCount - filesShownMax} more. --json lists up to 1,000.`);
   for (const { path, reason } of withheld) print(printableLine(`Left out: ${path} ${reason}.`));
@@ -56,7 +59,7 @@ export function showPreview(preview: SharePreview, flags: ReviewFlags): void {
   for (const { name, file, columns, samples } of tables)
     print(
       '',
-      printableLine(`Table ${name} in ${file}:`),
+      printableLine(`Table ${name} in ${mark(file)}:`),
       table(
         columns.map((one) => one.name),
         samples.map((row) => row.map((cell) => cell ?? 'NULL')),
@@ -66,6 +69,7 @@ export function showPreview(preview: SharePreview, flags: ReviewFlags): void {
   print(
     '',
     ...describeRest(preview),
+    ...describePending('These are withheld until you run "ampmesh access consent NAME":', preview),
     'Nothing was added. Choose with --with, --exclude, --tables and --mask.',
   );
 }

@@ -35,7 +35,7 @@ export {
   isIdentifier,
   listSpellings,
 } from './identifiers.ts';
-export { describeMaskedComparison, hasMask } from './masked-values.ts';
+export { describeMaskedComparison, hasMask, isOnlyMask } from './masked-values.ts';
 export {
   type Column,
   codeColumnTypes,

@@ -7,6 +7,7 @@ import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
 import { readAudienceFile } from '../../apps/host/release/stored-rule.ts';
 import type { Withheld } from '../../apps/host/release/withheld.ts';
+import type { Pending } from '../../apps/sources/consent/list-pending.ts';
 import type { RecordsPreview } from '../../apps/sources/serve/preview-share.ts';
 import {
   type addFolder,
@@ -17,10 +18,11 @@ import {
   toPartName,
 } from './manage-parts.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
+import { previewAdded } from './record-consent.ts';
 import { hasService } from './service-client.ts';
 import { readServiceState } from './service-file.ts';
 
-export interface SharePreview extends RecordsPreview {
+export interface SharePreview extends RecordsPreview, Partial<Pending> {
   readonly target: string;
   /** Absent if the whole mesh could read it. */
   readonly audience?: readonly string[] | undefined;
@@ -53,6 +55,7 @@ export async function planShare(path: string, { alsoExclude = [], ...options }: 
     with: options.with ?? (earlier ? stored : (findEnclosingRule(folder) ?? stored))?.audience,
     include:
       (await chooseInclusions({ folder, exclude }, options.include, earlier, known === undefined)) ?? [],
+    name,
     isNew: known === undefined,
   };
 }
@@ -87,6 +90,7 @@ export async function previewFolder(
       fileCount: files.length,
       files: files.slice(0, listedMax).map(({ file, bytes }) => ({ file, bytes })),
       withheld: listing.withheld,
+      ...(await previewAdded(plan.name, plan, plan.isNew)),
       ...preview,
       gaps: [...preview.gaps, ...problems],
     };

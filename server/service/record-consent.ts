@@ -6,13 +6,17 @@ import { formatLevels } from '../../apps/sources/consent/formats.ts';
 import {
   hasChoices,
   hasRecorded,
+  listWaiting,
   recordAll,
   recordChoices,
 } from '../../apps/sources/consent/judge-tables.ts';
+import { listPending, type Pending } from '../../apps/sources/consent/list-pending.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
 import { type PartEntry, readServiceVariables, resolveStatePath } from './service-file.ts';
 
 const readMs = 15_000;
+const nothingPending: Pending = { waiting: [], unmatchedMasks: [] };
+const noShare = { choices: {}, shapes: [], findPending: async (_: Consent) => nothingPending };
 
 /** Adding a share again consents to this release's formats, but not to waiting columns, copies or dumps. */
 export async function recordAdded(
@@ -24,36 +28,73 @@ export async function recordAdded(
   const stored: Consent = isNew ? { formats: formatLevels.current } : file.read();
   const earlier = { ...stored, hasAllTables: hasAllTables ?? stored.hasAllTables };
 
-  const { choices, shapes } = await inspectShare(entry, earlier);
+  const { choices, shapes } = hasChoices(entry as FolderSettings)
+    ? await inspectShare(entry, earlier)
+    : noShare;
   const recorded = hasRecorded(earlier, choices) ? earlier : recordChoices(earlier, choices, shapes);
   file.write({ ...recorded, formats: formatLevels.current });
 }
 
-/** Consents to all that a share has now. Without an `entry`, it is no part of the service, and so has no choices. */
-export async function recordConsent(agent: string, entry: PartEntry = {}): Promise<void> {
-  const file = openConsentFile(folderOfAgent(agent));
-  const consent: Consent = { formats: formatLevels.current };
-  try {
-    consent.hasAllTables = file.read().hasAllTables;
-  } catch {
-    // A damaged file is replaced.
-  }
+/** What would still wait after `recordAdded`. It stores nothing. */
+export async function previewAdded(name: string, entry: PartEntry, isNew: boolean): Promise<Pending> {
+  if (!hasChoices(entry as FolderSettings)) return nothingPending;
+  const earlier = isNew ? { formats: formatLevels.current } : readOrReset(`${name}-0`);
+  const { choices, shapes, findPending } = await inspectShare(entry, earlier);
+  const recorded = hasRecorded(earlier, choices) ? earlier : recordChoices(earlier, choices, shapes);
+  return findPending({ ...recorded, formats: formatLevels.current });
+}
 
-  const { choices, shapes } = await inspectShare(entry, consent);
-  file.write(recordAll(consent, choices, shapes));
+/**
+ * Lists what waits in a share. `record` consents to just that state.
+ * Without an `entry`, the share is no part of the service, and so has no choices.
+ */
+export async function prepareConsent(agent: string, entry: PartEntry = {}) {
+  const earlier = readOrReset(agent);
+  const consent: Consent = { formats: formatLevels.current, hasAllTables: earlier.hasAllTables };
+  const { choices, shapes, findPending } = await inspectShare(entry, consent);
+  return {
+    pending: await findPending(earlier),
+    hasNewFormats: earlier.formats < formatLevels.current && entry.postgres === undefined,
+    record: () => openConsentFile(folderOfAgent(agent)).write(recordAll(consent, choices, shapes)),
+  };
+}
+
+/** A damaged record covers nothing. */
+function readOrReset(agent: string): Consent {
+  try {
+    return openConsentFile(folderOfAgent(agent)).read();
+  } catch {
+    return { formats: formatLevels.first, seen: [] };
+  }
 }
 
 async function inspectShare(entry: PartEntry, consent: Consent) {
-  const settings = entry as FolderSettings;
-  if (!hasChoices(settings)) return { choices: {}, shapes: [] };
   if (entry.postgres !== undefined) return inspectDatabase(entry, consent);
+  return entry.folder === undefined ? noShare : inspectFolder(entry as FolderSettings);
+}
 
+async function inspectFolder(settings: FolderSettings) {
   const { openFolderConsent } = await import('../../apps/sources/consent/folder-consent.ts');
   const { listReadable } = await import('../../apps/sources/folder/list-readable.ts');
   const { createClassifier } = await import('../../apps/sources/folder/classify-file.ts');
   const { files } = listFolder(resolveStatePath(settings.folder), undefined, settings);
   const readable = listReadable(files, createClassifier(settings)(files));
-  return { choices: settings, shapes: await openFolderConsent(settings).listShapes(readable) };
+  const { listShapes, review } = openFolderConsent(settings);
+  const shapes = await listShapes(readable);
+
+  async function findPending(consent: Consent): Promise<Pending> {
+    const included = readable.filter(
+      ({ needs }) => needs === undefined || settings.include?.some((one) => one === needs),
+    );
+    const { waitingFiles, waitingColumns } = await review(included, consent);
+    return listPending(
+      waitingFiles.map(({ file }) => file),
+      waitingColumns,
+      shapes,
+      settings,
+    );
+  }
+  return { choices: settings, shapes, findPending };
 }
 
 async function inspectDatabase(entry: PartEntry, consent: Consent) {
@@ -62,8 +103,15 @@ async function inspectDatabase(entry: PartEntry, consent: Consent) {
   const place = entry.password as string | undefined;
   const password = readServiceVariables()[place?.replace(/^env:/, '') ?? ''] ?? (await readPassword(place));
 
-  const { mask, tables = [] } = entry as FolderSettings;
+  const { mask, unmask, tables = [] } = entry as FolderSettings;
   const init = { mask, tables, server: { url: String(entry.postgres), password } };
   const choices = toChoices(init, consent);
-  return { choices, shapes: [await readTables(init, choices, Date.now() + readMs)] };
+  const shape = await readTables(init, choices, Date.now() + readMs);
+
+  async function findPending({ seen }: Consent): Promise<Pending> {
+    const shared = shape.tables.filter(({ name }) => choices.tables?.includes(name));
+    const columns = listWaiting(shared, seen?.[0]?.tables ?? [], choices);
+    return listPending([], columns, [shape], { ...choices, unmask });
+  }
+  return { choices, shapes: [shape], findPending };
 }

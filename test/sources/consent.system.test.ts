@@ -114,7 +114,32 @@ describe('a folder with masks', () => {
     'export',
   ];
   const renamed = csv.replace('E-Mail', 'Address');
+  const cells = ['cli-5001', 'zqx-mara@example.org', 'Tartu'];
+  const grid = `| id | account | city |\n|---|---|---|\n| ${cells.join(' | ')} |\n`;
+  const exported = [
+    grid,
+    `${'A long introduction.\n'.repeat(2_000)}${grid}`,
+    ...['|', ',', ';', '\t', '  ', ' │ '].map((border) => `${cells.join(border)}\n`),
+    `<TR>${cells.map((cell) => `<TD>${cell}</TD>\n`).join('')}</TR>`,
+    `${cells.join(' & ')} \\\\\n`,
+    `account = ${cells[1]}\n`,
+    `- id: ${cells[0]}\n  account: ${cells[1]}\n`,
+    JSON.stringify([{ account: cells[1] }], null, 2),
+  ];
+  const documents = [
+    'notes.md',
+    'a.md',
+    'a.rst',
+    'a.tex',
+    'a.html',
+    'a.txt',
+    'a.rtf',
+    'a.docx',
+    'a.pdf',
+    'a.eml',
+  ];
   const written = fc.oneof(
+    fc.tuple(fc.constantFrom(...documents), fc.constantFrom(...exported)),
     fc.tuple(fc.constantFrom(...names), fc.constantFrom(csv, dump, csv.replaceAll(',', ' | '))),
     fc.tuple(
       fc.constantFrom('subscribers.csv', 'b.json', 'b.txt'),
@@ -147,6 +172,24 @@ describe('a folder with masks', () => {
         expect(told, JSON.stringify(steps)).not.toMatch(marker);
         expect(told).toContain('94000');
       }
+    }
+  });
+
+  test('a dump of a renamed column waits in every form, in new documents and in known ones', async () => {
+    const toFiles = (prefix: string, text: string) =>
+      Object.fromEntries(documents.map((name) => [prefix + name, text]));
+    const rooms = '| room | seats |\n|---|---|\n| Osmere | 4 |\n';
+    const folder = writeFiles(makeCrm(), { ...toFiles('', 'Call on Monday.\n'), 'rooms.md': rooms });
+    const share = await openShare(folder, { mask });
+    alter(folder, 'ALTER TABLE clients RENAME email TO account');
+    writeFiles(folder, { 'a.log': grid, 'a.py': grid, 'rooms.md': `${rooms}| Tarnwick | 9 |\n` });
+
+    for (const text of exported) {
+      writeFiles(folder, { ...toFiles('', text), ...toFiles('new-', text) });
+      const told =
+        JSON.stringify(await share.query('SELECT text FROM lines')) + (await share.readDocuments());
+      expect(told, text.slice(-100)).not.toMatch(marker);
+      expect(told).toContain('Tarnwick');
     }
   });
 
@@ -188,7 +231,7 @@ describe('a folder with masks', () => {
   });
 
   test('git history shows no masked column under an earlier name', async () => {
-    const folder = makeFolder({ 'people.csv': csv.replace('E-Mail', 'Mail') });
+    const folder = makeFolder({ 'people.csv': csv.replace('E-Mail', 'Mail'), 'notes.md': grid });
     const commit = () =>
       execFileSync(
         'sh',
@@ -198,7 +241,7 @@ describe('a folder with masks', () => {
     commit();
     renameSync(join(folder, 'people.csv'), join(folder, 'subscribers.csv'));
     commit();
-    writeFiles(folder, { 'subscribers.csv': csv.replace('Pia Lund', 'Pia Berg') });
+    writeFiles(folder, { 'subscribers.csv': csv.replace('Pia Lund', 'Pia Berg'), 'notes.md': 'Cleared.\n' });
     commit();
 
     const share = await openShare(folder, { mask: ['e-mail'] }, undefined, ['history', 'deleted']);
@@ -290,7 +333,11 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     await office.untilOutput(/dump\.sql.*ampmesh access consent "crm"/s, 'status');
     expect((await office.try('query', 'FROM subscribers_old')).said).toContain('consents');
     await office.run('add', 'crm', '--mask', 'none,e-mail,email', '--exclude', 'dump.sql');
-    await office.run('access', 'consent', 'crm');
+    expect((await office.try('add', 'crm', '--dry-run')).said).toContain('subscribers-old.csv (waits');
+    for (const flags of [['--dry-run'], []])
+      expect((await office.try('access', 'consent', 'crm', ...flags)).said).toContain(
+        'subscribers-old.csv: no mask covers',
+      );
     expect(await office.untilOutput(/tel-0177/, 'query', 'FROM subscribers_old')).not.toMatch(marker);
     await office.untilPart('crm', ({ notice }) => notice === undefined);
 

@@ -235,9 +235,21 @@ test('units are converted, and num says that it drops them', async () => {
   expect(
     (await query("SELECT num(text, 'took'), num(text, 'rows'), num(text, 'n') FROM lines")).gaps,
   ).toEqual([
+    { severity: 'unread', text: expect.stringContaining('1,200') },
     { severity: 'assumed', text: expect.stringContaining('1m30s') },
-    { severity: 'assumed', text: expect.stringContaining('1,200') },
   ]);
+});
+
+test('one late value that num misreads makes a sum incomplete', async () => {
+  const values = { a: '1,010.00', b: '1.010,00', c: '1 010', d: "1'010", e: '$5', f: '1.010.000' };
+  const toLine = (fields: object) => `${JSON.stringify({ ts: '2026-03-09T08:00:00Z', n: 1.5, ...fields })}\n`;
+  const log = toLine({ a: 1 }).repeat(2_500) + toLine(values);
+  const { query } = openLocalShare(makeFolder({ 'pay.jsonl': log }), ['logs']);
+
+  const sums = ['n', ...Object.keys(values)].map((name) => `sum(num(text, '${name}'))`);
+  expect((await query(`SELECT ${sums} FROM lines`)).gaps).toEqual(
+    Object.values(values).map((value) => ({ severity: 'unread', text: expect.stringContaining(value) })),
+  );
 });
 
 test.each(['', 'combined', '$remote_addr "$request"', '$a$b $status', "log_format main '$status'"])(

@@ -25,6 +25,9 @@ const plant = `
   log gzip | gzip > a.log.1.gz
   log old > app.log.old
   log xz | xz > b.log.2.xz
+  log zstd | zstd > d.log.2.zst
+  log bzip | bzip2 > e.log.2.bz2
+  log lz | lz4 > f.log.2.lz4
   log named | gzip > mail.info.gz
   log bak > app.log.bak
   log tilde > app.log~
@@ -33,7 +36,7 @@ const plant = `
 
 const markers = {
   '0.7.0': ['gzip', 'plain'],
-  '0.8.0': ['empty', 'gzip', 'named', 'old', 'plain', 'renamed', 'xz'],
+  '0.8.0': ['bzip', 'empty', 'gzip', 'lz', 'named', 'old', 'plain', 'renamed', 'xz', 'zstd'],
 };
 const newMarkers = ['bak', 'parquet', 'tilde'];
 

@@ -1,6 +1,7 @@
 /** Recognises clones of one repository, and one database that several sources share. */
-import type { Part } from './collect-parts.ts';
+import { hasResult, type Part, rejectPart } from './collect-parts.ts';
 import { describeSources } from './describe-coverage.ts';
+import { isServer } from './server-parts.ts';
 
 /** One sentence for each table of which several copies have sent rows. */
 export function describeCopies(parts: readonly Part[]): string[] {
@@ -15,4 +16,13 @@ export function describeCopies(parts: readonly Part[]): string[] {
       return `There are ${own.length} copies of ${own[0]!.table}, in ${sources}, so a total would count its rows more than once. Choose one with --on, --owner or --path.`;
     });
   return [...new Set(sentences)];
+}
+
+/** Copies within one serve-only machine are a gap of that machine, so that it cannot stop a statement for all. */
+export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
+  const served = parts.filter((part) => isServer(part.from) && hasResult(part));
+  const reason = 'its machine has several copies of this table. Choose one with --owner or --path';
+  const machines = [...Map.groupBy(served, ({ from }) => from.machine).values()];
+  const leftOut = new Set(machines.filter((own) => describeCopies(own).length > 0).flat());
+  return parts.map((part) => (leftOut.has(part) ? rejectPart(part, reason) : part));
 }

@@ -13,5 +13,6 @@ export function toWaitingGaps(names: readonly string[]): Gap[] {
 
 export function adviseOnWaiting(names: readonly string[], command: string): string | undefined {
   if (names.length === 0) return undefined;
-  return `Withheld, because your consent does not cover it: ${listNames(names, namedMax)}. Mask or exclude what must stay private, and then run: ${command}`;
+  const rest = names.length > namedMax ? ` To list all, run: ${command} --dry-run.` : '';
+  return `Withheld, because your consent does not cover it: ${listNames(names, namedMax)}.${rest} Mask or exclude what must stay private, and then run: ${command}`;
 }

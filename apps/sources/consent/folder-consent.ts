@@ -1,8 +1,10 @@
 /** Applies a share's consent to the files of its folder, as they are at this moment. */
 import type { MaskInit } from '../../host/release/credentials.ts';
+import { normalizeField } from '../../host/release/masker/fields.ts';
 import { withoutRotation } from '../../host/release/rotations.ts';
 import { readStamp } from '../kinds/read-file.ts';
 import type { Choices, Consent, ConsentFile, SeenTable } from './consent-file.ts';
+import type { Header } from './find-rows.ts';
 import { formatLevels, isNewFormat, type ReadableFile } from './formats.ts';
 import {
   type ColumnName,
@@ -15,7 +17,7 @@ import {
   qualify,
   recordChoices,
 } from './judge-tables.ts';
-import { hasTables, isOrdinaryFile, readShape, toHeader } from './read-shape.ts';
+import { hasTables, isOrdinaryFile, readShape } from './read-shape.ts';
 
 export interface FolderConsentInit extends Choices, MaskInit {
   /** Without it nothing waits, as in a preview. */
@@ -41,18 +43,21 @@ export function openFolderConsent(init: FolderConsentInit) {
 
   const isShared = (table: string) => init.tables?.includes(table) ?? true;
 
-  function listHeaders(files: readonly FileShape[]): ReadonlySet<string> {
+  function listHeaders(files: readonly FileShape[]): Header[] {
     const masked = files
       .flatMap(({ tables }) => tables)
       .filter((table) => table.columns.length > 1 && listMasked(table, init).length > 0);
-    return new Set(masked.map(({ columns }) => toHeader(columns)));
+    return masked.map((table) => ({
+      columns: table.columns.map(normalizeField),
+      masked: listMasked(table, init).map(({ column }) => normalizeField(column)),
+    }));
   }
 
   /** Returns `undefined` for a file that cannot be read now. */
-  function findShape(input: ReadableFile, headers: ReadonlySet<string>): Promise<FileShape | undefined> {
+  function findShape(input: ReadableFile, headers: readonly Header[]): Promise<FileShape | undefined> {
     const { path } = input;
     const logStamp = input.kind === 'database' ? readStamp(`${path}-wal`, 'mtimeMs') : '';
-    const stamp = `${readStamp(path)} ${logStamp} ${hasTables(input) || [...headers]}`;
+    const stamp = `${readStamp(path)} ${logStamp} ${hasTables(input) || JSON.stringify(headers)}`;
     if (known.get(path)?.stamp !== stamp) known.set(path, { stamp, shape: readShape(input, headers) });
     return known.get(path)!.shape.catch(() => void known.delete(path));
   }
@@ -60,19 +65,19 @@ export function openFolderConsent(init: FolderConsentInit) {
   /** The files to which an owner can consent. */
   async function listShapes(files: readonly ReadableFile[]): Promise<FileShape[]> {
     if (!hasChoices(init)) return [];
-    const read = async (own: readonly ReadableFile[], headers: ReadonlySet<string>) =>
+    const read = async (own: readonly ReadableFile[], headers: readonly Header[]) =>
       (await Array.fromAsync(own, (one) => findShape(one, headers))).filter((one) => one !== undefined);
 
-    const tables = await read(files.filter(hasTables), new Set());
+    const tables = await read(files.filter(hasTables), []);
     const texts = await read(
       files.filter((one) => !hasTables(one)),
       listHeaders(tables),
     );
-    return [...tables, ...texts.filter(({ file, isDump }) => isDump || !isOrdinaryFile(file))];
+    return [...tables, ...texts.filter((text) => text.tables.length > 0 || !isOrdinaryFile(text.file))];
   }
 
-  async function review(files: readonly ReadableFile[]): Promise<Review> {
-    const { formats, seen = [] }: Consent = init.consent?.read() ?? {
+  async function review(files: readonly ReadableFile[], consent = init.consent?.read()): Promise<Review> {
+    const { formats, seen = [] }: Consent = consent ?? {
       formats: formatLevels.current,
       seen: await listShapes(files),
     };
@@ -132,5 +137,6 @@ export function openFolderConsent(init: FolderConsentInit) {
 /** A file is also read as text, so it waits as a whole. */
 function isCovered({ tables }: FileShape, seen: readonly SeenTable[]): boolean {
   const describe = ({ columns, definition }: SeenTable) => JSON.stringify([columns, definition]);
-  return tables.every((table) => seen.some((one) => describe(one) === describe(table)));
+  const known = new Set(seen.map(describe));
+  return tables.every((table) => known.has(describe(table)));
 }

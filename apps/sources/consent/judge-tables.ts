@@ -1,5 +1,6 @@
 /** Compares the tables of a share with those that its owner saw. A mask is a name, so it protects only what keeps its name. */
 import { isDeepStrictEqual } from 'node:util';
+import { tableName } from '../../documents/client/file-schemas.ts';
 import { isUnmasked, type MaskInit, normalizeField } from '../../host/release/masker/fields.ts';
 import type { Choices, Consent, SeenTable } from './consent-file.ts';
 import { formatLevels } from './formats.ts';
@@ -106,7 +107,7 @@ export function recordAll(consent: Consent, { mask, tables }: Choices, files: re
 export function recordChoices(consent: Consent, choices: Choices, files: readonly FileShape[]): Consent {
   const earlier = consent.choices;
   const isAdded = ({ name }: SeenTable) =>
-    earlier?.tables?.includes(name) === false && choices.tables?.includes(name) !== false;
+    name !== '' && earlier?.tables?.includes(name) === false && choices.tables?.includes(name) !== false;
   const present = new Map(files.map((one) => [one.file, one]));
   const covered =
     consent.seen?.map(({ file, tables }) => ({
@@ -143,6 +144,7 @@ function createSuspicion(
   const isLostAnywhere = isUpgraded && lost.some((mask) => !all.some((table) => belongsTo(mask, table)));
 
   return (file: string, table: SeenTable): boolean => {
+    if (table.name === '' && !tableName.test(file)) return false;
     const isCopy =
       listMasked(table, choices).length === 0 &&
       originals.some((one) => one.file !== file && isDeepStrictEqual(one.columns, table.columns));

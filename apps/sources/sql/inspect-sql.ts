@@ -1,6 +1,6 @@
 /** Finds the tables and columns that a query names, with DuckDB's own parser. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { isCompared, listComparedNames } from './syntax/compared-names.ts';
+import { isCompared, listComparedNames, listFilteredNames } from './syntax/compared-names.ts';
 import { parseStatement, SqlError } from './syntax/parser.ts';
 import { integerOf, isSelect, type Syntax } from './syntax/tree.ts';
 
@@ -12,6 +12,7 @@ export interface SqlNames {
   readonly isOnlyColumns: boolean;
   /** Whether it joins on this column, or counts its distinct values. */
   comparesColumn(name: string): boolean;
+  filtersColumn(name: string): boolean;
   /** In lower case, without the query's own common table expressions. */
   readonly tables: ReadonlySet<string>;
   /** Whether the result may depend on this column. */
@@ -89,12 +90,14 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
 
   const root = await parseStatement(db, sql);
   const compared = listComparedNames(root);
+  const filtered = listFilteredNames(root);
   visit(root, []);
   const usesWholeRow = [...aliases].some((alias) => columns.has(alias));
   return {
     root,
     usesAll: usesAll || usesWholeRow,
     isOnlyColumns: isSelect(root) && integerOf(root.modifiers.at(-1)?.limit) === 0,
+    filtersColumn: (name) => isCompared(filtered, name),
     comparesColumn: (name) => isCompared(compared, name),
     tables,
     numericFields,

@@ -37,6 +37,8 @@ interface TableFacts extends TimeWindow {
   readonly timeColumn: string | undefined;
   readonly untimedCount: number;
   readonly maskedColumns: readonly string[];
+  /** Those in which a whole value is masked. The cache of an earlier release lacks it. */
+  readonly hiddenColumns?: readonly string[];
   readonly gaps: readonly TableGap[];
 }
 
@@ -92,8 +94,14 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       severity: 'masked',
       text: `${name}: credentials in ${masked.join(', ')} are masked, so SQL cannot tell them apart.`,
     });
+  // A credential within a text leaves the rest of that text searchable.
+  const hidden = table.isStandard ? [] : (facts.hiddenColumns ?? masked);
+  const filtered = hidden.filter(names.filtersColumn);
   const compared = masked.filter(
-    (column) => names.comparesColumn(column) || isCompared(order.request.compared ?? [], column),
+    (column) =>
+      filtered.includes(column) ||
+      names.comparesColumn(column) ||
+      isCompared(order.request.compared ?? [], column),
   );
   gaps.push(...describeMaskedComparison(compared.map((column) => `${name}.${column}`)));
   for (const id of facts.identities)
@@ -130,6 +138,7 @@ async function writeCopy(
   const { time } = open;
   const columns = open.columns.map(({ name }) => name);
   const masked = new Set<string>();
+  const hidden = new Set<string>();
   const gaps: TableGap[] = [];
   let times: TimeWindow = {};
   let chars = 0;
@@ -141,8 +150,10 @@ async function writeCopy(
     checkDeadline(context);
     context.temporary.checkDisk();
     const { rows } = await maskRows({ table, columns, unmask: context.order.unmask }, batch);
-    for (const [at, name] of columns.entries())
+    for (const [at, name] of columns.entries()) {
       if (rows.some((row) => row[at]?.includes(credentialMask))) masked.add(name);
+      if (rows.some((row) => row[at] === credentialMask)) hidden.add(name);
+    }
 
     const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
     untimedCount += ats.filter((at) => at === undefined).length;
@@ -165,6 +176,7 @@ async function writeCopy(
     timeColumn,
     untimedCount,
     maskedColumns: [...masked],
+    hiddenColumns: [...hidden],
     gaps,
     ...times,
   };

@@ -7,6 +7,7 @@ import {
   describeMaskedComparison,
   type Gap,
   hasMask,
+  isOnlyMask,
   queryLimits,
   quoteName,
   type Rows,
@@ -65,9 +66,13 @@ function settleTypes(table: string, parts: readonly Rows[], { usesColumn }: SqlN
   return notices.map((text) => ({ severity: 'assumed', text }));
 }
 
-function findMasked(parts: readonly Rows[], { comparesColumn }: SqlNames): Gap[] {
+function findMasked(parts: readonly Rows[], { comparesColumn, filtersColumn }: SqlNames): Gap[] {
   const masked = parts.flatMap(({ columns, rows }) =>
-    columns.filter(({ name }, at) => comparesColumn(name) && rows.some((row) => hasMask(row[at]))),
+    columns.filter(
+      ({ name }, at) =>
+        (comparesColumn(name) && rows.some((row) => hasMask(row[at]))) ||
+        (filtersColumn(name) && rows.some((row) => isOnlyMask(row[at]))),
+    ),
   );
   return describeMaskedComparison(masked.map(({ name }) => name));
 }

@@ -82,7 +82,7 @@ test('clones are not counted twice, also if one is ahead', async () => {
   expect(listGaps(await sources.query({ sql, merge: 'SELECT sum(n) FROM parts' }))).toEqual(['assumed']);
 });
 
-test('a join or a distinct count on masked values is incomplete, and a private source keeps its columns', async () => {
+test('a filter, a join or a distinct count on masked values is incomplete, and a private source keeps its columns', async () => {
   const { share, sources, whole, mesh, addOwner, exchanges } = await startOwners();
   const deals = 'email,eur\na@example.com,30\nb@example.com,40\n';
   const clients = 'email,city\na@example.com,Oslo\nb@example.com,Riga\n';
@@ -95,6 +95,12 @@ test('a join or a distinct count on masked values is incomplete, and a private s
   const join = 'SELECT city, sum(eur) FROM clients JOIN deals USING (email) GROUP BY ALL';
   for (const [query, isComplete] of [
     [{ sql: join }, false],
+    [{ sql: "SELECT count(*) FROM clients WHERE email LIKE '%.com'" }, false],
+    [{ sql: "SELECT count_if(e LIKE 'a%') FROM (SELECT email e FROM clients)", whole: true }, false],
+    [{ sql: "SELECT count(*) FROM clients c, leads WHERE c.email = 'a' OR eur = 1", whole: true }, false],
+    [{ sql: 'FROM clients', merge: "SELECT count(*) FROM parts WHERE email IN ('a')" }, false],
+    [{ sql: "FROM clients WHERE city = 'Oslo' AND email IS NOT NULL" }, true],
+    [{ sql: "SELECT count(*) FROM lines WHERE text LIKE '%ann%'", whole: true }, true],
     [{ sql: 'SELECT count(DISTINCT e) FROM (SELECT lower(email) e FROM clients)' }, false],
     [{ sql: 'SELECT email FROM clients', merge: 'SELECT count(DISTINCT email) FROM parts' }, false],
     [{ sql: 'SELECT count(email), count(DISTINCT city) FROM clients' }, true],

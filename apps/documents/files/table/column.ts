@@ -64,6 +64,8 @@ export interface FileEvidence {
   readonly told: Corrections;
   /** A number of some column proves the decimal mark, or the file's delimiter leaves little doubt about it. */
   readonly isMarkKnown: boolean;
+  /** The mark on which all unambiguous columns of numbers agree. */
+  readonly provenMark: DecimalMark | undefined;
 }
 
 /** The minimum share of non-empty cells that must parse for a column to count as numeric or as dates. */
@@ -123,13 +125,25 @@ export function weighEvidence(
     const isTyped = numbers.count >= probe.length * typeShareMin || (dates?.share ?? 0) >= typeShareMin;
     if (isTyped && probe.length > 0) for (const word of words) missingWords.add(word);
   }
-  const decimalMark = point === comma ? usual : comma > point ? 'comma' : 'point';
+  const provenMark = findProvenMark(columns);
+  const decimalMark = provenMark ?? (point === comma ? usual : comma > point ? 'comma' : 'point');
   const isProven = columns.some(
     ({ numbers, isStored }) =>
       !isStored && numbers.unclear === undefined && numbers.point + numbers.comma > 0,
   );
   const isMarkKnown = isProven || (delimiter === ',' && decimalMark === 'point');
-  return { decimalMark, dayOrder, missingWords, told, isMarkKnown };
+  return { decimalMark, dayOrder, missingWords, told, isMarkKnown, provenMark };
+}
+
+function findProvenMark(columns: readonly ColumnSurvey[]): DecimalMark | undefined {
+  const clear = columns.filter(
+    ({ numbers, probe, isStored }) =>
+      !isStored && numbers.unclear === undefined && numbers.count >= probe.length * typeShareMin,
+  );
+  const marks = (['point', 'comma'] as const).filter((mark) =>
+    clear.some(({ numbers }) => numbers[mark] > 0),
+  );
+  return marks.length === 1 ? marks[0] : undefined;
 }
 
 /** Find the type of a column and read its values. */
@@ -313,12 +327,12 @@ function isOneUnit({ name, numbers, probe }: ColumnSurvey, notes: string[]): boo
 
 function numberReader(
   { name, numbers, probe, isStored }: ColumnSurvey,
-  { decimalMark, told, isMarkKnown }: FileEvidence,
+  { decimalMark, told, isMarkKnown, provenMark }: FileEvidence,
   notes: string[],
 ): Reader {
   const { point, comma, unclear } = isStored ? { point: 1, comma: 0, unclear: undefined } : numbers;
   const found = point === comma ? decimalMark : comma > point ? 'comma' : 'point';
-  const mark = unclear === undefined ? found : (told.decimalMark ?? found);
+  const mark = unclear === undefined ? found : (told.decimalMark ?? provenMark ?? found);
   const other = mark === 'comma' ? 'point' : 'comma';
   if (unclear !== undefined && told.decimalMark === undefined)
     notes.push(
@@ -330,7 +344,7 @@ function numberReader(
   notes.push(...listAmbiguities(name, probe, read));
   const unit = [...numbers.units.keys()].find((sign) => sign !== '') ?? '';
   const isGuessed =
-    unclear !== undefined && told.decimalMark === undefined && !(isMarkKnown && mark === decimalMark);
+    unclear !== undefined && told.decimalMark === undefined && !(isMarkKnown && found === decimalMark);
   const doubt = isGuessed
     ? `“${name}”: “${unclear}” has two readings, and was read as ${read(unclear)}.`
     : undefined;

@@ -4,6 +4,7 @@ import {
   describeMaskedComparison,
   type Gap,
   hasMask,
+  isOnlyMask,
   queryLimits,
 } from '../../../../protocol/sources/index.ts';
 import { failed } from '../ask-sources.ts';
@@ -86,10 +87,11 @@ export function listNotices(plan: Plan, collected: readonly Part[][]): Gap[] {
     );
 
   const masked = parts.flatMap(({ cells }, at) =>
-    cells.filter(
-      ({ isCompared }, position) =>
-        isCompared && collected[at]!.some((part) => rowsOf(part).some((row) => hasMask(row[position]))),
-    ),
+    cells.filter(({ isCompared, isFiltered }, position) => {
+      const hasAny = (test: typeof hasMask) =>
+        collected[at]!.some((part) => rowsOf(part).some((row) => test(row[position])));
+      return (isCompared && hasAny(hasMask)) || (isFiltered && hasAny(isOnlyMask));
+    }),
   );
   return [
     ...describeMaskedComparison(masked.map(({ sql }) => sql)),

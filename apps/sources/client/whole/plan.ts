@@ -36,6 +36,7 @@ export interface PlannedPart {
     readonly type: string;
     readonly isAggregate: boolean;
     readonly isCompared: boolean;
+    readonly isFiltered: boolean;
   }[];
   /** The asker repeats each row by its count. */
   readonly isExpanded: boolean;

@@ -17,7 +17,7 @@ import {
   rejectPart,
 } from '../collect-parts.ts';
 import { describeSources } from '../describe-coverage.ts';
-import { describeCopies } from '../find-copies.ts';
+import { describeCopies, leaveOutServerCopies } from '../find-copies.ts';
 import type { Computed } from '../query-rows.ts';
 import type { SelectedSource } from '../select-sources.ts';
 import { leaveOutFailing } from '../server-parts.ts';
@@ -159,7 +159,7 @@ async function runDirectly(
 ): Promise<Computed | undefined> {
   const query = findDirectQuery(plan, owners);
   if (query === undefined) return undefined;
-  const parts = (await collectParts(run, [query])).flat();
+  const parts = leaveOutServerCopies((await collectParts(run, [query])).flat());
   const reply = parts[0]?.reply;
   if (reply === undefined) return { results: [], parts, gaps: [] };
 
@@ -178,7 +178,7 @@ async function runPlan(run: WholeRun, plan: Plan): Promise<Attempt> {
   );
   const collected = leaveOutOversized(
     plan,
-    received.map((own, at) => own.map((part) => checkPart(plan.parts[at]!, part))),
+    received.map((own, at) => leaveOutServerCopies(own).map((part) => checkPart(plan.parts[at]!, part))),
   );
   const parts = collected.flat();
   const error = findError(parts);

@@ -3,6 +3,7 @@
 import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
 import { maskFile, tableOfFile } from '../../../host/release/mask-file.ts';
 import { normalizeField } from '../../../host/release/masker/fields.ts';
+import { isRow, proseName } from '../../consent/find-rows.ts';
 import { readBlobs } from './read-blobs.ts';
 import type { ChangedLine, Diff } from './read-diffs.ts';
 import type { Repository } from './run-git.ts';
@@ -53,7 +54,9 @@ async function maskBatch(
     const [key, { file, uses }] = pending.next().value!;
     // A version that cannot be read is masked as a whole.
     const masked =
-      text === undefined || lacksMaskedColumn(file, text, init) ? '' : await maskFile(file, text, init);
+      text === undefined || lacksMaskedColumn(file, text, init)
+        ? ''
+        : maskExportedRows(file, await maskFile(file, text, init), init);
     if (masked === text) {
       if (clean.size >= cleanMax) clean.clear();
       clean.add(key);
@@ -79,4 +82,13 @@ function lacksMaskedColumn(file: string, text: string, { unmask = [] }: MaskInit
     .split(/[\t\r\n,;|]/)
     .map(normalizeField);
   return masks.some((one) => !cells.includes(normalizeField(one.slice(prefix.length))));
+}
+
+/** An earlier version of a note may have had a dump, to which nobody has consented. */
+function maskExportedRows(file: string, text: string, { unmask = [] }: MaskInit): string {
+  const masks = unmask.filter((one) => one.startsWith('!'));
+  if (masks.length === 0 || !proseName.test(file)) return text;
+
+  const columns = masks.map((one) => normalizeField(one.split('.').at(-1)!));
+  return text.replaceAll(/.+/g, (line) => (isRow(line, columns) ? credentialMask : line));
 }

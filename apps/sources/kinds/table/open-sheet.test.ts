@@ -21,3 +21,22 @@ test.each([
   expect(pieces.flat()).toHaveLength(rowCount);
   expect(severities.includes('unread')).toBe(isIncomplete);
 });
+
+test.each([
+  ['1.234,50', '.', 3205],
+  ['1,234.50', ',', 3205],
+  ['1,234.50', '.', 8.2],
+  ['1.234,50', ',', 8.2],
+])('a column with %s decides what "%s" means in another', async (price, mark, sum) => {
+  const folder = mkdtempSync(join(tmpdir(), 'sheet-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(
+    join(folder, 'sales.csv'),
+    `city;price;count\nOslo;${price};1${mark}200\nRome;10;5\nBern;4;2${mark}000\n`,
+  );
+
+  const table = await openSheet(join(folder, 'sales.csv'), { deadlineAtMs: Infinity });
+  const pieces = await Array.fromAsync(table.read(() => undefined));
+
+  expect(pieces.flat().reduce((total, row) => total + Number(row[2]), 0)).toBeCloseTo(sum);
+});

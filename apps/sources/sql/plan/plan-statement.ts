@@ -4,7 +4,7 @@ import { queryLimits, quoteName } from '../../../../protocol/sources/index.ts';
 import type { Plan, PlanReply, PlanRequest } from '../../client/whole/plan.ts';
 import { lockDatabase, openDatabase } from '../database.ts';
 import { inspectSql, type SqlNames } from '../inspect-sql.ts';
-import { listComparedNames } from '../syntax/compared-names.ts';
+import { listComparedNames, listFilteredNames } from '../syntax/compared-names.ts';
 import { printStatement, SqlError } from '../syntax/parser.ts';
 import { collectNames, copyTree, isSelect, listAll, lower, type Syntax } from '../syntax/tree.ts';
 import { type AgreedTable, describeMixed, isValidType } from './agree-columns.ts';
@@ -66,7 +66,7 @@ async function planInspected(
 
   const holdingCount = listAll(root).filter((node) => holdingFunction.test(node.function_name ?? '')).length;
   const plan: Plan = {
-    ...writeParts(planning, demands, listComparedNames(root)),
+    ...writeParts(planning, demands, listComparedNames(root), listFilteredNames(root)),
     columns,
     sql,
     isAsTyped: rewritten === undefined,

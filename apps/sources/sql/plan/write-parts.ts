@@ -21,6 +21,7 @@ export function writeParts(
   planning: Planning,
   demands: readonly Demand[],
   compared: readonly string[],
+  filtered: readonly string[],
 ): Pick<Plan, 'parts' | 'views'> {
   const parts = new Map<string, PlannedPart>();
   const views = demands.map((demand) => {
@@ -45,6 +46,7 @@ export function writeParts(
         type: cell.type,
         isAggregate: at >= values.length,
         isCompared: isCompared(compared, cell.name) || equal?.cells[at]?.isCompared === true,
+        isFiltered: isCompared(filtered, cell.name) || equal?.cells[at]?.isFiltered === true,
       })),
       isExpanded: demand.isExpanded || equal?.isExpanded === true,
     });

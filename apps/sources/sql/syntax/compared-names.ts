@@ -1,4 +1,4 @@
-/** Finds the columns on which a statement joins, or whose distinct values it counts. Masking makes such values equal. */
+/** Finds the columns on which a statement joins or filters, or whose distinct values it counts. Masking makes such values equal. */
 import {
   collectNames,
   groupsByAll,
@@ -14,6 +14,9 @@ import {
 
 /** Stands for all columns. */
 const anyName = '*';
+/** The parser writes `LIKE` and `GLOB` with tildes. */
+const textTest =
+  /~~|like_escape$|^(?:contains|prefix|suffix|starts_with|ends_with|regexp_matches|regexp_full_match)$/;
 
 export const isCompared = (compared: readonly string[], name: string) =>
   compared.includes(anyName) || compared.includes(lower(name));
@@ -23,7 +26,24 @@ export function listComparedNames(root: Syntax): string[] {
   const nodes = listAll(root);
   const names = new Set(nodes.flatMap(listComparedValues).flatMap(listValueNames));
   if (nodes.some(({ ref_type }) => ref_type === 'NATURAL')) names.add(anyName);
+  return addOrigins(names, nodes);
+}
 
+/** The same for the columns that a condition tests. */
+export function listFilteredNames(root: Syntax): string[] {
+  const nodes = listAll(root);
+  return addOrigins(new Set(nodes.flatMap(listConditions).flatMap(listValueNames)), nodes);
+}
+
+function listConditions(node: Syntax): Syntax[] {
+  if (/^COMPARE_/.test(node.type ?? '') || textTest.test(node.function_name ?? '')) return [node];
+  const clauses = isSelect(node)
+    ? [node.where_clause, node.having, node.qualify]
+    : [node.filter, node.condition];
+  return clauses.flatMap((clause) => clause ?? []);
+}
+
+function addOrigins(names: Set<string>, nodes: readonly Syntax[]): string[] {
   const listAliases = (node: Syntax) =>
     node.class && node.alias ? [node.alias] : (node.column_name_alias ?? node.aliases ?? []);
   const definitions = Map.groupBy(
