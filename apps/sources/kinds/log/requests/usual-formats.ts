@@ -42,7 +42,11 @@ const variables: Readonly<Record<string, Variable>> = {
   proxy_status: { form: String.raw`\d{3}|0|-1`, set: setters.status },
   likely_bytes: { form: String.raw`\d{1,18}|-`, set: setLikely('bytes') },
   referer: { form: String.raw`-?|[a-z-]+://[^"\\]*(?:\\.[^"\\]*)*`, set: setters.referer },
-  agent: { form: String.raw`(?!https?:|[\d.]+[",])[^"\\]*(?:\\.[^"\\]*)*`, set: setters.agent },
+  /** Another header may stand in its place. */
+  agent: {
+    form: String.raw`(?!https?:|[\d.]+[",]|-" "[A-Za-z][\w-]*/)[^"\\]*(?:\\.[^"\\]*)*`,
+    set: setters.agent,
+  },
   likely_referer: { set: setLikely('referer') },
   likely_agent: { set: setLikely('agent') },
   proxied_request: { set: setters.proxiedLine },
