@@ -197,7 +197,7 @@ test('the finding of an LLM reaches the person, and its unlisted remedy does not
     },
     ({ prompt }) => {
       if (!prompt.includes('That failed')) return 'Let me look.';
-      const cause = prompt.includes('Rows: ["expired"]') ? 'A certificate has expired' : undefined;
+      const cause = prompt.includes('Rows: ["web0"]') ? 'A certificate has expired' : undefined;
       return JSON.stringify({ sql: "FROM lines WHERE text LIKE '%expired%'", cause, remedy: 'renew' });
     },
   ));

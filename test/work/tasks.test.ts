@@ -123,12 +123,18 @@ test('a task whose worker has gone moves on long before its deadline', async () 
 test('an expert stops its work when the asker has gone, and not while messages still reach it', async () => {
   const [dying, slow] = [await mesh.attach(0, 'dying'), await mesh.attach(0, 'slow')];
   // Simulates a mesh so large that a node does not know distant agents.
-  const look = vi.spyOn(slow, 'listAgents').mockResolvedValue([]);
+  const subscribe = slow.subscribe.bind(slow);
+  vi.spyOn(slow, 'subscribe').mockImplementation((filter, listener) =>
+    subscribe(filter, (event) => listener(filter.liveness ? { ...event, isOnline: false } : event)),
+  );
+  const sent = vi.spyOn(slow, 'send');
+  const countProbes = () =>
+    sent.mock.calls.filter(([message]) => message.type === 'progress' && message.task === message.id).length;
   let work: AbortSignal | undefined;
   const contribute: Expert['contribute'] = ({ signal }) => new Promise(() => (work = signal));
   runExpert(slow, { ...stepExpert('sheep', 1, String), contribute }, { askerAwayMs: 2_000 });
   const asking = ask(dying, { query: 'Count for ever', only: [slow.did], firstOfferMs: 20_000 });
-  await until(() => look.mock.calls.length > 6 || work?.aborted === true);
+  await until(() => countProbes() > 2 || work?.aborted === true);
   expect(work!.aborted).toBe(false);
   dying.close();
   await expect(asking).rejects.toThrow();
