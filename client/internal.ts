@@ -33,6 +33,7 @@ export {
   type TeamContent,
   trackWork,
   waitFor,
+  watchIfSlow,
   within,
 } from './connection/index.ts';
 export {

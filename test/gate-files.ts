@@ -51,6 +51,7 @@ export const gateFiles = [
   'test/integrations/openai-api.system.test.ts',
   'test/service/lifecycle.system.test.ts',
   'test/sharing/models.system.test.ts',
+  'test/sharing/sick-servers.system.test.ts',
   'test/sources/contract.system.test.ts',
   'test/sources/query.system.test.ts',
   'test/swarm/swarm.test.ts',

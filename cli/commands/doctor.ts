@@ -10,6 +10,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import type { QueueStats } from '../../protocol/queue/task-record.ts';
+import type { AvoidedWorker } from '../../protocol/work/index.ts';
 import {
   awaitService,
   hasService,
@@ -24,7 +25,7 @@ import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
 import { readFirstView } from '../silent-node.ts';
 import { findLanBlock, findSandboxBlock } from '../system-blocks.ts';
-import { findDeployments, printProblems } from './status.ts';
+import { findDeployments, noteAvoided, printProblems } from './status.ts';
 
 interface Status {
   readonly name: string;
@@ -35,6 +36,7 @@ interface Status {
   readonly addresses: readonly string[];
   readonly onlineAgentCount: number;
   readonly mail: { readonly outboxCount: number; readonly deadCount: number };
+  readonly avoided?: readonly AvoidedWorker[];
 }
 
 interface Finding {
@@ -88,6 +90,7 @@ export function addDoctorCommand(program: Command): void {
         ...blocks,
         ...checkup.problems,
         ...findMore(status, checkup),
+        ...noteAvoided(status.avoided),
         ...degraded,
         ...leftovers,
       ];
@@ -171,7 +174,8 @@ async function probeQueues({ agentUrl: url, token }: NodeAccess, checkup: Checku
     const full = found
       .filter(({ isStoreFull }) => isStoreFull)
       .map(({ queue }) => ({ kind: 'keepers', level: 'fault', ...describeFullStore(queue) }) as const);
-    return { ...checkup, problems: [...problems, ...full] };
+    const sick = found.flatMap(({ avoided, queue }) => noteAvoided(avoided, queue));
+    return { ...checkup, problems: [...problems, ...full, ...sick] };
   }
   const todo =
     'Check that a majority of the nodes or NATS servers that store them is running, and run this command again.';

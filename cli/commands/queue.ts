@@ -25,6 +25,7 @@ import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
 import { addKeyCommands, listStateKeys } from '../jobs/state-keys.ts';
 import { json, note, print, table } from '../screen.ts';
+import { noteAvoided, printProblems } from './status.ts';
 
 interface QueueFlags
   extends PersonFlags,
@@ -278,6 +279,7 @@ function listQueues(flags: QueueFlags): Promise<void> {
     );
     for (const stats of all) if (stats.partitions !== undefined) print(describePartitions(stats));
     all.forEach(noteFullStore);
+    printProblems(all.flatMap(({ avoided, queue }) => noteAvoided(avoided, queue)));
     for (const { queue, schedules } of all)
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
         print(

@@ -4,6 +4,7 @@ import type { Problem } from '../../node/adapters/peers/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readLocalView, readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { type AvoidedWorker, describeAvoided } from '../../protocol/work/health-report.ts';
 import {
   askService,
   hasService,
@@ -27,6 +28,7 @@ interface NodeStatus {
   /** Nodes up to 0.5.0 do not state them. */
   readonly rules?: string;
   readonly problems?: readonly Problem[];
+  readonly avoided?: readonly AvoidedWorker[];
 }
 
 const crashShownMs = 3_600_000;
@@ -55,7 +57,11 @@ async function showStatus(flags: NodeChoice): Promise<void> {
     return print(json({ ...status, problems, service: service ?? null, ...deployed?.fields }));
   if (service !== undefined) printService(service, status);
   deployed?.print();
-  printProblems(problems);
+  printProblems([...problems, ...noteAvoided(status?.avoided)]);
+}
+
+export function noteAvoided(workers: readonly AvoidedWorker[] = [], queue?: string) {
+  return workers.map((worker) => describeAvoided(worker, Date.now(), queue));
 }
 
 export async function findDeployments(node: NodeAccess, flags: NodeChoice) {
@@ -79,10 +85,11 @@ async function showNode(flags: NodeChoice): Promise<void> {
   const status = quick ?? (await readView<NodeStatus>(node, '/status'));
   const deployed = quick && (await findDeployments(node, flags));
   if (flags.json === true) return print(json({ ...status, ...deployed?.fields }));
-  const { problems = [], ...facts } = status;
+  const { problems = [], avoided, ...facts } = status;
   for (const [key, value] of Object.entries(facts))
     print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
-  for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
+  for (const { level, what, todo } of [...problems, ...noteAvoided(avoided)])
+    print(`${level.padEnd(18)} ${what} ${todo}`);
   deployed?.print();
 }
 

@@ -60,6 +60,19 @@ export function createNodeMetrics(): NodeMetrics {
         () => peer.commonsLag,
       );
       observeQueues(registry, () => peer.keeping.listStats());
+      new Gauge({
+        name: 'ampmesh_worker_avoided_seconds',
+        help: 'How much longer a sick worker goes last. It is 0 while its work is overdue.',
+        labelNames: ['agent', 'machine', 'queue', 'reason'],
+        registers: [registry],
+        collect() {
+          this.reset();
+          const lists = [{ queue: '', avoided: peer.listAvoidedWorkers() }, ...peer.keeping.listStats()];
+          for (const { queue, avoided = [] } of lists)
+            for (const { name, machine = '', reason = '', untilAt = 0 } of avoided)
+              this.set({ agent: name, machine, queue, reason }, Math.max(0, untilAt - peer.nowMs()) / 1_000);
+        },
+      });
       const ignored = new Gauge({
         name: 'ampmesh_ignored_inputs',
         help: 'Inputs that a state machine ignored, by state machine and reason.',

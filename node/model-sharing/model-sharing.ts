@@ -26,6 +26,7 @@ import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
 import { firstRevisionRoutes } from './apis/index.ts';
 import { createAutoRouter } from './auto/auto-router.ts';
 import { openSavings } from './auto/savings.ts';
+import { createCallHealth } from './call-health.ts';
 import { type Caller, createCallerIdentities } from './callers.ts';
 import { type CatalogEntry, createCatalog } from './catalog.ts';
 import { type ForwardedReply, toFailure } from './forwarded-reply.ts';
@@ -84,7 +85,8 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
 
   const provider = createProvider({ servers, scheduler, identities, ledgerOf, nameOf });
   const tunnels = await openTunnels(parts.transport, init.meshId, provider);
-  const route = createRouter(tunnels);
+  const calls = createCallHealth(peer);
+  const route = createRouter(tunnels, calls);
 
   function flush(): void {
     for (const ledger of ledgers.values()) ledger.flush();
@@ -188,6 +190,7 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     ...{ self: peer.self, settings: init.routerSettings, savings, learning: () => peer.learning },
     listServers: (access) => catalog().filter(mayCall(access)),
     forward,
+    calls,
     secret: toBase64Url(parts.keys.sign(peer.self, utf8('amp/1/router-task'))),
     onProblem: (problem) => peer.events.note({ kind: 'door-problem', reason: String(problem) }),
   });

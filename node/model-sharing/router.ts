@@ -4,7 +4,9 @@
  * @see Ousterhout et al. 2013, "Sparrow: distributed, low latency scheduling" (late binding)
  */
 import type { Credential } from '../../protocol/privacy/index.ts';
+import type { WorkEnd } from '../../protocol/work/index.ts';
 import { type Attempt, type AttemptReply, startAttempt } from './attempt.ts';
+import type { CallHealth } from './call-health.ts';
 import type { Caller } from './callers.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { createConversations } from './conversations.ts';
@@ -57,8 +59,16 @@ const waitsMax = 3;
 /** Another server may accept what this one refused. */
 const isWorthMoving = (status: number) => status >= 500 || [403, 404, 408, 429].includes(status);
 
-export function createRouter(tunnels: Tunnels) {
-  const { stateOf, loadOf, isResting, noteLimit } = createServerStates();
+/** A server that is down or rate-limited says so itself, and a 4xx status is about the request. */
+function judgeServer(reply: ForwardedReply | undefined): WorkEnd {
+  if (reply === undefined || wireHeaders.down in reply.headers || readLimitMs(reply) !== undefined)
+    return 'skipped';
+  if (statusOf(reply) >= 500) return 'failed';
+  return statusOf(reply) < 300 ? 'done' : 'skipped';
+}
+
+export function createRouter(tunnels: Tunnels, health: CallHealth) {
+  const { stateOf, loadOf, isResting, isAvoided, noteLimit, trackCall } = createServerStates(health);
   const conversations = createConversations<Affinity>();
 
   /** Resolves with the first reply that is no reason to move, or else with the most relevant failure. */
@@ -82,6 +92,7 @@ export function createRouter(tunnels: Tunnels) {
     const failed = new Set<string>();
     const waited = { count: 0, ms: 0 };
     let running: Attempt | undefined;
+    let endRunning: ((end: WorkEnd) => void) | undefined;
     let failure: ForwardedReply | undefined;
     let timer: NodeJS.Timeout | undefined;
 
@@ -99,7 +110,12 @@ export function createRouter(tunnels: Tunnels) {
 
       const [server] = listLeft()
         .filter((one) => !attempts.has(keyOf(one)))
-        .sort((a, b) => preferenceOf(b) - preferenceOf(a) || loadOf(a) - loadOf(b));
+        .sort(
+          (a, b) =>
+            preferenceOf(b) - preferenceOf(a) ||
+            Number(isAvoided(a)) - Number(isAvoided(b)) ||
+            loadOf(a) - loadOf(b),
+        );
       if (server === undefined && attempts.size === 0) {
         const which = holder === undefined ? '' : ' that can continue this conversation';
         return result.resolve(failure ?? toFailure(api, `No server of ${model}${which} is online.`));
@@ -157,6 +173,7 @@ export function createRouter(tunnels: Tunnels) {
         ? { ...received, machine }
         : toFailure(api, `The machine ${machine}, which serves ${server.model.name}, cannot be reached.`);
       const status = statusOf(reply);
+      if (attempt === running) endRunning?.(judgeServer(received));
       // After a restart, this node finds a conversation's account by trying each.
       const isForeign = request.isBound && key !== holder && [400, 404, 422].includes(status);
       if (attempt === running && !isWorthMoving(status) && !isForeign)
@@ -211,6 +228,8 @@ export function createRouter(tunnels: Tunnels) {
         return withdraw(keyOf(server));
       clearTimeout(timer);
       running = attempt;
+      // Embeddings and token counts take other times than answers.
+      if (request.demand.answers > 0) endRunning = trackCall(server);
       attempt.send(body);
       caller.onRunning?.(true);
       for (const [key, other] of attempts) if (other !== attempt) withdraw(key);
@@ -236,6 +255,7 @@ export function createRouter(tunnels: Tunnels) {
 
     signal.addEventListener('abort', () => {
       clearTimeout(timer);
+      endRunning?.('abandoned');
       for (const key of attempts.keys()) withdraw(key);
       result.reject(signal.reason);
     });

@@ -27,11 +27,12 @@ import { DecisionsModule } from './decisions/index.ts';
 import { DeliveryModule, type DeliveryService } from './delivery/index.ts';
 import { CapabilityService, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
 import { type GraphHost, GraphModule, type MemoryService } from './graph/index.ts';
-import { type AgentService, type CallService, MessagingModule } from './messaging/index.ts';
+import { type AgentService, type CallService, listAvoided, MessagingModule } from './messaging/index.ts';
 import type { Modules } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
 import { type LocalAgents, PresenceModule } from './presence/index.ts';
 import { type ReplicationInit, ReplicationModule } from './replication/index.ts';
+import type { HealthService } from './reputation/index.ts';
 import {
   applyRules,
   type LearningRules,
@@ -380,6 +381,14 @@ export class MeshPeer implements TimerOwner {
 
   get outcomes(): OutcomeService {
     return this.#modules.experience.outcomes;
+  }
+
+  get health(): HealthService {
+    return this.#modules.experience.health;
+  }
+
+  listAvoidedWorkers() {
+    return listAvoided(this.#modules);
   }
 
   get learning(): LearningService {

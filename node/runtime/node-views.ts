@@ -24,6 +24,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
     status: () => {
       const { addresses, connections, blobBytes } = surroundings();
       const online = peer.local.list().filter((agent) => agent.link !== undefined);
+      const avoided = peer.listAvoidedWorkers();
       return {
         name: init.name,
         did: init.did,
@@ -39,6 +40,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         index: { ...peer.capabilities.index.sizes(), mode: peer.capabilities.mode },
         blobBytes,
         ignored: Object.fromEntries([...peer.ignoredCounts].sort()),
+        ...(avoided.length > 0 && { avoided }),
       };
     },
     peers: () => surroundings().connections,

@@ -47,7 +47,7 @@ export class QueueStateMachine {
   readonly rows: QueueRows;
   readonly partition: QueuePartition | undefined;
   readonly line = new TaskLine();
-  readonly workers = new WorkerChoice();
+  readonly workers = new WorkerChoice(() => this.partition?.countWorkers() ?? 0);
   readonly working = new Set<TaskRecord>();
   /** Ids of ended tasks whose waiters have not been notified yet. */
   readonly justEnded: string[] = [];

@@ -31,10 +31,15 @@ export class WorkerChoice {
   readonly #health = new WorkerHealth();
   readonly #present = new Map<string, PresentWorker>();
   readonly #selectors = new Map<string, ReturnType<typeof parseSelector>>();
+  readonly #countAll: () => number;
 
-  /** `waitMs` is how long the worker may wait elsewhere until its next claim arrives. */
-  noteClaim({ agent, name, machine }: QueueCall, stage: string | undefined, atMs: number, waitMs = 0): void {
-    this.#present.set(agent, { name, machine, stage, seenAtMs: atMs + waitMs });
+  /** `countAll` counts the workers of all partitions, most of which wait at their own nodes and are unknown here. */
+  constructor(countAll: () => number) {
+    this.#countAll = countAll;
+  }
+
+  noteClaim({ agent, name, machine }: QueueCall, stage: string | undefined, atMs: number): void {
+    this.#present.set(agent, { name, machine, stage, seenAtMs: atMs });
   }
 
   /** Forgets the workers that have long been neither `busy` nor `idle`. */
@@ -94,7 +99,7 @@ export class WorkerChoice {
   }
 
   listAvoided(queue: string, atMs: number): WorkerReport[] {
-    if (this.#present.size < 2) return [];
+    if (Math.max(this.#present.size, this.#countAll()) < 2) return [];
     return [...this.#present].flatMap(([agent, { name, machine }]) => {
       const avoidance = this.#health.avoidanceOf(agent, atMs);
       return avoidance === undefined
@@ -108,6 +113,7 @@ export class WorkerChoice {
   }
 
   #hasOther(on: string | undefined, stage: string | undefined, fits: (worker: string) => boolean): boolean {
+    if (this.#present.size < this.#countAll()) return true;
     return this.#present
       .entries()
       .some(([worker, known]) => known.stage === stage && this.#isSelected(worker, on) && fits(worker));

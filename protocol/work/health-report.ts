@@ -1,4 +1,5 @@
 /** What a node or a queue reports about sick workers. */
+import { printableLine } from '../printable.ts';
 import type { Avoidance } from './worker-health.ts';
 
 /** The node takes `track_work`, and answers the query `health`. */
@@ -11,4 +12,29 @@ export interface WorkerReport extends Partial<Avoidance> {
   readonly agent: string;
   readonly name: string;
   readonly machine?: string | undefined;
+}
+
+/** An item of `avoided` in a node's status. It omits the kind of work, which can be the text of a private request. */
+export type AvoidedWorker = Omit<WorkerReport, 'kind'>;
+
+/** Says who is avoided, why, and until when. */
+export function describeAvoided(worker: AvoidedWorker, nowMs: number, queue?: string) {
+  const { name, machine, reason = 'failing', slowdown, untilAt } = worker;
+  const who = printableLine(machine === undefined ? name : `${name} on ${machine}`);
+  const why = {
+    failing: 'its work keeps failing or timing out',
+    slow: `it took about ${slowdown} times as long as expected`,
+    overdue: 'its work is overdue',
+  }[reason];
+  const until =
+    untilAt === undefined
+      ? 'until that work ends'
+      : `for another ${Math.max(1, Math.ceil((untilAt - nowMs) / 1_000))} s`;
+
+  return {
+    kind: 'worker',
+    level: 'note',
+    what: `${who} is avoided${queue === undefined ? '' : ` in the queue ${queue}`}, because ${why}.`,
+    todo: `Other workers go first ${until}. Check its log.`,
+  } as const;
 }

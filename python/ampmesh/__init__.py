@@ -22,7 +22,7 @@ from .memory import Memory
 from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
-from .skills import Broadcast, CallForBids
+from .skills import Broadcast, CallForBids, TimedBid
 from .sources import SourceTable, Window
 from .step_errors import StepError
 from .steps import Approval
@@ -67,6 +67,7 @@ __all__ = [
     "State",
     "StepError",
     "Task",
+    "TimedBid",
     "Topic",
     "Trace",
     "Window",

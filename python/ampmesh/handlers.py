@@ -13,7 +13,7 @@ from .followers import Follower, RecordBatch
 from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
 from .instances import is_own_turn
 from .running import call
-from .skills import Broadcast, CallForBids
+from .skills import Broadcast, CallForBids, TimedBid
 from .typed import In, Topic, misuse, parse, suggest
 from .votes import Ballot
 from .wire import Message
@@ -21,7 +21,7 @@ from .wire import Message
 Function = TypeVar("Function", bound=Callable[..., Any])
 Hook = TypeVar("Hook", bound=Callable[[], Any])
 Voter = TypeVar("Voter", bound=Callable[[Ballot], Any])
-Bid = TypeVar("Bid", bound=Callable[[CallForBids], float | None | Awaitable[float | None]])
+Bid = TypeVar("Bid", bound=Callable[[CallForBids], float | TimedBid | None | Awaitable[float | TimedBid | None]])
 Offerer = TypeVar("Offerer", bound=Callable[[Broadcast], Offer | None | Awaitable[Offer | None]])
 ClaimListener = TypeVar("ClaimListener", bound=Callable[[Claim], Any])
 RecordListener = TypeVar("RecordListener", bound=Callable[[RecordBatch], Any])

@@ -26,6 +26,15 @@ class CallForBids:
 
 
 @dataclass(frozen=True)
+class TimedBid:
+    """A bid that promises a time. The agent is then judged against that, and not against faster bidders."""
+
+    confidence: float
+    seconds: float = 0
+    """The longest time that it needs. 0 promises nothing."""
+
+
+@dataclass(frozen=True)
 class Broadcast:
     id: str
     text: str
@@ -159,8 +168,8 @@ class Bidder:
         """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
         called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
         found = {text: own for text in called if (own := await self._find_allowed(text, self.workers))}
-        confidences = {text: await self._confidence(own, cfp) for text, own in found.items()}
-        found = {text: own for text, own in found.items() if confidences[text] is not None}
+        bids = {text: bid for text, own in found.items() if (bid := await self._bid_for(own, cfp))}
+        found = {text: own for text, own in found.items() if text in bids}
         is_whole = all(text in found for text in called)
         if not self.workers or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
             await self._connection.send(type="refuse", reason="nothing that I announced", **head)
@@ -168,18 +177,23 @@ class Bidder:
         skill = next(iter(found.values()), self.workers[0])
         if found:
             remember(self.offered, cfp["task"], skill)
-        confidence = min((confidences[text] or 0 for text in found), default=skill.confidence)
+        confidence = min((bid.confidence for bid in bids.values()), default=skill.confidence)
+        if seconds := max((bid.seconds for bid in bids.values()), default=0):
+            head["timeMs"] = round(1000 * seconds)
         await self._connection.send(type="bid", confidence=confidence, ext={"skills": list(found)}, **head)
 
-    async def _confidence(self, skill: Capability, cfp: Message) -> float | None:
+    async def _bid_for(self, skill: Capability, cfp: Message) -> TimedBid | None:
         if self._on_bid is None:
-            return skill.confidence
+            return TimedBid(skill.confidence)
         try:
             asked = CallForBids(skill.id if skill.typed else skill.text, cfp["from"], as_text(cfp.get("content", "")))
             said = await call(self._on_bid, asked)
-            if said is not None and (type(said) not in (int, float) or not 0 <= said <= 1):
-                raise misuse(f"`on_bid` must return a number from 0 to 1, or None, not {said!r}.")
-            return None if said is None else float(said)
+            if said is None:
+                return None
+            bid = said if isinstance(said, TimedBid) else TimedBid(said)
+            if type(bid.confidence) not in (int, float) or not 0 <= bid.confidence <= 1 or bid.seconds < 0:
+                raise misuse(f"`on_bid` must return a number from 0 to 1, a TimedBid or None, not {said!r}.")
+            return bid
         except Exception:
             log.exception("does not bid", extra={"agent": self._name})
             return None

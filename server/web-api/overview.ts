@@ -8,6 +8,7 @@ import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
+import { type AvoidedWorker, describeAvoided } from '../../protocol/work/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from './browser/api-types.ts';
 import type { JobViews } from './jobs.ts';
 import { listNodes, nameOfNode } from './nodes.ts';
@@ -86,6 +87,7 @@ export function openNow(
     for (const { peer: node, level, what, todo } of problems)
       if (!down.some(({ did }) => did === node))
         yield { level: level === 'fault' ? level : 'warning', what, todo };
+    yield* warnOfAvoided(peer.listAvoidedWorkers());
     const { deadCount } = peer.delivery.machine.gauges;
     if (deadCount > 0)
       yield warn(
@@ -94,8 +96,16 @@ export function openNow(
       );
   }
 
+  function* warnOfAvoided(workers: readonly AvoidedWorker[], queue?: string): Generator<Attention> {
+    for (const worker of workers) {
+      const { what, todo } = describeAvoided(worker, peer.nowMs(), queue);
+      yield warn(what, todo);
+    }
+  }
+
   function* findWorkFaults(viewer: PageViewer): Generator<Attention> {
-    for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead } of queues) {
+    for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead, avoided } of queues) {
+      yield* warnOfAvoided(avoided ?? [], queue);
       if (dead > 0)
         yield warn(
           `Queue ${queue} has dead tasks: ${dead}`,

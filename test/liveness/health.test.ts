@@ -93,3 +93,20 @@ test.each([
     expect([await findWinner(mesh.user), await findWinner(mesh.user)]).toEqual(['thorough', winner]);
   }),
 );
+
+test('`ask` soon stops choosing a lead whose model fails', () =>
+  testMesh({ nodes: 2 }, async (mesh) => {
+    let sick: number | undefined;
+    const spoiled = new Set<number>();
+    let question = 0;
+    const run = await ways.ask(mesh, [0, 1], async (worker) => {
+      sick ??= worker;
+      if (worker !== sick) return 'weighed';
+      spoiled.add(question);
+      return sicknesses.fails();
+    });
+    await mesh.sleep(3_000);
+
+    for (; question < 12; question++) await run(`parcel ${question}`);
+    expect(spoiled.size).toBeLessThanOrEqual(2);
+  }));

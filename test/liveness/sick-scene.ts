@@ -1,11 +1,14 @@
 /** Four workers, of which the first can be sick, behind each way to hand out work. */
 import {
+  ask,
   callForProposals,
+  composeAnswer,
   connectAgent,
   createAgentKey,
   defineAgent,
   defineSkill,
   getDone,
+  serveModel,
   serveWork,
 } from '../../client/index.ts';
 import type { TestMesh } from '../../testing/index.ts';
@@ -44,6 +47,16 @@ function startBidders(...[mesh, workers, work, concurrency]: Parameters<Way>) {
   return mesh.startOn(1, ...agents);
 }
 
+async function connectWorker(mesh: TestMesh, at: number) {
+  const key = await createAgentKey();
+  return connectAgent({
+    name: `worker${at}`,
+    key,
+    capabilities: [{ text: description }],
+    nodes: [mesh.addresses[1]!],
+  });
+}
+
 export const ways = {
   async call(mesh, ...rest) {
     await startBidders(mesh, ...rest);
@@ -61,12 +74,10 @@ export const ways = {
   async queue(mesh, workers, work, concurrency) {
     const agents = await mesh.startOn(1, ...workers.map((at) => defineAgent({ name: `worker${at}` })));
     for (const [at, { agent }] of agents.entries())
-      agent
-        .queue<string>('parcels')
-        .serve(({ value }) => work(workers[at]!, value), {
-          concurrency: concurrency ?? 1,
-          onProblem: () => undefined,
-        });
+      agent.queue<string>('parcels').serve(({ value }) => work(workers[at]!, value), {
+        concurrency: concurrency ?? 1,
+        onProblem: () => undefined,
+      });
 
     const queue = mesh.user.agent.queue('parcels');
     return async (input) =>
@@ -95,16 +106,20 @@ export const ways = {
   },
 
   async getDone(mesh, workers, work) {
-    for (const at of workers) {
-      const init = {
-        name: `worker${at}`,
-        key: await createAgentKey(),
-        capabilities: [{ text: description }],
-      };
-      serveWork(await connectAgent({ ...init, nodes: [mesh.addresses[1]!] }), {
-        work: ({ content }) => work(at, String(content)),
-      });
-    }
+    for (const at of workers)
+      serveWork(await connectWorker(mesh, at), { work: ({ content }) => work(at, String(content)) });
     return (input) => getDone(mesh.user.agent, { capability: description }, input, { deadlineMs: 60_000 });
+  },
+
+  async ask(mesh, workers, work) {
+    for (const at of workers) {
+      const call = async () => ({ text: `It is ${await work(at, '')}.`, tokenCount: 1 });
+      const models = [{ name: `model${at}`, call }];
+      serveModel(await connectWorker(mesh, at), { can: description, models, onProblem: () => undefined });
+    }
+    return async (input) => {
+      const result = await ask(mesh.user.agent, { query: `Weigh ${input}`, deadlineMs: 60_000 });
+      if (!composeAnswer(result).text.includes('It is weighed')) throw new Error(result.end);
+    };
   },
 } satisfies Record<string, Way>;

@@ -89,6 +89,31 @@ describe.runIf(hasNats)('a queue with partitions', () => {
     await until(() => mesh.nodes.every((node) => listHeld(node, 'spread').length === 0));
   });
 
+  test('gives a retry to another worker, and a task with `on` only to its machine', async () => {
+    const queue = await open('sick');
+    const broken = await mesh.attach(1, 'broken');
+    const workers = [
+      broken
+        .queue('sick')
+        .serve(() => Promise.reject(new Error('The key has expired')), { onProblem: () => undefined }),
+      queue.serve(() => 'near'),
+      worker.queue('sick').serve(() => 'far'),
+    ];
+    onTestFinished(async () => void (await Promise.all(workers.map((one) => one.stop()))));
+    await until(async () => (await queue.stats()).workers === 3);
+    const finish = async (on?: string) =>
+      Promise.all((await queue.addAll(numbers(40), { on })).map((id) => queue.result(id)));
+
+    await queue.addAll(numbers(8), { on: 'elsewhere' });
+    expect(await finish()).toHaveLength(40);
+    expect(new Set(await finish('n1'))).toEqual(new Set(['near']));
+    expect(new Set(await finish('n2'))).toEqual(new Set(['far']));
+    expect(await queue.stats()).toMatchObject({ dead: 0, waiting: 8 });
+    expect((await runCommand(mesh.nodes[2]!, 'queue')).text).toMatch(
+      /broken on n\d is avoided in the queue sick/,
+    );
+  });
+
   test('keeps the order of a key, priorities, locks, predecessors and the concurrency limit', async () => {
     const queue = await open('ordered');
     const ids = await Promise.all(numbers(60).map((at) => queue.add(at, { key: `k${at % 6}` })));

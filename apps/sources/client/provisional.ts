@@ -2,7 +2,8 @@
  * A provisional result, for a person who waits. Once only suspect machines are missing, the operation runs a second time
  * without them. The first run continues, so a false alarm loses nothing.
  */
-import { type Agent, watchIfSlow } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { watchIfSlow } from '../../../client/internal.ts';
 import type { Gap, MeshCoverage } from '../../../protocol/sources/index.ts';
 import type { SelectedSource } from './select-sources.ts';
 

@@ -20,7 +20,8 @@ export const problemKinds = [
 ] as const;
 
 export interface Problem {
-  readonly kind: (typeof problemKinds)[number];
+  /** Only `ampmesh doctor` adds `worker`. */
+  readonly kind: (typeof problemKinds)[number] | 'worker';
   /** A `fault` blocks messages. With a `note`, the mesh still works. */
   readonly level: 'fault' | 'note';
   readonly peer?: NodeId | undefined;

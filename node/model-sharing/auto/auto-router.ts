@@ -14,6 +14,7 @@ import {
 import type { Access } from '../../permissions/index.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
 import type { Completion, ModelApi } from '../apis/index.ts';
+import type { CallHealth } from '../call-health.ts';
 import type { Caller } from '../callers.ts';
 import type { CatalogEntry } from '../catalog.ts';
 import { createConversations, digestOf } from '../conversations.ts';
@@ -29,6 +30,7 @@ import { holdVote } from './hold-vote.ts';
 import { isAllowed, listCandidates, type RoutedModel } from './list-candidates.ts';
 import { createModelHealth } from './model-health.ts';
 import type { Savings } from './savings.ts';
+import { keepsCallersWaiting, trackWaits } from './track-waits.ts';
 
 export interface AutoRouterComponents {
   readonly self: string;
@@ -37,6 +39,7 @@ export interface AutoRouterComponents {
   /** The servers that are online and shared with the caller. */
   readonly listServers: (access: Access) => readonly CatalogEntry[];
   readonly forward: Forward;
+  readonly calls: CallHealth;
   readonly savings: Pick<Savings, 'add'>;
   /** Known only to this node. It keeps others from testing a guessed prompt against the digest of a task. */
   readonly secret: string;
@@ -175,10 +178,11 @@ export function createAutoRouter(parts: AutoRouterComponents) {
   ): Promise<Outcome> {
     const own = [place?.home, place?.last].filter((name) => name && !health.isUnavailable(name));
     const preferred = [holder, ...own];
+    const isAvoided = (name: string) => health.isResting(name) || keepsCallersWaiting(parts.calls, name);
     const rankOf = ({ name }: RoutedModel) =>
-      preferred.includes(name) ? preferred.indexOf(name) : preferred.length + Number(health.isResting(name));
+      preferred.includes(name) ? preferred.indexOf(name) : preferred.length + Number(isAvoided(name));
     const { model, reply } = await askInTurn(
-      routed,
+      { ...routed, forward: trackWaits(parts.calls, routed) },
       choice.order.toSorted((a, b) => rankOf(a) - rankOf(b)),
     );
 

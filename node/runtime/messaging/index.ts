@@ -2,6 +2,7 @@
 export type { AgentService } from './agent-service.ts';
 export type { CallService, EndedCall } from './call-service.ts';
 export { withRecordedMessages } from './job-records.ts';
+export { listAvoided } from './list-health.ts';
 export { livenessFilter } from './liveness-subscriptions.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';

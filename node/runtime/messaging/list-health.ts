@@ -1,9 +1,9 @@
-/** Answers the query `health`. */
+/** Answers the query `health`, and lists the avoided workers for the node's status. */
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { accept, refuse } from '../../../protocol/errors.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import type { WorkerReport } from '../../../protocol/work/index.ts';
+import type { AvoidedWorker, WorkerReport } from '../../../protocol/work/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 
@@ -19,12 +19,18 @@ export function answerHealth(parts: Parts, { link }: LocalAgent, { filter }: Edg
   return accept({ items: link?.access?.limits === undefined ? listHealth(parts, kinds) : [] });
 }
 
-/** Without `kinds` it lists all. Only operators may see that, because a kind can be the text of a private request. */
-export function listHealth(
-  { experience, presence, roster }: Parts,
-  kinds?: readonly string[],
-): WorkerReport[] {
+/** Each avoided worker once. */
+export function listAvoided(parts: Parts): AvoidedWorker[] {
+  const reports = listHealth(parts, parts.experience.health.listContestedKinds());
+  const avoided = reports.filter(({ reason }) => reason !== undefined);
+  return [...new Map(avoided.map(({ kind: _, ...worker }) => [worker.agent, worker])).values()];
+}
+
+function listHealth({ experience, presence, roster }: Parts, kinds: readonly string[]): WorkerReport[] {
   return experience.health.list(kinds).flatMap((finding) => {
+    // A worker of `ampmesh:auto` is a model.
+    if (!finding.agent.startsWith('did:')) return { ...finding, name: finding.agent };
+
     const attachment = presence.registry.locate(finding.agent as Did);
     if (attachment === undefined) return [];
     const { name = finding.agent.slice(-8), node } = attachment;

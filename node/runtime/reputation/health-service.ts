@@ -3,7 +3,12 @@
  * report other work with `track_work`. The record is in memory, and a new agent on this node profits from it at once.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { type WorkEnd, WorkerHealth, type WorkerReport } from '../../../protocol/work/index.ts';
+import {
+  type Avoidance,
+  type WorkEnd,
+  WorkerHealth,
+  type WorkerReport,
+} from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
 
 export interface TrackedWork {
@@ -68,8 +73,20 @@ export class HealthService {
     return this.#lateKeys.has(keyOf(work));
   }
 
+  avoidanceOf(kind: string, worker: string): Avoidance | undefined {
+    return this.#kinds.get(kind)?.avoidanceOf(worker, this.#core.clock.nowMs());
+  }
+
+  /** The kinds that have an avoided worker, and another worker that can go first. */
+  listContestedKinds(): string[] {
+    return [...this.#active].flatMap(([kind, summary]) => {
+      const [, second] = this.#kinds.get(kind)?.workers() ?? [];
+      return summary === '' || second === undefined ? [] : kind;
+    });
+  }
+
   /** The workers that are avoided or on trial. A kind's only worker is listed too, because others may not have been tried. */
-  list(kinds: Iterable<string> = this.#kinds.keys()): Finding[] {
+  list(kinds: Iterable<string>): Finding[] {
     const nowMs = this.#core.clock.nowMs();
     return [...kinds].flatMap((kind) => {
       const health = this.#kinds.get(kind);

@@ -18,6 +18,7 @@ import {
   type VotePlan,
 } from '../../../../protocol/selection/index.ts';
 import { type AskInit, searchText } from './ask-types.ts';
+import { preferHealthyLeads } from './lead-health.ts';
 
 type Rival = Pick<JobOffer, 'agent' | 'name' | 'confidence' | 'provides' | 'suffices'>;
 
@@ -95,7 +96,8 @@ export async function rankBids(
     const { mean: reputation, evidence } = qualities[at]!;
     return { ...bids[at]!, reputation, evidence, score: scores[at]! };
   });
-  return { ranked, voting };
+  // A vote's plan has a weight for each place.
+  return { ranked: voting ? ranked : await preferHealthyLeads(agent, ranked), voting };
 }
 
 /**

@@ -38,6 +38,7 @@ import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget } from './job-budget.ts';
 import { createJobLog } from './job-log.ts';
 import { createJobRecord, type JobRecord } from './job-record.ts';
+import { trackLeads } from './lead-health.ts';
 import { checkOwnLead, markSharedModels, needsLead, type OwnMembers, startMembers } from './own-lead.ts';
 import { answerWithPassages, type PassagesOnly, postEvidence } from './private-job.ts';
 import { type JobHooks, type Run, untilEffect } from './run.ts';
@@ -58,16 +59,22 @@ export async function runJob(agent: Agent, given: AskInit, hooks: JobHooks): Pro
   checkTeamOptions(given, given.files?.length ?? 0);
   const named = given.models && (await startMembers(agent, given.models));
   const init = named ? { ...given, only: [...(given.only ?? []), ...named.keys()] } : given;
+  const id = hooks.resumed?.id ?? init.id ?? makeId();
+  const leads = trackLeads(agent, id);
   const start: Start = {
-    ...{ agent, init, hooks, startedAtMs: Date.now() },
-    id: hooks.resumed?.id ?? init.id ?? makeId(),
+    ...{ agent, init, hooks, id, startedAtMs: Date.now() },
     spaceId: hooks.resumed?.space.id ?? makeId(),
-    show: createJobLog(init.onLog, (log) => followActivity(log, init)),
+    show: createJobLog(init.onLog, (log) => followActivity(log, init), leads.follow),
     onDraft: createDraftReader(init),
     missing: new Map(),
   };
   hooks.onAsked?.(start.id);
-  const result = await gatherOrBroadcast(start, named);
+  let result: JobResult | undefined;
+  try {
+    result = await gatherOrBroadcast(start, named);
+  } finally {
+    leads.finish(result);
+  }
   for (const { author } of result?.contributions ?? []) start.missing.delete(author);
   return result && start.missing.size > 0 ? { ...result, missing: [...start.missing.values()] } : result;
 }

@@ -10,6 +10,8 @@ interface Hint {
   /** Counts the reports. */
   version: number;
   usedAtMs: number;
+  /** When each worker last got nothing here. The ready tasks may be meant for other workers. */
+  readonly emptyAtMs: Map<string, number>;
 }
 
 export interface Waiter {
@@ -29,6 +31,11 @@ const headStartMs = { local: 250, reported: 100 } as const;
 const workerMs = 15_000;
 /** A claim that got tasks wakes this many others, so a burst reaches all workers in a few round trips. */
 const wokenAtOnce = 3;
+/** Soon enough that the partition still counts the worker as present. */
+const askAgainMs = 1_000;
+
+const mayHaveTask = ({ priority, emptyAtMs }: Hint, worker: string) =>
+  priority !== null && !emptyAtMs.has(worker);
 
 export class ClaimDealer {
   readonly #hints: Hint[];
@@ -40,16 +47,21 @@ export class ClaimDealer {
 
   /** `findPlace` returns `undefined` for a partition that no node serves. */
   constructor(count: number, findPlace: (index: number) => 'local' | 'remote' | undefined) {
-    this.#hints = Array.from({ length: count }, () => ({ priority: undefined, version: 0, usedAtMs: 0 }));
+    this.#hints = Array.from({ length: count }, () => ({
+      priority: undefined,
+      version: 0,
+      usedAtMs: 0,
+      emptyAtMs: new Map(),
+    }));
     this.#findPlace = findPlace;
   }
 
   /** Returns the partition to ask, with a function to call if it turns out to be empty. */
-  pick(atMs: number, isReported: (index: number) => boolean = () => false) {
+  pick(worker: string, atMs: number, isReported: (index: number) => boolean = () => false) {
     let best: { index: number; priority: number; idleMs: number } | undefined;
     for (const [index, hint] of this.#hints.entries()) {
       const place = this.#findPlace(index);
-      if (hint.priority === null || place === undefined) continue;
+      if (!mayHaveTask(hint, worker) || place === undefined) continue;
       const priority = hint.priority ?? Number.MIN_SAFE_INTEGER;
       const headStart =
         (place === 'local' ? headStartMs.local : 0) + (isReported(index) ? headStartMs.reported : 0);
@@ -63,7 +75,8 @@ export class ClaimDealer {
     hint.usedAtMs = atMs;
     const noteEmpty = () => {
       // A report that arrived meanwhile may be newer than the reply.
-      if (hint.version === version) hint.priority = null;
+      if (hint.version === version) hint.emptyAtMs.set(worker, atMs);
+      this.wake(1);
     };
     return { index: best.index, noteEmpty };
   }
@@ -72,6 +85,7 @@ export class ClaimDealer {
     const hint = this.#hints[index]!;
     hint.priority = priority;
     hint.version += 1;
+    hint.emptyAtMs.clear();
     if (priority !== null) this.wake(1);
   }
 
@@ -94,9 +108,22 @@ export class ClaimDealer {
     });
   }
 
-  /** Wakes the claims that have waited longest. */
+  wakeAll(): void {
+    for (const { wake } of this.#waiters.values()) wake?.();
+  }
+
+  /** Wakes the claims that have waited longest, among those for which there may be a task. */
   wake(count = wokenAtOnce): void {
-    const sleeping = this.#waiters.values().filter(({ wake }) => wake !== undefined);
+    const ready = this.#hints.filter(
+      ({ priority }, index) => priority !== null && this.#findPlace(index) !== undefined,
+    );
+    if (ready.length === 0) return;
+    const sleeping = this.#waiters
+      .values()
+      .filter(
+        ({ wake, call }) =>
+          wake !== undefined && ready.some((hint) => mayHaveTask(hint, call.caller.attachment.agent)),
+      );
     for (const waiter of sleeping.take(count)) waiter.wake!();
   }
 
@@ -105,8 +132,10 @@ export class ClaimDealer {
       if (atMs >= untilMs || call.isGone) wake?.();
     for (const [worker, seenAtMs] of this.workers)
       if (atMs - seenAtMs > workerMs) this.workers.delete(worker);
+    for (const { emptyAtMs } of this.#hints)
+      for (const [worker, sinceMs] of emptyAtMs) if (atMs - sinceMs >= askAgainMs) emptyAtMs.delete(worker);
     // Without workers this node stops watching, so the reports become outdated.
     if (this.workers.size === 0) for (const hint of this.#hints) hint.priority = undefined;
-    else if (this.#hints.some(({ priority }) => priority !== null)) this.wake(1);
+    else this.wake(1);
   }
 }

@@ -50,7 +50,7 @@ export class PartitionRouter {
       for (const log of queue.links.logs) this.#byLog.delete(log);
       queue.links.close();
       for (const index of queue.links.logs.keys()) queue.claims.noteChange(index);
-      queue.claims.dealer.wake(Number.POSITIVE_INFINITY);
+      queue.claims.dealer.wakeAll();
     }
     this.#wakeSleepers();
   }

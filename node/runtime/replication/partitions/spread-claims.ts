@@ -53,7 +53,7 @@ export class SpreadClaims {
       for (let triesLeft = this.#links.logs.length; !waiter.isReplaced && !call.isGone; ) {
         if (this.#links.isClosed) return moved;
         const isLate = clock.nowMs() >= waiter.untilMs;
-        const chosen = isLate && --triesLeft < 0 ? undefined : this.dealer.pick(clock.nowMs());
+        const chosen = isLate && --triesLeft < 0 ? undefined : this.dealer.pick(agentOf(call), clock.nowMs());
         if (chosen === undefined && isLate) break;
         const answer = chosen && (await this.#claimAt(chosen.index, call, terms));
         if (answer?.refusal !== undefined || answer?.items?.length) return answer;
@@ -72,7 +72,9 @@ export class SpreadClaims {
     const wantsTasks = claim !== undefined && this.#isKnown(call);
     const earlier = claim === undefined || wantsTasks ? [] : await this.#findEarlier(call);
     const atMs = this.#parts.core.clock.nowMs();
-    const chosen = wantsTasks ? this.dealer.pick(atMs, (index) => groups.has(index)) : undefined;
+    const chosen = wantsTasks
+      ? this.dealer.pick(agentOf(call), atMs, (index) => groups.has(index))
+      : undefined;
     if (this.dealer.workers.has(agentOf(call))) this.dealer.workers.set(agentOf(call), atMs);
     const reports: ReportAnswer[] = [];
     const claimed = [...earlier];
