@@ -30,6 +30,8 @@ export type CallHandler = (call: IncomingCall) => unknown;
 interface Entry {
   controller?: AbortController | undefined;
   reply?: FrameOf<'call_reply'>;
+  /** Counts the probes after a large reply. */
+  probeCount?: number;
   /** The items that the caller has not taken. */
   items: FrameOf<'call_item'>[];
   sentCount: number;
@@ -39,6 +41,15 @@ interface Entry {
 
 /** The longest delay of the platform's timers. */
 export const delayMsMax = 2 ** 31 - 1;
+
+/** A caller that hears nothing names a call in fewer probes, so a large reply is not repeated while it is on its way. */
+const largeReply = { chars: 16_384, probeCount: 5 } as const;
+
+function isRepeatDue(entry: Entry): boolean {
+  if (entry.probeCount === undefined) return true;
+  entry.probeCount += 1;
+  return entry.probeCount % largeReply.probeCount === 0;
+}
 
 export function openIncomingCalls(link: CallLink, instance: string, work: WorkTracker) {
   const handlers = new Map<string, CallHandler>();
@@ -88,6 +99,7 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
       tookMs: Math.max(0, Date.now() - arrivedAt),
     };
     entry.reply = { type: 'call_reply', id: frame.id, to: from, ...outcome, ...facts };
+    if (charCount > largeReply.chars) entry.probeCount = 0;
     link.send(entry.reply);
     if (frame.settled === undefined) memory.remove(from, frame.id);
     else
@@ -174,7 +186,7 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
         memory.add(from, id, lost);
         memory.finish(from, id, lost, 0);
       }
-      repeatReply(from, id);
+      if (typeof entry !== 'object' || isRepeatDue(entry)) repeatReply(from, id);
     }
     link.send({ type: 'call_status', to: from, state: 'alive', instance, ids: [] });
   }

@@ -267,7 +267,9 @@ export function openOutgoingCalls(link: CallLink) {
       if (worker.state === 'alive' && (worker.quietTicks ?? 0) > limit) worker.state = 'silent';
       if (worker.state === 'offline' || worker.state === 'unreachable') worker.awayTicks += 1;
       if (worker.state !== 'alive') review(worker);
-      probeQuiet(worker, probeMs);
+      // A probe that names a call fetches its reply again, which may still be on its way over a slow link.
+      if (worker.state !== 'silent') probeQuiet(worker, probeMs);
+      else if (worker.unsent.size > 0 || Date.now() - worker.probedAt >= probeMs) probe(worker, []);
     }
   }
 

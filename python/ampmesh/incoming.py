@@ -44,6 +44,13 @@ class _Entry:
     """The items that the caller has not taken."""
     sent: int = 0
     on_taken: asyncio.Event = field(default_factory=asyncio.Event)
+    probes: int = 0
+
+    def is_repeat_due(self) -> bool:
+        if self.reply is None or len(self.reply) <= LARGE_REPLY_CHARS:
+            return True
+        self.probes += 1
+        return self.probes % LARGE_REPLY_PROBES == 0
 
     def acknowledge(self, taken: int) -> None:
         self.items = {index: text for index, text in self.items.items() if index >= taken}
@@ -147,7 +154,8 @@ class IncomingCalls:
                 lost = {"kind": "lost", "message": "the call was lost on its way"}
                 entry.reply = _reply(sender, one["id"], {"error": lost})
                 self._finish(session, number, entry)
-            self._repeat_reply(sender, one["id"], entry)
+            if not isinstance(entry, _Entry) or entry.is_repeat_due():
+                self._repeat_reply(sender, one["id"], entry)
         status = {"type": "call_status", "to": sender, "state": "alive", "ids": []}
         self._connection.post(to_json({**status, "instance": self._connection.instance}))
 
@@ -198,6 +206,9 @@ class IncomingCalls:
             del old.entries[old_number]
 
 
+LARGE_REPLY_CHARS = 16_384
+LARGE_REPLY_PROBES = 5
+"""A caller that hears nothing names a call in fewer probes, so a large reply is not repeated while it is on its way."""
 _SESSION_ID = re.compile(r"(.*\.)(\d{1,15})", re.ASCII | re.DOTALL)
 
 

@@ -252,7 +252,11 @@ class OutgoingCalls:
                 worker.away_ticks += worker.state == "offline"
                 if worker.state != "alive":
                     self._review(worker)
-                self._probe_quiet(worker, PROBE_SECONDS)
+                # A probe that names a call fetches its reply again, which may still be on its way over a slow link.
+                if worker.state != "silent":
+                    self._probe_quiet(worker, PROBE_SECONDS)
+                elif worker.unsent or time.monotonic() - worker.probed_at >= PROBE_SECONDS:
+                    self._probe(worker, [])
             await asyncio.sleep(TICK_SECONDS)
 
     def _review(self, worker: Worker) -> None:

@@ -7,6 +7,7 @@ import { answerPlausibly } from '../../test/models/plausible-model.ts';
 import type { CallModel } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { openScenario } from '../scenario/built-in.ts';
+import { listCaveats } from '../scenario/caveats.ts';
 import { planRuns } from '../scenario/run-task.ts';
 import { runTasks } from '../scenario/runner.ts';
 
@@ -77,7 +78,56 @@ test('an agent whose node dies goes to another, and long content reaches it whol
     await agent.send({ type: 'question', to: dids[(index + 1) % 3], content: 'x'.repeat(500_000) });`);
   const lasting = (ms: number) => ({ kind: 'constant', ms }) as const;
   const churn = { share: 1 / 3, session: lasting(3_000), absence: lasting(100_000) };
-  expect(run({ program, churn }).metrics).toMatchObject({ crashes: 1, down: 1, characters: 1_500_000 });
+  const { metrics, notes } = run({ program, churn });
+  expect(metrics).toMatchObject({ crashes: 1, down: 1, characters: 1_500_000 });
+  expect(String(notes)).toContain('moved');
+});
+
+test.each([
+  [
+    { kind: 'crash', peers: [1] },
+    { starts: 4, awake: 2, lost: 1 },
+  ],
+  [
+    { kind: 'freeze', peers: [1] },
+    { starts: 3, awake: 2, lost: 1 },
+  ],
+  [
+    { kind: 'cut', peers: [1], oneWay: true },
+    { starts: 3, awake: 3, lost: 1 },
+  ],
+  [
+    { kind: 'islands', count: 3 },
+    { starts: 3, awake: 3, lost: 1 },
+  ],
+  [
+    { kind: 'slow-disk', peers: [1], delayMs: 100 },
+    { starts: 3, awake: 3, lost: 0 },
+  ],
+])('the fault %j of a scenario file reaches the machine and its agents', async (fault, expected) => {
+  const program = main(`
+    count('starts'); count('lost', 0);
+    const startedAt = (globalThis.startedAt ??= Date.now());
+    const agent = await amp.connectAgent({ nodes, name, key: await amp.createAgentKey(), reconnectMs: Infinity });
+    (globalThis.dids ??= [])[index] = agent.did;
+    await sleep(3_000);
+    let verdict;
+    if (index === 0) amp.watchLiveness(agent, [dids[1]], (event) => (verdict = event.verdict));
+    await sleep(32_000);
+    if (Date.now() - startedAt < 39_000) count('awake');
+    if (verdict === 'lost') count('lost');`);
+  const file = open({ program, faults: [{ ...fault, fromMs: 5_000, untilMs: 45_000 }] });
+
+  expect((await runTasks(planRuns(file, {}, [1])))[0]!.result.metrics).toMatchObject(expected);
+});
+
+test('a metric that only some runs have gets a caveat', async () => {
+  const program = main(`await sleep(3_000); if (index === 0) measure('decided', 1);`);
+  const faults = [{ kind: 'crash', peerShare: 0.5, fromMs: 1_000 }];
+  const file = open({ peers: 2, program, faults, metrics: ['decided'] });
+  const runs = await runTasks(planRuns(file, {}, [1, 2, 3, 4, 5]));
+
+  expect(listCaveats(file, runs).join()).toMatch(/decided has no value in [1-4] of 5 runs/);
 });
 
 test('clocks, timers and signals of the platform follow virtual time', () => {

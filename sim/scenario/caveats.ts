@@ -27,6 +27,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
     ...listUnrecordedMetrics(about, runs),
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
+      describeValueless(runs, metric),
       describeTrend(runs, metric),
       describeUnmeasured(runs, metric),
       describeGuessedType(about, runs, metric),
@@ -136,6 +137,15 @@ function describeCensored(runs: readonly FinishedRun[], metric: string): string 
   const count = countCensored(runs, metric);
   if (count === 0) return undefined;
   return `${metric} is censored in ${count} of ${runs.length} runs: those runs ended before the event occurred. Each counts with its full duration, so means that include such runs are lower bounds.`;
+}
+
+/** The runs without a value are often those that went worst. */
+function describeValueless(runs: readonly FinishedRun[], metric: string): string | undefined {
+  const read = sampleReader(runs, metric);
+  const partial = groupByPoint(runs).filter((group) => read(group).length > 0);
+  const count = partial.flat().filter((run) => read([run]).length === 0).length;
+  if (count === 0) return undefined;
+  return `${metric} has no value in ${count} of ${runs.length} runs, and its statistics leave those out. The agent that measures it may have crashed or not finished.`;
 }
 
 /** Grid points that a warning names. */

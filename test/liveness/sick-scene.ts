@@ -33,6 +33,7 @@ export const sicknesses = {
 
 const description = 'Weighs a parcel';
 export const weigh = defineSkill({ name: 'weigh', description, readOnly: true });
+export const skillFor = (sickness: string) => defineSkill({ name: sickness, description, readOnly: true });
 const keyed = defineSkill({ name: 'weigh', description, state: { name: 'scales', initial: {} } });
 
 /** The sick one bids highest. */
@@ -123,3 +124,31 @@ export const ways = {
     };
   },
 } satisfies Record<string, Way>;
+
+/** Work takes a second, so three workers are half busy. */
+const gapMs = 700;
+
+/** Starts tasks at a steady rate. The p95 is that of the second half. */
+export async function applyLoad(count: number, run: (input: string) => Promise<unknown>) {
+  const runs = [];
+  for (let at = 0; at < count; at++) {
+    const startedAt = Date.now();
+    runs.push(
+      Promise.allSettled([run(`parcel ${at}`)]).then(([{ status }]) => ({
+        status,
+        ms: Date.now() - startedAt,
+      })),
+    );
+    await pause(gapMs);
+  }
+
+  const ends = await Promise.all(runs);
+  const times = ends
+    .slice(count / 2)
+    .map(({ ms }) => ms)
+    .sort((a, b) => a - b);
+  return {
+    failedCount: ends.filter(({ status }) => status === 'rejected').length,
+    p95Ms: times[Math.ceil(0.95 * times.length) - 1]!,
+  };
+}

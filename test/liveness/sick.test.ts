@@ -2,45 +2,44 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { testMesh } from '../../testing/index.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
+import { inFlowWorld } from '../workflows/flow-world.ts';
 import { pause } from './scene.ts';
-import { sicknesses, type Way, ways } from './sick-scene.ts';
+import { applyLoad, sicknesses, type Way, ways } from './sick-scene.ts';
 
-/** Work takes a second, so three workers are half busy. */
-const gapMs = 700;
-
-function measure(way: Way, count: number, sickness?: () => Promise<unknown>) {
+function measureWay(way: Way, count: number, sickness?: () => Promise<unknown>) {
   return testMesh({ nodes: 2, seed: readFirstSeed(1), timeLimitMs: 1e7 }, async (mesh) => {
     const work = (worker: number) => (worker === 0 ? sickness!() : pause(1_000)).then(() => 'weighed');
     const run = await way(mesh, sickness ? [0, 1, 2, 3] : [1, 2, 3], work);
     await mesh.sleep(3_000);
 
-    const runs = [];
-    for (let at = 0; at < count; at++) {
-      const startedAt = Date.now();
-      runs.push(
-        Promise.allSettled([run(`parcel ${at}`)]).then(([{ status }]) => ({
-          status,
-          ms: Date.now() - startedAt,
-        })),
-      );
-      await pause(gapMs);
-    }
-
-    const ends = await Promise.all(runs);
-    const times = ends
-      .slice(count / 2)
-      .map(({ ms }) => ms)
-      .sort((a, b) => a - b);
-    return {
-      failedCount: ends.filter(({ status }) => status === 'rejected').length,
-      p95Ms: times[Math.ceil(0.95 * times.length) - 1]!,
-    };
+    return applyLoad(count, run);
   });
 }
 
+/** Workflows need a carrier, which `testMesh` lacks. */
+function measureWorkflows(count: number, sickness?: () => Promise<unknown>) {
+  return inFlowWorld(async ({ hire, run }) => {
+    const who = 'Weighs a parcel';
+    for (const work of [...(sickness ? [sickness] : []), ...Array(3).fill(() => pause(1_000))])
+      await hire(who, () => work().then(() => 'weighed'));
+    await pause(3_000);
+
+    return applyLoad(count, async (input) =>
+      expect(await run({ steps: { weigh: { ask: `Weigh ${input}`, who, timeout: '60s' } } })).toMatchObject({
+        end: 'complete',
+      }),
+    );
+  });
+}
+
+const measures = [
+  ...Object.entries(ways).map(([name, way]) => [name, measureWay.bind(undefined, way)] as const),
+  ['workflow', measureWorkflows] as const,
+];
+
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
-describe.each(Object.entries(ways))('%s', (name, way) => {
+describe.each(measures)('%s', (name, measure) => {
   // Signed messages cost far more to simulate than calls. The failures come at the start, so their limit stays.
   const count = isLong || /call|queue/.test(name) ? 240 : 24;
   let healthy: ReturnType<typeof measure> | undefined;
@@ -48,9 +47,9 @@ describe.each(Object.entries(ways))('%s', (name, way) => {
   test.each(Object.entries(sicknesses))(
     'work flows around a worker that is sick: %s',
     async (kind, sickness) => {
-      healthy ??= measure(way, count);
+      healthy ??= measure(count);
       const baseline = await healthy;
-      const { failedCount, p95Ms } = await measure(way, count, sickness);
+      const { failedCount, p95Ms } = await measure(count, sickness);
       if (isLong)
         console.log(`${name}, ${kind}: ${failedCount} failed, p95 ${p95Ms} ms against ${baseline.p95Ms}`);
 

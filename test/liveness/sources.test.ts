@@ -1,7 +1,7 @@
 /** Questions to the sources of four simulated hosts, of which the first has a fault. */
 import { expect, test } from 'vitest';
 import { connectSources } from '../../apps/sources/client/index.ts';
-import { countSql, type Fleet, nameOf, pass, runFleet } from '../fleet/simulated-fleet.ts';
+import { countSql, type Fleet, type FleetInit, nameOf, pass, runFleet } from '../fleet/simulated-fleet.ts';
 
 async function count({ sources }: Fleet, silenceMs?: number) {
   const startedAt = Date.now();
@@ -73,3 +73,34 @@ test('a provisional result comes as soon as only a suspect is missing, and the f
     world.machines!.thaw(0);
     expect(await final).toMatchObject({ rows: { length: 4 }, coverage: { isComplete: true } });
   }));
+
+test.each([128, 256])('large replies cross a saturated link of %i kbit/s once, and all arrive', (kbits) => {
+  const line = { freeAtMs: 0, largeCount: 0 };
+  const onPeer: FleetInit['onPeer'] = (host, { transport, clock }) => {
+    if (host !== 0) return;
+    const send = transport.send.bind(transport);
+    transport.send = (to, bytes) => {
+      line.freeAtMs = Math.max(line.freeAtMs, clock.nowMs()) + (8 * bytes.length) / kbits;
+      if (bytes.length > 100_000) line.largeCount += 1;
+      clock.setTimer(Math.ceil(line.freeAtMs), () => send(to, bytes));
+    };
+  };
+
+  return runFleet({ hostCount: 2, onPeer }, async ({ share, sources }) => {
+    const lines = Array.from(
+      { length: 900 },
+      (_, at) => `line ${at} ${Array.from({ length: 20 }, Math.random)}`,
+    );
+    await share(0, 'ops/big', lines.join('\n'));
+    await pass(10_000);
+
+    const queries = [];
+    for (let at = 0; at < 3; at++) {
+      queries.push(sources.query({ sql: 'SELECT text FROM lines', timeoutMs: 120_000 }));
+      await pass((30_000 * 128) / kbits);
+    }
+    for (const { coverage } of await Promise.all(queries))
+      expect(coverage.gaps.filter(({ machine }) => machine)).toEqual([]);
+    expect(line.largeCount).toBe(3);
+  });
+});
