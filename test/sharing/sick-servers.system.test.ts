@@ -50,11 +50,11 @@ test.each([
 
   expect(sick.callCount).toBeLessThanOrEqual(5);
   const named = new RegExp(
-    `${sick.name} on n0 is avoided, because its work keeps failing[^]*for another \\d+ s`,
+    `${sick.name}-0 on n0 is avoided, because its work keeps failing[^]*for another \\d+ s`,
   );
   const read = async (path: string) =>
     (await scene.call(0, `GET ${path}`, undefined, { token: scene.mesh.nodes[0]!.token })).text();
-  expect(await read('/metrics')).toContain(`${sick.name}",machine="n0",queue="",reason="failing"}`);
+  expect(await read('/metrics')).toContain(`${sick.name}-0",machine="n0",queue="",reason="failing"}`);
   for (const command of ['status', 'doctor'])
     expect((await runCommand(scene.mesh.nodes[0]!, command)).text).toMatch(named);
 });
