@@ -30,32 +30,25 @@ export type CallHandler = (call: IncomingCall) => unknown;
 interface Entry {
   controller?: AbortController | undefined;
   reply?: FrameOf<'call_reply'>;
-  /** Counts the probes after a large reply. */
-  probeCount?: number;
   /** The items that the caller has not taken. */
   items: FrameOf<'call_item'>[];
   sentCount: number;
   takenCount: number;
+  /** Characters that were sent since the last probe. */
+  recentChars: number;
   onTaken?: () => void;
 }
 
 /** The longest delay of the platform's timers. */
 export const delayMsMax = 2 ** 31 - 1;
-
-/** A caller that hears nothing names a call in fewer probes, so a large reply is not repeated while it is on its way. */
-const largeReply = { chars: 16_384, probeCount: 5 } as const;
-
-function isRepeatDue(entry: Entry): boolean {
-  if (entry.probeCount === undefined) return true;
-  entry.probeCount += 1;
-  return entry.probeCount % largeReply.probeCount === 0;
-}
+/** More may still be on its way over a slow link. The probe's answer follows it, so only the next probe proves a loss. */
+const promptCharsMax = 4_096;
 
 export function openIncomingCalls(link: CallLink, instance: string, work: WorkTracker) {
   const handlers = new Map<string, CallHandler>();
   const memory = new CallMemory<Entry>();
   const running = new Set<Entry>();
-  const newEntry = (): Entry => ({ items: [], sentCount: 0, takenCount: 0 });
+  const newEntry = (): Entry => ({ items: [], sentCount: 0, takenCount: 0, recentChars: 0 });
   const abort = (entry: Entry | 'forgotten' | undefined, kind: 'cancelled' | 'deadline', message: string) =>
     typeof entry === 'object' && entry.controller?.abort(new CallRefusal(kind, message));
 
@@ -99,7 +92,7 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
       tookMs: Math.max(0, Date.now() - arrivedAt),
     };
     entry.reply = { type: 'call_reply', id: frame.id, to: from, ...outcome, ...facts };
-    if (charCount > largeReply.chars) entry.probeCount = 0;
+    entry.recentChars += charCount;
     link.send(entry.reply);
     if (frame.settled === undefined) memory.remove(from, frame.id);
     else
@@ -150,7 +143,8 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
     item: unknown,
     signal: AbortSignal,
   ) {
-    const payload = await packValue(await encodeValue(`An item of ${skill}`, item), link.blobs);
+    const encoded = await encodeValue(`An item of ${skill}`, item);
+    const payload = await packValue(encoded, link.blobs);
     while (entry.sentCount - entry.takenCount >= window && !signal.aborted)
       await new Promise<void>((resolve) => {
         entry.onTaken = () => {
@@ -161,6 +155,7 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
       });
     signal.throwIfAborted();
     entry.items.push({ type: 'call_item', id, to: from!, index: entry.sentCount++, ...payload });
+    entry.recentChars += encoded.charCount;
     link.send(entry.items.at(-1)!);
   }
 
@@ -175,8 +170,12 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
     for (const { id, received = 0, taken = 0 } of calls) {
       const entry = memory.find(from, id);
       acknowledge(entry, taken);
-      if (typeof entry === 'object')
+      if (typeof entry === 'object') {
+        const isUnderWay = entry.recentChars > promptCharsMax;
+        entry.recentChars = 0;
+        if (isUnderWay) continue;
         for (const item of entry.items) if (item.index >= received) link.send(item);
+      }
       if (entry === undefined && hasSession(id)) {
         // The entry stops the call if it still arrives, so the caller may send a new one.
         const lost = {
@@ -186,7 +185,7 @@ export function openIncomingCalls(link: CallLink, instance: string, work: WorkTr
         memory.add(from, id, lost);
         memory.finish(from, id, lost, 0);
       }
-      if (typeof entry !== 'object' || isRepeatDue(entry)) repeatReply(from, id);
+      repeatReply(from, id);
     }
     link.send({ type: 'call_status', to: from, state: 'alive', instance, ids: [] });
   }

@@ -65,6 +65,8 @@ export interface WorkerView {
   state: Exclude<WorkerState, 'restarted' | 'unsupported'> | 'silent';
   heardAt: number;
   probedAt: number;
+  /** No `call_status` has come since the last probe. */
+  owesStatus?: boolean;
   /** Ticks since the first probe that it has not answered. Ticks leave out time in which this process did not run. */
   quietTicks: number | undefined;
   awayTicks: number;
@@ -237,13 +239,13 @@ export function openOutgoingCalls(link: CallLink) {
     one.end(outcome);
   }
 
-  function probe(worker: WorkerView, attempts: readonly Attempt[]): void {
+  function probe(worker: WorkerView, attempts: readonly Attempt[], instance = attempts[0]?.instance): void {
     const calls = attempts.map(({ id, request, receivedCount: received, takenCount: taken }) =>
       request.onItem === undefined ? { id } : { id, received, taken },
     );
-    if (isHeld || !link.send({ type: 'call_probe', to: worker.did, instance: attempts[0]?.instance, calls }))
-      return;
+    if (isHeld || !link.send({ type: 'call_probe', to: worker.did, instance, calls })) return;
     worker.probedAt = Date.now();
+    worker.owesStatus = true;
     worker.quietTicks ??= 0;
     for (const one of attempts) one.quietSince = worker.probedAt;
   }
@@ -268,8 +270,9 @@ export function openOutgoingCalls(link: CallLink) {
       if (worker.state === 'offline' || worker.state === 'unreachable') worker.awayTicks += 1;
       if (worker.state !== 'alive') review(worker);
       // A probe that names a call fetches its reply again, which may still be on its way over a slow link.
-      if (worker.state !== 'silent') probeQuiet(worker, probeMs);
-      else if (worker.unsent.size > 0 || Date.now() - worker.probedAt >= probeMs) probe(worker, []);
+      if (!worker.owesStatus) probeQuiet(worker, probeMs);
+      else if (worker.unsent.size > 0) probe(worker, []);
+      else if (Date.now() - worker.probedAt >= probeMs) probe(worker, [], worker.instance);
     }
   }
 
@@ -353,6 +356,7 @@ export function openOutgoingCalls(link: CallLink) {
   }
 
   function applyStatus(worker: WorkerView, { state, ids, instance }: FrameOf<'call_status'>): void {
+    worker.owesStatus = false;
     if (state === 'alive') {
       heard(worker);
       worker.instance = instance;

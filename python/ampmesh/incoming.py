@@ -43,14 +43,9 @@ class _Entry:
     items: dict[int, str] = field(default_factory=dict)
     """The items that the caller has not taken."""
     sent: int = 0
+    recent_chars: int = 0
+    """Characters that were sent since the last probe."""
     on_taken: asyncio.Event = field(default_factory=asyncio.Event)
-    probes: int = 0
-
-    def is_repeat_due(self) -> bool:
-        if self.reply is None or len(self.reply) <= LARGE_REPLY_CHARS:
-            return True
-        self.probes += 1
-        return self.probes % LARGE_REPLY_PROBES == 0
 
     def acknowledge(self, taken: int) -> None:
         self.items = {index: text for index, text in self.items.items() if index >= taken}
@@ -107,6 +102,7 @@ class IncomingCalls:
         working.cancel()
         facts = {"items": entry.sent, "load": len(self.running) - 1, "tookMs": int(1000 * (loop.time() - arrived_at))}
         entry.task, entry.reply = None, _reply(frame["from"], frame["id"], {**outcome, **facts})
+        entry.recent_chars += len(entry.reply)
         self._connection.post(entry.reply)
         if "settled" in frame:
             return self._finish(session, number, entry)
@@ -126,6 +122,7 @@ class IncomingCalls:
             head = {"type": "call_item", "id": frame["id"], "to": frame["from"], "index": entry.sent}
             entry.items[entry.sent] = to_json({**head, **payload})
             connection.post(entry.items[entry.sent])
+            entry.recent_chars += len(entry.items[entry.sent])
             entry.sent += 1
 
         try:
@@ -146,6 +143,10 @@ class IncomingCalls:
             entry = self._find(sender, one["id"])
             if isinstance(entry, _Entry):
                 entry.acknowledge(one.get("taken", 0))
+                is_under_way = entry.recent_chars > PROMPT_CHARS_MAX
+                entry.recent_chars = 0
+                if is_under_way:
+                    continue
                 for text in [text for index, text in entry.items.items() if index >= one.get("received", 0)]:
                     self._connection.post(text)
             elif entry is None and _SESSION_ID.fullmatch(one["id"]) and self._remembers(sender, one["id"]):
@@ -154,8 +155,7 @@ class IncomingCalls:
                 lost = {"kind": "lost", "message": "the call was lost on its way"}
                 entry.reply = _reply(sender, one["id"], {"error": lost})
                 self._finish(session, number, entry)
-            if not isinstance(entry, _Entry) or entry.is_repeat_due():
-                self._repeat_reply(sender, one["id"], entry)
+            self._repeat_reply(sender, one["id"], entry)
         status = {"type": "call_status", "to": sender, "state": "alive", "ids": []}
         self._connection.post(to_json({**status, "instance": self._connection.instance}))
 
@@ -206,9 +206,8 @@ class IncomingCalls:
             del old.entries[old_number]
 
 
-LARGE_REPLY_CHARS = 16_384
-LARGE_REPLY_PROBES = 5
-"""A caller that hears nothing names a call in fewer probes, so a large reply is not repeated while it is on its way."""
+PROMPT_CHARS_MAX = 4096
+"""More may still be on its way over a slow link. The probe's answer follows it, so only the next one proves a loss."""
 _SESSION_ID = re.compile(r"(.*\.)(\d{1,15})", re.ASCII | re.DOTALL)
 
 

@@ -82,6 +82,8 @@ class Worker:
     instance: str | None = None
     state: str = "alive"
     heard_at: float = -math.inf
+    owes_status: bool = False
+    """No `call_status` has come since the last probe."""
     probed_at: float = -math.inf
     quiet_ticks: int | None = None
     """Ticks leave out time in which this process did not run."""
@@ -211,11 +213,13 @@ class OutgoingCalls:
             self._post(worker, {"type": "call_cancel", "id": one.id, "reason": outcome.get("error", {}).get("kind")})
         self._end(worker, one, outcome)
 
-    def _probe(self, worker: Worker, attempts: list[Attempt]) -> None:
+    def _probe(self, worker: Worker, attempts: list[Attempt], instance: str | None = None) -> None:
         if not self._is_open:
             return
         calls = [{"id": one.id, "received": one.received, "taken": one.taken} for one in attempts]
-        self._post(worker, {"type": "call_probe", "instance": attempts[0].instance if calls else None, "calls": calls})
+        instance = attempts[0].instance if calls else instance
+        self._post(worker, {"type": "call_probe", "instance": instance, "calls": calls})
+        worker.owes_status = True
         worker.probed_at, worker.quiet_ticks = time.monotonic(), worker.quiet_ticks or 0
         for one in attempts:
             one.quiet_since = worker.probed_at
@@ -253,10 +257,12 @@ class OutgoingCalls:
                 if worker.state != "alive":
                     self._review(worker)
                 # A probe that names a call fetches its reply again, which may still be on its way over a slow link.
-                if worker.state != "silent":
+                if not worker.owes_status:
                     self._probe_quiet(worker, PROBE_SECONDS)
-                elif worker.unsent or time.monotonic() - worker.probed_at >= PROBE_SECONDS:
+                elif worker.unsent:
                     self._probe(worker, [])
+                elif time.monotonic() - worker.probed_at >= PROBE_SECONDS:
+                    self._probe(worker, [], worker.instance)
             await asyncio.sleep(TICK_SECONDS)
 
     def _review(self, worker: Worker) -> None:
@@ -305,6 +311,7 @@ class OutgoingCalls:
             self._end(worker, one, frame)
 
     def _apply_status(self, worker: Worker, status: Message) -> None:
+        worker.owes_status = False
         state = status["state"]
         if state in ("offline", "unreachable"):
             worker.state, worker.away_ticks = state, worker.away_ticks if worker.state == state else 0

@@ -75,13 +75,13 @@ test('a provisional result comes as soon as only a suspect is missing, and the f
   }));
 
 test.each([128, 256])('large replies cross a saturated link of %i kbit/s once, and all arrive', (kbits) => {
-  const line = { freeAtMs: 0, largeCount: 0 };
+  const line = { freeAtMs: 0, byteCount: 0 };
   const onPeer: FleetInit['onPeer'] = (host, { transport, clock }) => {
     if (host !== 0) return;
     const send = transport.send.bind(transport);
     transport.send = (to, bytes) => {
       line.freeAtMs = Math.max(line.freeAtMs, clock.nowMs()) + (8 * bytes.length) / kbits;
-      if (bytes.length > 100_000) line.largeCount += 1;
+      line.byteCount += bytes.length;
       clock.setTimer(Math.ceil(line.freeAtMs), () => send(to, bytes));
     };
   };
@@ -101,6 +101,6 @@ test.each([128, 256])('large replies cross a saturated link of %i kbit/s once, a
     }
     for (const { coverage } of await Promise.all(queries))
       expect(coverage.gaps.filter(({ machine }) => machine)).toEqual([]);
-    expect(line.largeCount).toBe(3);
+    expect(line.byteCount).toBeLessThan(1.3 * 3 * lines.join().length);
   });
 });

@@ -37,6 +37,8 @@ export async function replayRouter(
   });
   let [item, cost] = [items[0]!, 0];
   const router = createAutoRouter({
+    // Recorded models are never sick.
+    calls: { reasonOf: () => undefined, begin: () => () => undefined },
     ...{ self, secret: '', learning: () => learning, savings: { add: () => undefined } },
     settings: () => ({ routerModels: ['*'], routerExplore }),
     listServers: () => servers as unknown as CatalogEntry[],

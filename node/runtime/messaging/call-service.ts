@@ -281,8 +281,8 @@ export class CallService {
         return this.#answerFor(from, frame, 'unsupported');
       if ((frame.instance ?? endpoint.instance) !== endpoint.instance)
         return this.#answerFor(from, frame, 'restarted');
-      if (this.#isStopping && (frame.type === 'call' || frame.calls.length === 0))
-        return this.#answerFor(from, frame, 'offline');
+      const isNewWork = frame.type === 'call' || (frame.calls.length === 0 && frame.instance === undefined);
+      if (this.#isStopping && isNewWork) return this.#answerFor(from, frame, 'offline');
       if (frame.type === 'call_probe' && !endpoint.answersProbes)
         return this.#answerProbe(from, frame, endpoint);
       if (frame.type === 'call') {
