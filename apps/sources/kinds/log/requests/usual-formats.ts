@@ -23,6 +23,7 @@ const variables: Readonly<Record<string, Variable>> = {
   word: { form: String.raw`\S+` },
   number: { form: String.raw`[+-]?[\d.]+|-` },
   padding: { form: ' {0,40}' },
+  before_method: { form: '(?=[A-Z]+ )' },
   end: { form: '$' },
   word_end: { form: String.raw`(?!\S)` },
   no_number: { form: String.raw`(?!\S| \d+(?!\S))` },
@@ -31,7 +32,10 @@ const variables: Readonly<Record<string, Variable>> = {
   extras: { form: String.raw`(?:(?:"[^" ]*"|\d+\.[\d.:]+|[a-zA-Z-]\S*) ){1,4}(?="[A-Z]+ )` },
   address: { form: `(?:${ipAddress})(?:, ?[\\w.:]+){0,16}`, set: setters.client },
   identity: { form: String.raw`(?!std(?:out|err) )[a-z][\w-]*|-` },
-  user: { form: String.raw`(?!\d+\.\d)[^\s"]+|[A-ZÀ-ɏ]\S*(?: [A-Za-zÀ-ɏ']+){1,3}`, set: setters.username },
+  user: {
+    form: String.raw`(?!\d+\.\d)[^\s"]+|[A-ZÀ-ɏ]\S*(?: [A-Za-zÀ-ɏ']+){1,3}`,
+    set: setLikely('username', (value) => Number.isNaN(Number(value))),
+  },
   likely_client: { form: String.raw`[\w.:-]+`, set: setLikely('client') },
   likely_user: { form: String.raw`\S+`, set: setLikely('username') },
   status: {
@@ -75,7 +79,7 @@ const duration = [
 const distinct: Readonly<Record<string, Format>> = {
   common: [
     '$prefix$address - $user [$time] ',
-    ['"$request" $status', '$extras"$request" $status', '$likely_status "$request"'],
+    ['"$request" $status', '$extras"$request" $status', '$likely_status "$before_method$request"'],
     size,
     headers,
     duration,
