@@ -1,9 +1,14 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import {
+  ask,
   callForProposals,
+  composeAnswer,
+  connectAgent,
+  createAgentKey,
   defineAgent,
   getDone,
   type LivenessEvent,
+  serveModel,
   watchLiveness,
 } from '../../client/index.ts';
 import { testMesh } from '../../testing/index.ts';
@@ -149,5 +154,39 @@ test.each([
     );
     expect(vote.value).toMatchObject({ outcome: 'yes', missing });
     expect(vote.ms).toBeLessThan(ms + 1_000);
+  }),
+);
+
+test.each([
+  ['crash', 8_000],
+  ['freeze', 20_000],
+] as const)('after a %s of the lead’s machine, another agent answers `ask`', (fault, limitMs) =>
+  testMesh({ nodes: 3 }, async (mesh) => {
+    const can = 'Says what a parcel weighs';
+    let victim: number | undefined;
+
+    for (const node of [1, 2]) {
+      async function call() {
+        victim ??= node;
+        await pause(1_000);
+        return { text: `Scale ${node} shows 4 kg.`, tokenCount: 1 };
+      }
+      async function onStart() {
+        const init = { name: `lead${node}`, key: await createAgentKey(), capabilities: [{ text: can }] };
+        serveModel(await connectAgent({ ...init, nodes: [mesh.addresses[node]!] }), {
+          can,
+          models: [{ name: 'scale', call }],
+        });
+      }
+      await mesh.startOn(node, defineAgent({ name: `host${node}`, onStart }));
+    }
+    await mesh.sleep(3_000);
+
+    const asking = ask(mesh.user.agent, { query: 'What does the parcel weigh?' });
+    await mesh[fault](await mesh.until(() => victim));
+    const faultAt = Date.now();
+
+    expect(composeAnswer(await asking).text).toContain(`Scale ${3 - victim!} shows`);
+    expect(Date.now() - faultAt).toBeLessThan(limitMs);
   }),
 );
