@@ -1,6 +1,6 @@
 /**
  * Five services with nginx logs, one of release 0.8.0 and one with a Python agent. One is frozen in mid-work, and later
- * killed. `AMPMESH_TEST_COMMAND` names an installed package's command.
+ * killed. With `npx vitest run`, `AMPMESH_TEST_COMMAND` can name an installed package's command.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';

@@ -104,3 +104,21 @@ test.each([128, 256])('large replies cross a saturated link of %i kbit/s once, a
     expect(line.byteCount).toBeLessThan(1.3 * 3 * lines.join().length);
   });
 });
+
+test.each(['crash', 'freeze'] as const)(
+  'after a %s, `ask` names the host, and does not wait once it is lost',
+  (fault) =>
+    runFleet({ hostCount: 4 }, async ({ world, ask }) => {
+      async function measureMs(answeredCount: number): Promise<number> {
+        const startedAt = Date.now();
+        expect(await ask('What happened with rel-4418?')).toContain(`${answeredCount} of 4 machines`);
+        return Date.now() - startedAt;
+      }
+      const healthyMs = await measureMs(4);
+      world.machines![fault](0);
+
+      expect((await measureMs(3)) - healthyMs).toBeLessThan(22_000);
+      await pass(20_000);
+      expect((await measureMs(3)) - healthyMs).toBeLessThan(1_000);
+    }),
+);

@@ -1,6 +1,7 @@
 /** The second half of retrieval: follows the question and its best passages through all sources. */
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
+import { lostAfterMs } from '../../../protocol/liveness.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
@@ -26,7 +27,7 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const label = mergeOwners([...(init.label ?? []), ...inheritLabel(init)]);
   const sources = await openSources(
     agent,
-    { ...first.scope, among, label, isClue: inheritLabel(init).length > 0 },
+    { ...first.scope, among, label, isClue: inheritLabel(init).length > 0, silenceMs: lostAfterMs },
     window,
     first.isGuest,
   );
