@@ -17,7 +17,7 @@ export const serverEffects = [
   '  votes, or gets deployments. Run "ampmesh deploy revoke" there to stop the replicas that it has',
   '  changes its name, or takes other labels',
   serverSight,
-  'The mesh becomes invite-only, and an "operate" token starts agent files only on the node that issued it.',
+  'Warning: if it has ever been a keeper, old tasks, results and state stay readable in its files and in the free pages of its node.sqlite. Wipe its disk if that matters.',
 ];
 
 /** Returns `undefined` without `--label`. @throws AmpError AMP-1502 */

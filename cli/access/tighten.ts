@@ -7,6 +7,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { confirm } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
+import { findLostWorkers } from './lost-workers.ts';
 import {
   chooseServers,
   describeOpenInvitations,
@@ -33,12 +34,13 @@ const effects = [
   '  reads, deletes or approves other people’s work with --operator',
   '  deploys, or gets deployments. Run "ampmesh deploy revoke" there to stop the replicas that it has',
   '  gets other people’s calls for a name that somebody else has deployed or restricted',
-  'The mesh becomes invite-only, and an "operate" token starts agent files only on the node that issued it.',
 ];
 
 export async function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
   const secrets = machine === undefined ? await planSecrets() : undefined;
-  const { nodes } = flags.secrets ? { nodes: [] } : await callAsOperator<MeshMembers>(flags, 'GET /members');
+  const { nodes, invitedOnly } = flags.secrets
+    ? { nodes: [], invitedOnly: false }
+    : await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
   const after = nodes.map((one) =>
     machines.some(({ did }) => did === one.did)
@@ -46,8 +48,14 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
       : one,
   );
   const warnings = flags.secrets ? [] : [...describeWeakSpots(after)];
-  if (flags.serveOnly) warnings.push(...(await describeOpenInvitations(flags, machines)));
-  if (flags.json !== true) printPreview(machines, after, flags);
+  if (flags.serveOnly) {
+    const dids = machines.map(({ did }) => did);
+    warnings.push(
+      ...(await findLostWorkers(flags, dids)),
+      ...(await describeOpenInvitations(flags, machines)),
+    );
+  }
+  if (flags.json !== true) printPreview(machines, after, flags, invitedOnly);
   if (flags.json !== true) for (const warning of warnings) print(warning);
   if (flags.json !== true && secrets !== undefined) print(...describeSecrets(secrets));
 
@@ -106,6 +114,7 @@ function printPreview(
   machines: readonly MeshMember[],
   after: readonly MeshMember[],
   { undo, serveOnly }: TightenFlags,
+  isInviteOnly: boolean,
 ): void {
   function describeRole({ person, allowedLabels = [] }: MeshMember): string {
     if (undo) return 'trusted: it may store, read, delete and approve everybody’s work';
@@ -115,7 +124,11 @@ function printPreview(
 
   for (const one of machines) print(`${showMachine(one)} becomes ${describeRole(one)}.`);
   if (undo === true) return;
-  if (machines.length > 0) print(...(serveOnly ? serverEffects : effects));
+  if (machines.length > 0) {
+    print(...(serveOnly ? serverEffects : effects));
+    if (!isInviteOnly) print('The mesh becomes invite-only.');
+    print('An "operate" token starts agent files only on the node that issued it.');
+  }
 
   const staying = after.filter((one) => one.state === 'member' && isTrusted(one));
   if (staying.length > 0)

@@ -22,7 +22,7 @@ import { addKeepersCommand } from '../jobs/keepers.ts';
 import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
-import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { listFailedAttempts, printErrors, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
 import { addKeyCommands, listStateKeys } from '../jobs/state-keys.ts';
 import { json, note, print, table } from '../screen.ts';
 import { noteAvoided, printProblems } from './status.ts';
@@ -37,6 +37,7 @@ interface QueueFlags
   readonly state?: QueuedState;
   readonly wait?: boolean;
   readonly delete?: boolean;
+  readonly errors?: boolean;
   readonly dead?: boolean;
   readonly all?: boolean;
   readonly open?: boolean;
@@ -162,12 +163,14 @@ export function addQueueCommand(program: Command): void {
       "time limit for the coding agent's work on one task of a task board. The --setup command has a separate limit of the same length (default: 1h)",
     )
     .action(serveCommand);
-  add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
-    new Option(
-      '--state <state>',
-      'list only tasks in this state. "failed" lists dead letters, and calls whose handler has failed',
-    ).choices([...taskStates, 'failed']),
-  );
+  add('tasks <queue>', 'list the tasks of a queue', listTasks)
+    .addOption(
+      new Option(
+        '--state <state>',
+        'list only tasks in this state. "failed" lists dead letters, and calls whose handler has failed',
+      ).choices([...taskStates, 'failed']),
+    )
+    .option('--errors', 'list the failed attempts with their errors, also of tasks that succeeded later');
   add('show <queue> <id>', 'show a task with its attempts and errors', async ({ queue, id, flags }) =>
     printTask(await queue.show(id), flags),
   );
@@ -300,6 +303,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   for (const state of flags.state === undefined ? taskStates : [flags.state]) {
     let count = 0;
     for await (const task of listInState(queue, state)) {
+      if (flags.errors === true && listFailedAttempts(task).length === 0) continue;
       if (flags.json === true) print(json(task));
       else if (++count > shownMax) break;
       else tasks.push(task);
@@ -308,7 +312,8 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
       note(`Showing only the first ${shownMax} tasks that are ${state}. --json lists all.`);
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
-  printTasks(tasks, flags);
+  if (flags.errors === true && flags.json !== true) printErrors(tasks);
+  else printTasks(tasks, flags);
   if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true)
     note('Add --operator to list the calls of all callers, including those of "tools call".');
 }

@@ -19,6 +19,7 @@ import { readAttachFlag } from '../attach.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
+import { checkSelector } from './check-selector.ts';
 import { showMoment } from './show-task.ts';
 
 type Worded =
@@ -113,6 +114,9 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   };
   await asPerson(flags, async (agent, init) => {
     const queue = agent.queue(name, init);
+    const warning = flags.on === undefined ? undefined : await checkSelector(agent, queue, flags.on);
+    if (warning !== undefined) note(warning);
+
     const files = await Promise.all(attached.map((file) => upload(agent, file)));
     if (cron !== undefined) {
       const { value, label } = tasks[0]!;

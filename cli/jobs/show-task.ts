@@ -28,6 +28,22 @@ export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): vo
   }
 }
 
+export function listFailedAttempts({ attempts }: TaskRecord): TaskRecord['attempts'] {
+  return attempts.filter(({ end }) => end !== 'done' && end !== 'released');
+}
+
+export function printErrors(tasks: readonly TaskRecord[]): void {
+  const rows = tasks.flatMap((task) =>
+    listFailedAttempts(task).map(({ name, endedAt, end, error }) => [
+      task.id,
+      showMoment(endedAt),
+      name,
+      error ?? end,
+    ]),
+  );
+  print(rows.length === 0 ? 'none' : table(['id', 'at', 'by', 'error'], rows));
+}
+
 /** Prints one task. If `facts` is given, it is shown instead of the task's value and result. */
 export function printTask(
   task: TaskShown,
@@ -41,6 +57,7 @@ export function printTask(
     state: describeTaskState(task),
     owner: task.owner,
     priority: task.priority ?? 0,
+    on: task.on,
     key: task.key,
     keys: task.keys,
     after: task.after,

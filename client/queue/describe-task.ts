@@ -19,6 +19,7 @@ export function describeTaskState(task: TaskRecord): string {
   if (state === 'waiting' && blockedBy !== undefined) return `waiting for ${blockedBy.join(', ')}`;
   if (state === 'waiting' && question !== undefined) return `waiting for an answer: ${question}`;
   if (state === 'waiting' && dueAt > Date.now() + 1_000) return `waiting until ${showMoment(dueAt)}`;
+  if (state === 'waiting' && task.on !== undefined) return `waiting for a worker on ${task.on}`;
   if (isDegraded === true) return 'done, degraded: a part is missing';
   return reason === undefined ? state : `${state}: ${reason}`;
 }

@@ -121,7 +121,7 @@ export function createMaintenance(
     { clock, links, events: peer.events, registry, isRemoved },
     init.data,
     () => [
-      ...findKeeperProblems(peer.keeping),
+      ...(peer.servers.hasSelf ? [] : findKeeperProblems(peer.keeping)),
       ...findLoneKeeper(peer, mesh.findIsolation() ?? links.findIsolation()),
       ...findAccessProblems(peer, transport),
       ...findGraphLag(peer.commonsLag),

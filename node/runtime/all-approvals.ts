@@ -1,7 +1,7 @@
 /** Joins a node's own approval queue with the approvals of calls with a key, which the keepers store. */
 import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
-import { serveOnlyRefusal } from '../../protocol/privacy/index.ts';
+import { ownServeOnlyRefusal } from '../../protocol/privacy/index.ts';
 import type { CallApproval } from '../../protocol/queue/task-record.ts';
 import type { Access } from '../permissions/index.ts';
 import type { PendingApproval } from './decisions/index.ts';
@@ -31,7 +31,7 @@ export async function answerAnyApproval(
   access?: Access,
 ): Promise<Checked<PendingApproval>> {
   const isOwn = peer.approvals.list().some((one) => one.id === id);
-  if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: serveOnlyRefusal };
+  if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: ownServeOnlyRefusal };
 
   const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer }, access);
   if (reply === undefined || reply.refusal?.code === 'AMP-1005')

@@ -14,6 +14,7 @@ export {
   type Machine,
   type MachineSource,
   type MachinesExplain,
+  type MemberMachine,
   nameMachines,
   rosterFeature,
   selectorMark,

@@ -41,7 +41,17 @@ export interface Machine {
   readonly sources: readonly MachineSource[];
 }
 
+/** An item of the query `machines` with the filter `members`. */
+export type MemberMachine = Pick<Machine, 'node' | 'name' | 'labels' | 'isServeOnly'> & {
+  /** False if it has never shared anything, so that it has not announced its labels. */
+  readonly isDescribed: boolean;
+};
+
 export interface MachinesExplain {
+  /** The listing node is serve-only, so it lists only itself. */
+  readonly isServeOnly?: boolean | undefined;
+  /** Set if the items are members. A large mesh may have more than the node knows. */
+  readonly members?: 'all' | 'known';
   /** Why the roster may lack sources. */
   readonly gap?: string | undefined;
   /** The `filter.after` of the next page. */

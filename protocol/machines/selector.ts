@@ -29,7 +29,11 @@ export function parseSelector(selector: string) {
 }
 
 /** @throws AmpError AMP-1502 if the selector or one of its words matches nothing, because that is usually a typing error */
-export function selectMachines<One extends Named>(all: readonly One[], selector: string): One[] {
+export function selectMachines<One extends Named>(
+  all: readonly One[],
+  selector: string,
+  kind = 'machine that shares with you',
+): One[] {
   const { matches, words } = parseSelector(selector);
   const unknown = words.find((word) => !all.some((machine) => hasWord(machine, word)));
   const chosen = all.filter(matches);
@@ -42,7 +46,7 @@ export function selectMachines<One extends Named>(all: readonly One[], selector:
   const labels = [...new Set(all.flatMap((machine) => machine.labels))].sort().slice(0, shownMax);
   throw new AmpError(
     'AMP-1502',
-    `No machine that shares with you matches "${oneLine(unknown ?? selector, 200)}". There are: ${names || 'none'}.`,
+    `No ${kind} matches "${oneLine(unknown ?? selector, 200)}". There are: ${names || 'none'}.`,
     {},
     undefined,
     labels.length === 0

@@ -73,6 +73,7 @@ export {
   splitPartToken,
 } from './part-token.ts';
 export {
+  ownServeOnlyRefusal,
   type ServerGrant,
   serveOnlyFeature,
   serveOnlyOwner,

@@ -27,3 +27,9 @@ export const serveOnlyRefusal: Refusal = {
   message: `This was refused, because ${serveOnlyReason}.`,
   path: '',
 };
+
+/** What a server tells its own agents. */
+export const ownServeOnlyRefusal: Refusal = {
+  ...serveOnlyRefusal,
+  message: `This machine is serve-only, and ${serveOnlyReason}. Run this on another machine.`,
+};

@@ -59,6 +59,8 @@ export interface QueueServiceInit {
   readonly partition?: Omit<QueuePartition, 'backlog'> & { readonly queue: string };
   /** The open tasks that this node has in memory, in all logs. */
   readonly countLoaded: () => number;
+  /** No reply reaches a serve-only machine, so its earlier claims must get no task. */
+  readonly isServer: (node: NodeId) => boolean;
   /** For the access log. */
   readonly onCall?: (call: QueueCall, isRefused: boolean) => void;
   readonly onKeyedCallEnded?: (call: EndedKeyedCall) => void;
@@ -199,7 +201,10 @@ export class QueueService implements ReplicatedService {
   }
 
   beforeSeal(atMs: number): void {
-    for (const { waiting } of this.#touched) waiting.serve(atMs);
+    for (const { waiting } of this.#touched) {
+      waiting.forget(({ node }) => this.#init.isServer(node));
+      waiting.serve(atMs);
+    }
     this.#touched.clear();
   }
 

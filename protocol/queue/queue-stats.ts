@@ -27,6 +27,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
   }
   const workers = new Set([...waiting.idleWorkers, ...[...book.working].map((task) => task.lease!.worker)]);
   const avoided = book.workers.listAvoided(book.name, atMs);
+  const machines = book.partition === undefined ? book.workers.listMachines(workers) : [];
   return {
     queue: book.name,
     waiting: book.openCount - book.working.size,
@@ -37,6 +38,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
     donePerSecond: measureRate(queue, atMs),
     totals: { ...totals },
     workers: Math.max(workers.size, book.partition?.countWorkers() ?? 0),
+    ...(machines.length > 0 && { machines }),
     ...(avoided.length > 0 && { avoided }),
     settings: book.settings,
     ...(book.rows.head.owner && { owner: book.rows.head.owner }),

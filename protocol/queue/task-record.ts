@@ -315,6 +315,8 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   /** Since the queue exists; `errors` are attempts that failed or whose lease expired. */
   readonly totals: { readonly added: number; readonly done: number; readonly errors: number };
   readonly workers: number;
+  /** Where the workers run. It is cut in a large fleet, and a queue with partitions omits it. */
+  readonly machines?: readonly WorkerMachine[];
   /** The workers that go last, if there are any. */
   readonly avoided?: readonly WorkerReport[];
   readonly settings: QueueSettings;
@@ -345,4 +347,12 @@ export interface KeeperShown {
   readonly node: string;
   readonly name: string;
   readonly isHeard: boolean;
+}
+
+export interface WorkerMachine {
+  readonly node: string;
+  readonly name: string;
+  readonly labels: readonly string[];
+  /** The names of its workers. */
+  readonly workers: readonly string[];
 }

@@ -6,9 +6,9 @@ import { parseSelector } from '../machines/index.ts';
 import { type WorkEnd, WorkerHealth, type WorkerReport } from '../work/index.ts';
 import type { QueueCall } from './queue-call.ts';
 import type { WorkerFilter } from './task-order.ts';
-import type { TaskAttempt, TaskRecord } from './task-record.ts';
+import type { TaskAttempt, TaskRecord, WorkerMachine } from './task-record.ts';
 
-interface PresentWorker extends Pick<QueueCall, 'name' | 'machine'> {
+interface PresentWorker extends Pick<QueueCall, 'name' | 'node' | 'machine'> {
   readonly stage: string | undefined;
   seenAtMs: number;
 }
@@ -18,6 +18,8 @@ const presentMs = 2_000;
 /** A retry waits this long for another worker that is busy. */
 const retryWaitMs = 60_000;
 const selectorsMax = 1_024;
+/** A queue's statistics must fit into one reply. */
+const machineCharsMax = 16_000;
 
 const workEnds: Readonly<Record<TaskAttempt['end'], WorkEnd>> = {
   done: 'done',
@@ -38,8 +40,8 @@ export class WorkerChoice {
     this.#countAll = countAll;
   }
 
-  noteClaim({ agent, name, machine }: QueueCall, stage: string | undefined, atMs: number): void {
-    this.#present.set(agent, { name, machine, stage, seenAtMs: atMs });
+  noteClaim({ agent, name, node, machine }: QueueCall, stage: string | undefined, atMs: number): void {
+    this.#present.set(agent, { name, node, machine, stage, seenAtMs: atMs });
   }
 
   /** Forgets the workers that have long been neither `busy` nor `idle`. */
@@ -106,6 +108,20 @@ export class WorkerChoice {
         ? []
         : { kind: queue, agent, name, machine: machine?.name, ...avoidance };
     });
+  }
+
+  listMachines(workers: Iterable<string>): WorkerMachine[] {
+    const present = [...workers].flatMap((worker) => this.#present.get(worker) ?? []);
+    const machines: WorkerMachine[] = [];
+    let charCount = 0;
+    for (const [node, own] of Map.groupBy(present, (one) => one.node)) {
+      const { name, labels } = own[0]!.machine ?? { name: node, labels: [] };
+      const machine = { node, name, labels, workers: own.map((one) => one.name) };
+      charCount += JSON.stringify(machine).length;
+      if (charCount > machineCharsMax) break;
+      machines.push(machine);
+    }
+    return machines;
   }
 
   #isFailing(worker: string, atMs: number): boolean {

@@ -30,11 +30,15 @@ export function describeAvoided(worker: AvoidedWorker, nowMs: number, queue?: st
     untilAt === undefined
       ? 'until that work ends'
       : `for another ${Math.max(1, Math.ceil((untilAt - nowMs) / 1_000))} s`;
+  const advice =
+    queue !== undefined && reason === 'failing'
+      ? `To see the errors, run "ampmesh queue tasks ${queue} --errors", with --operator for other people's tasks.`
+      : 'Check its output, or run "ampmesh logs" on its machine.';
 
   return {
     kind: 'worker',
     level: 'note',
     what: `${who} is avoided${queue === undefined ? '' : ` in the queue ${queue}`}, because ${why}.`,
-    todo: `Other workers go first ${until}. Check its log.`,
+    todo: `Other workers go first ${until}. ${advice}`,
   } as const;
 }

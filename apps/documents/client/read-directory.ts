@@ -31,6 +31,8 @@ export interface Directory {
   readonly sources: readonly ListedSource[];
   /** Why further sources may exist. */
   readonly gap: string | undefined;
+  /** This machine is serve-only, so no other is listed. */
+  readonly isServeOnly?: boolean | undefined;
 }
 
 export interface DirectoryInit {
@@ -62,7 +64,7 @@ export function narrowDirectory(all: Directory, on: string | undefined): Directo
 async function readAll(agent: Agent): Promise<Directory> {
   const roster = agent.nodeFeatures?.includes(rosterFeature) ? await readRoster(agent) : undefined;
   const { machines, gap } = roster && roster.gap === undefined ? roster : await searchMachines(agent, roster);
-  return { machines, sources: placeSources(machines), gap };
+  return { machines, sources: placeSources(machines), gap, isServeOnly: roster?.isServeOnly };
 }
 
 async function readRoster(agent: Agent) {
@@ -73,7 +75,7 @@ async function readRoster(agent: Agent) {
     machines.push(...(page.items as Machine[]));
     explain = page.explain ?? {};
   } while (explain.next !== undefined);
-  return { machines, gap: explain.gap };
+  return { machines, gap: explain.gap, isServeOnly: explain.isServeOnly };
 }
 
 function placeSources(machines: readonly Machine[]): ListedSource[] {

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { FollowRequest, FollowResult } from '../../../protocol/sources/index.ts';
+import { type FollowRequest, type FollowResult, lacksData } from '../../../protocol/sources/index.ts';
 import { type AskAccess, askSources, sumCoverage } from './ask-sources.ts';
 import { selectSources } from './select-sources.ts';
 
@@ -68,7 +68,7 @@ async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess
 
   // An outsider does not learn of a private source, so it is not even among the missing ones.
   const present = new Set([...selection.missing, ...outcomes.map(({ from }) => from)].map(({ id }) => id));
-  const lost = Object.entries(selection.gaps.length > 0 ? {} : names).filter(([id]) => !present.has(id));
+  const lost = Object.entries(selection.gaps.some(lacksData) ? {} : names).filter(([id]) => !present.has(id));
   const gaps = lost.map(([, [machine, source]]) => ({ machine, source, ...lostSource }));
   for (const [id] of lost) delete names[id];
 

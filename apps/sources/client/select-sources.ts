@@ -59,11 +59,16 @@ export async function selectSources(
     reason,
   }));
 
+  const gaps: Gap[] = [];
+  if (listed.gap !== undefined) gaps.push({ severity: 'unread', text: describeListGap(listed.gap) });
+  if ((await all).isServeOnly)
+    gaps.push({ severity: 'assumed', text: 'This machine is serve-only, so it sees only its own sources.' });
+
   const chosen = new Set(selectByName([...sources, ...missing], owner));
   return {
     sources: sources.filter((one) => chosen.has(one)).sort(byName),
     missing: missing.filter((one) => chosen.has(one)),
-    gaps: listed.gap === undefined ? [] : [{ severity: 'unread', text: describeListGap(listed.gap) }],
+    gaps,
   };
 }
 

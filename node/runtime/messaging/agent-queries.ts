@@ -22,7 +22,7 @@ import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import { answerBallotQuery } from '../decisions/index.ts';
 import { isWithinReach } from '../discovery/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import { listMachines, listOffers } from '../roster/index.ts';
+import { listMachines, listMembers, listOffers } from '../roster/index.ts';
 import type { CommonsService } from './commons-service.ts';
 import {
   answerCredential,
@@ -142,6 +142,7 @@ function pageMachines(parts: MessagingComponents, { did, name, link }: LocalAgen
       explain: { via: parts.capabilities.isDhtNeeded ? 'roster' : 'gossip' },
     };
   }
+  if (filter?.members === true && guestLimits === undefined) return listMembers(parts);
   return listMachines(
     parts,
     {

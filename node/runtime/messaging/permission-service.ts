@@ -7,7 +7,7 @@ import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
-import { privacyGuarantee, serveOnlyRefusal } from '../../../protocol/privacy/index.ts';
+import { ownServeOnlyRefusal, privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import {
   type Access,
   agentAccess,
@@ -39,7 +39,7 @@ export class PermissionService {
     const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
     if (this.#parts.core.servers.hasSelf && needsMembership(message))
-      return { ok: false, refusal: serveOnlyRefusal };
+      return { ok: false, refusal: ownServeOnlyRefusal };
     if (
       access.limits !== undefined &&
       isEnvelopeType(message.type) &&

@@ -5,6 +5,7 @@ import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { Write } from '../../../protocol/ports.ts';
+import { ownServeOnlyRefusal } from '../../../protocol/privacy/index.ts';
 import {
   flowsQueue,
   jobsQueue,
@@ -139,6 +140,7 @@ export class KeeperService implements TimerOwner {
         new QueueService(parts, createCallReader({ core, tokens }, parts.isTrusted), {
           onCall: (call, isRefused) => tokens.observer?.noteQueueCall(call, isRefused),
           isErased: (space, entity) => core.store.get(erasureBucket, `${space}/${entity}`) !== undefined,
+          isServer: (node) => core.servers.has(node),
           onKeyedCallEnded: (call) => keyed.onEnded?.(call),
           directory: this.partitions.createDirectory(parts),
           countLoaded: () => this.partitions.host.countLoaded(),
@@ -330,7 +332,8 @@ export class KeeperService implements TimerOwner {
   /** Retries and fails requests. Returns true if one waits for a leader. */
   #tickRelay(atMs: number): boolean {
     const { group, external } = this.machine;
-    const { self, transport } = this.#core;
+    const { self, servers, transport } = this.#core;
+    if (servers.hasSelf) this.#relay.refuseAll(ownServeOnlyRefusal);
     // Such a node must not start a group of its own, because the mesh may never get its tasks.
     const isTurnedAway = group === undefined && this.#init.findIsolation?.() === 'turned-away';
     // A worker keeps waiting, so that it starts when the node is invited.

@@ -5,6 +5,7 @@
  * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
  */
 export { listMachines } from './list-machines.ts';
+export { listMembers } from './list-members.ts';
 export { listOffers } from './list-offers.ts';
 export type { RosterInit } from './roster-components.ts';
 export { isSourceRecord } from './roster-entry.ts';

@@ -69,7 +69,11 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
   }
 
   const complete = sourceCount < sourcesPerPage;
-  const explain: MachinesExplain = { gap: roster.findGap(), next: complete ? undefined : items.at(-1)!.node };
+  const explain: MachinesExplain = {
+    gap: roster.findGap(),
+    next: complete ? undefined : items.at(-1)!.node,
+    ...(core.servers.hasSelf && { isServeOnly: true }),
+  };
   return { items, complete, explain };
 }
 
