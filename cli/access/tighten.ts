@@ -38,8 +38,8 @@ const effects = [
 
 export async function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
   const secrets = machine === undefined ? await planSecrets() : undefined;
-  const { nodes, invitedOnly } = flags.secrets
-    ? { nodes: [], invitedOnly: false }
+  const { nodes, invitedOnly, hasKeepers } = flags.secrets
+    ? { nodes: [], invitedOnly: false, hasKeepers: false }
     : await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
   const after = nodes.map((one) =>
@@ -50,10 +50,9 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
   const warnings = flags.secrets ? [] : [...describeWeakSpots(after)];
   if (flags.serveOnly) {
     const dids = machines.map(({ did }) => did);
-    warnings.push(
-      ...(await findLostWorkers(flags, dids)),
-      ...(await describeOpenInvitations(flags, machines)),
-    );
+    // A first request would elect keepers, perhaps these very machines.
+    if (hasKeepers) warnings.push(...(await findLostWorkers(flags, dids)));
+    warnings.push(...(await describeOpenInvitations(flags, machines)));
   }
   if (flags.json !== true) printPreview(machines, after, flags, invitedOnly);
   if (flags.json !== true) for (const warning of warnings) print(warning);

@@ -59,6 +59,8 @@ export interface MeshMember {
 
 export interface MeshMembers {
   readonly invitedOnly: boolean;
+  /** False until the mesh first uses jobs or queues. Older nodes omit it. */
+  readonly hasKeepers?: boolean;
   readonly nodes: readonly MeshMember[];
   /** The DIDs of all operators. One that is not among `nodes` is a recovery key, or a node that was never seen here. */
   readonly operators: readonly string[];
@@ -362,6 +364,7 @@ export class MembershipAdmin {
     }));
     return {
       invitedOnly: !admissions.admits(otherNodes),
+      hasKeepers: this.#peer.keeping.made?.machine.group !== undefined,
       nodes,
       operators: this.#peer.tokens.operators.list(),
     };
