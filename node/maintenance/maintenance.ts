@@ -159,7 +159,7 @@ export function createMaintenance(
   function describeDurability() {
     return {
       toleratedLosses: {
-        queues: countToleratedKeeperLosses(peer.keeping),
+        queues: peer.servers.hasSelf ? null : countToleratedKeeperLosses(peer.keeping),
         administration: mesh.countToleratedLosses(),
       },
     };
