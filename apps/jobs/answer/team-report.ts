@@ -189,7 +189,9 @@ function listNotes({ plan, outcome, searchNotes = [], passages = [], facts }: Te
   // Without a plan, the lead's whole answer is that nothing was found.
   // A lead with tools may have found what the first search did not.
   const isSaid =
-    plan === undefined || facts !== undefined || sources.some(({ owner }) => owner !== undefined);
+    plan === undefined ||
+    facts !== undefined ||
+    sources.some(({ owner, sourceQuery }) => (owner ?? sourceQuery) !== undefined);
   // The check has named the notices of the files that the answer uses.
   const ofFiles = passages.flatMap(({ notices = [] }) => notices);
   const first = searchNotes.filter((note) => (note !== notFound || !isSaid) && !ofFiles.includes(note));

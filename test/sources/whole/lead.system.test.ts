@@ -41,7 +41,7 @@ test('a lead without tools writes a statement, may correct it once, and keeps th
   expect(prompts[1]).toContain('Binder Error');
   expect(text).toContain('failures\n40\n');
   expect(text).toContain(`ampmesh query --whole "${sql}" --since`);
-  expect(text).not.toContain('unsupported');
+  expect(text).not.toMatch(/unsupported|Nothing relevant/);
 
   for (const given of [['NONE'], ['SELECT a FROM lines', 'SELECT b FROM lines']]) {
     replies.push(...given);

@@ -14,7 +14,7 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { notFound } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
 import { findPart } from '../part-order.ts';
-import { canResearch, listAttachedTables, listWeakPassages } from '../research/research.ts';
+import { canResearch, isSmallLlm, listAttachedTables, listWeakPassages } from '../research/research.ts';
 import { answerByVote } from './answer-by-vote.ts';
 import { answerFromItemVotes } from './answer-from-item-votes.ts';
 import {
@@ -171,8 +171,12 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
     describeChoices(facts),
   ];
   const thought = { step: 'plan', blocks, system: `You lead a team of agents. ${fenceRule}` };
+  // A small LLM that is alone with records will be asked for a statement, and a plan would take longer than that.
+  const { research, bids } = facts.team;
+  const isComputing =
+    research?.hasRecords === true && bids.length === 1 && files.length === 0 && (await isSmallLlm(member));
   let plan =
-    planWithoutLlm(facts, (await listWeakPassages(member)).length > 0) ??
+    planWithoutLlm(facts, isComputing || (await listWeakPassages(member)).length > 0) ??
     // One try only: a plan made by code is better than waiting for a failing model twice.
     (await job
       .run(signal, (granted) => loop.fill(planForm(facts), thought, contextOf(member, granted)))
