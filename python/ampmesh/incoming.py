@@ -43,6 +43,8 @@ class _Entry:
     items: dict[int, str] = field(default_factory=dict)
     """The items that the caller has not taken."""
     sent: int = 0
+    recent_chars: int = 0
+    """Characters that were sent since the last probe."""
     on_taken: asyncio.Event = field(default_factory=asyncio.Event)
 
     def acknowledge(self, taken: int) -> None:
@@ -100,6 +102,7 @@ class IncomingCalls:
         working.cancel()
         facts = {"items": entry.sent, "load": len(self.running) - 1, "tookMs": int(1000 * (loop.time() - arrived_at))}
         entry.task, entry.reply = None, _reply(frame["from"], frame["id"], {**outcome, **facts})
+        entry.recent_chars += len(entry.reply)
         self._connection.post(entry.reply)
         if "settled" in frame:
             return self._finish(session, number, entry)
@@ -119,6 +122,7 @@ class IncomingCalls:
             head = {"type": "call_item", "id": frame["id"], "to": frame["from"], "index": entry.sent}
             entry.items[entry.sent] = to_json({**head, **payload})
             connection.post(entry.items[entry.sent])
+            entry.recent_chars += len(entry.items[entry.sent])
             entry.sent += 1
 
         try:
@@ -139,6 +143,10 @@ class IncomingCalls:
             entry = self._find(sender, one["id"])
             if isinstance(entry, _Entry):
                 entry.acknowledge(one.get("taken", 0))
+                is_under_way = entry.recent_chars > PROMPT_CHARS_MAX
+                entry.recent_chars = 0
+                if is_under_way:
+                    continue
                 for text in [text for index, text in entry.items.items() if index >= one.get("received", 0)]:
                     self._connection.post(text)
             elif entry is None and _SESSION_ID.fullmatch(one["id"]) and self._remembers(sender, one["id"]):
@@ -198,6 +206,8 @@ class IncomingCalls:
             del old.entries[old_number]
 
 
+PROMPT_CHARS_MAX = 4096
+"""More may still be on its way over a slow link. The probe's answer follows it, so only the next one proves a loss."""
 _SESSION_ID = re.compile(r"(.*\.)(\d{1,15})", re.ASCII | re.DOTALL)
 
 
