@@ -1,5 +1,6 @@
 /** PostgreSQL filters, limits and counts for a query, and the result equals psql's. All data is invented. */
 
+import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { openPostgresShare } from '../../../apps/sources/kinds/postgres/postgres-share.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
@@ -104,3 +105,24 @@ test.skipIf(!hasPostgres)(
     ]);
   },
 );
+
+test.skipIf(!hasPostgres)('a filter does not unmask a private key that has a row for each line', async () => {
+  const { server, psql, stop } = await startPostgres();
+  onTestFinished(stop);
+  const pem = generateKeyPairSync('rsa', { modulusLength: 1_024 }).privateKey.export({
+    type: 'pkcs8',
+    format: 'pem',
+  });
+  psql(
+    `CREATE TABLE output AS SELECT id, line FROM string_to_table('${pem}', E'\\n') WITH ORDINALITY AS t (line, id)`,
+  );
+  const { addOwner, sources } = await startOwners();
+  const share = openPostgresShare({ server, tables: ['output'], allowsQueries: true }, () => undefined);
+  const { inputs } = await share.listInputs({ kind: 'describe' }, { deadlineAtMs: Date.now() + 60_000 });
+  await addOwner('jobs', 1, [...inputs]);
+
+  for (const choice of ['WHERE id = 4', 'WHERE id > 3 ORDER BY id LIMIT 1']) {
+    const { rows } = await sources.query({ sql: `SELECT line FROM output ${choice}` });
+    expect(rows.map((row) => row.at(-1))).toEqual(['[credential]']);
+  }
+});

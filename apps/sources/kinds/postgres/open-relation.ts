@@ -54,7 +54,8 @@ export async function openRelation(
 
   const { values, bind, selectWindow } = createBindings();
   const window = time && hasBound(hints) ? selectWindow(time, hints) : 'true';
-  const from = `FROM ${quoted} WHERE ${window} AND (${writeCondition(selection, columns, bind)})`;
+  const condition = writeCondition(selection, columns, bind);
+  const from = `FROM ${quoted} WHERE ${window} AND (${condition})`;
   const firstRows = writeFirstRows(selection, columns);
   const isFew = firstRows !== undefined && selection.first!.count <= fetchedMax.rows;
   const refuse = (size: string) =>
@@ -95,13 +96,21 @@ export async function openRelation(
           return;
         }
 
-        const beyond = isFew
-          ? []
-          : await select(`SELECT 1 ${from} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
+        const isNarrowed = firstRows !== undefined || selection.anyOf.every((all) => all.length > 0);
+        const texts = columns.filter((one) => isUsed(one) && toType(one) === 'VARCHAR').map(selectCell);
+        const limit = firstRows ?? `LIMIT ${fetchedMax.rows}`;
+        const needsAll = isNarrowed && (await hasKeyLine(session, texts, `${from} ${limit}`, values));
+        const fetched = needsAll ? `FROM ${quoted} WHERE ${window} AND (true OR ${condition})` : from;
+        const ending = needsAll ? '' : (firstRows ?? '');
+
+        const beyond =
+          isFew && !needsAll
+            ? []
+            : await select(`SELECT 1 ${fetched} OFFSET ${fetchedMax.rows} LIMIT 1`, values);
         if (beyond.length > 0) throw refuse(`${fetchedMax.rows} rows`);
 
         await select(
-          `DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${from} ${firstRows ?? ''}`,
+          `DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${fetched} ${ending}`,
           values,
         );
         for (let chars = 0; ; ) {
@@ -127,4 +136,22 @@ async function identifyDatabase({ select, rollBack }: Session, { url }: Server):
     const { host, pathname } = new URL(url);
     return host + pathname;
   }
+}
+
+/** A line of PEM has 64 characters, and one of OpenSSH 70. A hash in hexadecimal is no such line. */
+const keyLine = '(^|[^A-Za-z0-9+/])(?![0-9a-f]{64})[A-Za-z0-9+/]{64}([A-Za-z0-9+/]{6})?($|[^A-Za-z0-9+/])';
+
+/** A line of a private key is masked only among the rows around it, so the server must then leave none out. */
+async function hasKeyLine(
+  { select }: Session,
+  texts: readonly string[],
+  rows: string,
+  values: Parameters<Session['select']>[1],
+): Promise<boolean> {
+  if (texts.length === 0) return false;
+  const joined = `SELECT array_to_string(ARRAY[${texts.map((one) => `${one}::text COLLATE "C"`).join()}], ' ') AS cells ${rows}`;
+  return (
+    (await select(`SELECT 1 FROM (${joined}) AS chosen WHERE cells ~ '${keyLine}' LIMIT 1`, values)).length >
+    0
+  );
 }
