@@ -117,15 +117,15 @@ export class WorkerHealth {
     const openMs = atMs - oldest.startedAtMs;
     if (openMs <= late.msMin) return undefined;
 
-    // Only a worker on trial cannot plead that it has always taken this long.
+    // Its own usual time excuses it, unless it has had a bad result recently.
     const usualMs = own.trialCount > 0 || oldest.promisedMs !== undefined ? 0 : late.ofPeers * own.peakMs;
     const lateMs = Math.max(usualMs, this.#findLateMs(own, oldest) ?? (usualMs || late.unknownMs));
     return openMs > lateMs ? { reason: 'overdue' } : undefined;
   }
 
-  /** Whether it has had a bad result, and too few good ones since. */
+  /** Whether it has been avoided, and has had too few good results since. */
   isOnTrial(worker: string): boolean {
-    return (this.#workers.get(worker)?.trialCount ?? 0) > 0;
+    return (this.#workers.get(worker)?.restMs ?? 0) > 0;
   }
 
   #findLateMs(own: Worker, { promisedMs }: OpenWork): number | undefined {

@@ -11,7 +11,7 @@ const designs = {
   'no bids': { ...mesh, hasBids: false },
   dispatcher: { ...mesh, health: 'shared' },
 } satisfies Record<string, Design>;
-const firstSeed = readFirstSeed(101);
+const firstSeed = readFirstSeed(201);
 const seeds = Array.from({ length: 10 }, (_, at) => firstSeed + at);
 
 /** The mean, and half of its 95 % interval for ten values. */
