@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
 import { createBuiltinEmbedder } from '../../discovery/embed/index.ts';
 
-const embedder = createBuiltinEmbedder();
-
 test.each([
   ['one endless word', 'a'.repeat(1_000_000)],
   ['a million words', 'word '.repeat(1_000_000)],
@@ -13,8 +11,12 @@ test.each([
   ['lone surrogates', '\ud800'.repeat(500_000)],
   ['compounds', 'timezonebug'.repeat(100_000)],
 ])('hostile text costs no more than a long one: %s', (_, text) => {
-  const started = process.cpuUsage();
-  embedder.embed(text);
+  // The process is shared, so one run can include a collection of other tests' garbage.
+  const costsMs = [createBuiltinEmbedder(), createBuiltinEmbedder()].map((embedder) => {
+    const started = process.cpuUsage();
+    embedder.embed(text);
+    return process.cpuUsage(started).user / 1_000;
+  });
   // A full text of 16 KiB takes some 10 ms; only a quadratic pass would come near the bound.
-  expect(process.cpuUsage(started).user / 1_000).toBeLessThan(1_000);
+  expect(Math.min(...costsMs)).toBeLessThan(1_000);
 });
