@@ -41,7 +41,7 @@ beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
 describe.each(measures)('%s', (name, measure) => {
   // Signed messages cost far more to simulate than calls. The failures come at the start, so their limit stays.
-  const count = isLong || /call|queue/.test(name) ? 240 : name === 'ask' ? 48 : 24;
+  const count = isLong || /call|queue|ask/.test(name) ? 240 : 24;
   let healthy: ReturnType<typeof measure> | undefined;
 
   test.each(Object.entries(sicknesses))(
