@@ -159,6 +159,7 @@ test('a new project, the guide’s programs and the package’s own tests pass w
     'source/tests/test_calls.py',
     'source/tests/test_state.py',
     'source/tests/test_runs.py',
+    'source/tests/test_liveness.py',
     // Python has no virtual time, so a long pause of a busy machine would fail it.
     ...(isLong ? ['source/tests/test_crowds.py'] : []),
   ];
