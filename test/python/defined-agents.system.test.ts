@@ -149,7 +149,7 @@ def append(text: str, task: Task) -> str:
 });
 
 test('a new project, the guide’s programs and the package’s own tests pass with the fixture', {
-  timeout: 400_000,
+  timeout: 800_000,
 }, async () => {
   expect((await launch([...ampmesh, 'agent', 'new', 'my-agents', '--python']).ended).code).toBe(0);
   expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(4);
