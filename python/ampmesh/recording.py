@@ -22,7 +22,10 @@ RECORDED_BY_ITSELF = {
     "form_coalition",
 }
 # These set the agent up, or open an interface of its connection.
-NEVER_RECORDED = {"skill", "source", "can", "contributes", "serves", "run", "serve", "drain", "did", "queue", "board"}
+NEVER_RECORDED = {
+    *("skill", "source", "can", "contributes", "serves", "run", "serve", "drain", "did", "queue", "board"),
+    "watch_liveness",
+}
 
 
 def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Method], Method]:
