@@ -86,7 +86,8 @@ def test_every_method_of_an_agent_declares_how_it_is_recorded() -> None:
         member = getattr(Agent, name)
         assert not inspect.iscoroutinefunction(member), name
         # It returns a group of methods, as `graph` does.
-        assert {*list_undeclared(get_type_hints(getattr(member, "fget", member))["return"])} <= {"subscribe"}, name
+        getter = getattr(member, "fget", None) or getattr(member, "func", member)
+        assert {*list_undeclared(get_type_hints(getter)["return"])} <= {"subscribe"}, name
 
 
 async def test_a_handler_that_runs_again_takes_the_same_path(mesh: Mesh) -> None:
