@@ -62,7 +62,8 @@ test('add says that the machine’s programs can read a private share', async ()
 
 test('a private read restricts its session or named conversation, and no later session', async () => {
   const claim = { text: 'The pump-2001 is loud' };
-  const [first, named] = [await openSession(), await openSession('&conversation=pay')];
+  const first = await openSession();
+  const named = await openSession('&conversation=pay');
   for (const call of [first, named, callWithoutSession])
     await expect.poll(() => call('search_records', { identifiers: ['emp-5501'] }), polling).toContain('3100');
 

@@ -238,7 +238,7 @@ function isLaterValue({ kind }: Name, { value, gap, rest }: Candidate, label: st
 
 const isQuoted = (gap: string) => /["'>]$/.test(gap);
 
-/** Unlike a name in code, such as `Base64Encoder`, it has a symbol or ends near its digits. */
+/** Whether a value mixes characters as a password does, and not as a name such as `Base64Encoder` does. */
 const isMixed = (value: string) =>
   /[a-z]/.test(value) &&
   (/.[!#$%*@^]/.test(value) || (/[A-Z]/.test(value) && /\d.{0,3}$|\d\D+\d/.test(value)));

@@ -9,7 +9,7 @@ import type { JobResult } from './ask-types.ts';
 import type { JobLog } from './job-log.ts';
 
 const kind = 'amp:lead';
-/** A smaller lead in fit, knowledge or reputation is no reason to wait for a slow agent. */
+/** A slow agent stays first only if its fit, knowledge or reputation exceeds its rival's by this much. */
 const clearLead = 0.1;
 
 /** A lead that is only slow keeps its place if it is clearly better or cheaper than the next healthy one. */
