@@ -17,3 +17,5 @@ export { commandFlags, findNodeProgram } from './local/own-command.ts';
 export { renameFlushed, writePrivateFile } from './local/private-file.ts';
 export { embedderChoice } from './node-init.ts';
 export { readPackageInfo, readProjectVersion } from './package-info.ts';
+export { deferWhenFull } from './adapters/defer-when-full.ts';
+export { isDiskFull, isDiskFullError, unlessDiskFull } from './local/disk-space.ts';

@@ -109,7 +109,7 @@ export const errorTable = {
   },
   'AMP-1301': {
     name: 'store-failed',
-    todo: 'Free disk space or repair the disk, then restart the node. The failed write was not confirmed to any client.',
+    todo: 'Free disk space, or repair the disk and restart the node. The failed write was not confirmed to any client.',
   },
   'AMP-1302': {
     name: 'store-in-use',
@@ -123,6 +123,7 @@ export const errorTable = {
     name: 'store-bad-text',
     todo: 'Replace each unpaired surrogate in the text, or store the data as bytes.',
   },
+  'AMP-1305': { name: 'copied-key', todo: 'Give each machine a key of its own. Build images before their machine joins a mesh.' },
   'AMP-1310': {
     name: 'over-transport-limit',
     todo: 'Stay below the size limit (`bytesMax`). Upload large content as a file (a blob), and attach the file’s hash.',

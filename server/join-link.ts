@@ -12,6 +12,8 @@ export interface JoinFacts {
   readonly embedder?: 'multilingual';
   /** The secret of an invitation, which the node of the first address has issued. */
   readonly invitation?: string;
+  /** Further addresses at which to present the invitation. */
+  readonly fallbacks?: readonly string[] | undefined;
 }
 
 const prefix = 'ampmesh:join#';
@@ -44,6 +46,7 @@ export function readJoinLink(link: string): JoinFacts {
     ...(operators === undefined ? {} : { operators }),
     ...(facts.embedder === 'multilingual' && { embedder: facts.embedder }),
     ...(typeof facts.invitation === 'string' && { invitation: facts.invitation }),
+    ...(areTexts(facts.fallbacks) && { fallbacks: facts.fallbacks }),
   };
 }
 

@@ -1,4 +1,5 @@
 /** A node that joined by a link remembers its mesh, its port for other nodes and its flags, in `mesh.json` of its data folder. */
+import { isCopiedFolder } from '../node/local/host-binding.ts';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -40,7 +41,7 @@ export interface SettledNode extends ResolvedSettings {
   /** The flags among `passing` that hold a secret, which `--remember` never saves. */
   readonly secrets: readonly SettingName[];
   /** Call it once the node runs: a start that fails changes nothing. */
-  remember(): void;
+  remember(bootstrap?: readonly string[]): void;
 }
 
 /** The link itself, a file that holds it, or `-` for standard input. */
@@ -61,16 +62,18 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
   const { values, origins } = resolveSettings(given);
   const file = join(values.data, 'mesh.json');
   const before = readJoined(file);
+  const isNewMachine = link?.invitation !== undefined && isCopiedFolder(values.data);
+  const earlierName = isNewMachine ? undefined : (before?.flags?.name ?? before?.name);
   const joined: Joined | undefined =
     link === undefined
       ? before
       : {
           ...link,
-          ...{ invitation: undefined },
+          ...{ invitation: undefined, fallbacks: undefined },
           format: 1,
           name:
             origins.name === 'default'
-              ? String(before?.flags?.name ?? before?.name ?? hostname())
+              ? String(earlierName ?? hostname())
               : values.name,
           listen:
             origins.listen === 'default' ? await listenToAll(link.bootstrap, before?.listen) : values.listen,
@@ -108,8 +111,8 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
     },
     passing: named.filter((name) => !kept.includes(name)),
     secrets,
-    remember() {
-      if (isToKeep) writePrivateFile(file, `${JSON.stringify({ ...joined, flags }, null, 2)}\n`);
+    remember(bootstrap = joined?.bootstrap) {
+      if (isToKeep) writePrivateFile(file, `${JSON.stringify({ ...joined, bootstrap, flags }, null, 2)}\n`);
     },
   };
 }

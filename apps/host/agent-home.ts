@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentKey, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
-import { homeFolder, openSqliteStore, type SqliteStore, writePrivateFile } from '../../node/internal.ts';
+import { deferWhenFull, homeFolder, openSqliteStore, type SqliteStore, writePrivateFile } from '../../node/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface AgentHome {
@@ -13,6 +13,9 @@ export interface AgentHome {
   /** The agent's store. Closing it releases the folder's lock. */
   readonly store: SqliteStore;
 }
+
+/** A source answers although it cannot store these. */
+const cacheBuckets = ['documents-announced', 'source-snapshots-1'];
 
 export function folderOfAgents(): string {
   return homeFolder('agents');
@@ -40,7 +43,7 @@ export function openAgentHome(name: string): AgentHome {
     return {
       name,
       folder,
-      store: openSqliteStore({ file: join(folder, 'agent.db'), survivesFullDisk: true }),
+      store: deferWhenFull(openSqliteStore({ file: join(folder, 'agent.db'), survivesFullDisk: true }), ({ bucket }) => cacheBuckets.includes(bucket)),
     };
   } catch (error) {
     if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;

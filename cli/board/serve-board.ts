@@ -1,5 +1,4 @@
 /** `ampmesh queue serve BOARD`: a headless coding agent, or any program, works off a task board. */
-import { hostname } from 'node:os';
 import { isAbsolute, join, relative } from 'node:path';
 import { checkAcpCommand, runAcpSession } from '../../apps/build/acp-session.ts';
 import { type CodingTask, serveBoard } from '../../apps/build/board/board-worker.ts';
@@ -12,7 +11,7 @@ import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/y
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
-import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
+import { connectWorker, findMachineName, ensureNode } from '../jobs/connect-worker.ts';
 import { note } from '../screen.ts';
 
 export interface ServeBoardFlags extends PersonFlags {
@@ -41,7 +40,7 @@ export async function serveBoardCommand(
   const timeoutMs = readSpanMs('--timeout', flags.timeout ?? '1h')!;
   if (concurrency < 1 || concurrency > 64)
     throw new AmpError('AMP-1502', '--concurrency must be from 1 to 64.');
-  const workerName = `worker@${hostname().split('.')[0]!.slice(0, 40)}`;
+  const workerName = `worker@${findMachineName(flags).split('.')[0]!.slice(0, 40)}`;
   if (words.length > 0) checkStartable(words[0]!);
   if (acp !== undefined) await checkAcpCommand(acp, workerName);
   const file = flags.agent === undefined ? undefined : readBuilderFile(flags.agent, note);

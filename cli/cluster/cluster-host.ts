@@ -36,10 +36,9 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
   const report = (health: HostHealth) => print('', json({ [healthField]: health }));
   try {
     if (action === 'status') return report(addWarning(await readHealth()));
-    const { stopForGood, up } = await import('../service/up.ts');
+    const { up } = await import('../service/up.ts');
     if (action === 'down') {
-      const warnings = await retire();
-      await stopForGood();
+      const { warnings } = await (await import('../service/retire.ts')).retireAndStop();
       return report({ host: machineName(), parts: [], faults: [], warnings });
     }
     const order = hostOrderSchema.parse(await readJson(process.stdin));
@@ -64,24 +63,6 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
 async function recordRelease({ release }: HostOrder): Promise<void> {
   if (release !== undefined && isDeepStrictEqual((await askService())?.program, ownProgram()))
     selectRelease(release);
-}
-
-/** Tells the mesh not to miss this machine. Returns a warning if that fails. */
-async function retire(): Promise<string[]> {
-  const service = await askService();
-  const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
-  const advice = `If answers name it as missing, run: ampmesh mesh remove ${node?.name ?? machineName()}`;
-  if (node === undefined) return [`Its node was not running. ${advice}`];
-
-  const request = {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ change: 'retire' }),
-  };
-  return readView(accessOf(node, 'operator', undefined), '/members', request).then(
-    () => [],
-    (error: unknown) => [`It could not retire. ${describeFailure(error)} ${advice}`],
-  );
 }
 
 /** @param isPermanent false for the nodes of a Slurm job, which lose their data with it */
@@ -129,6 +110,9 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
   const status =
     node && (await readView<Status>(accessOf(node, 'operator', undefined), '/status').catch(() => undefined));
   const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
+  const grave = problems.filter(({ level }) => level === 'fault');
+  // The host still answers, so these must not stop a rollout.
+  const tolerated = grave.filter(({ kind }) => kind === 'disk' || kind === 'copy');
   return {
     host: machineName(),
     machine: node?.name,
@@ -139,12 +123,13 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
     parts: (service?.parts ?? []).flatMap((part) =>
       (part.kind === 'deployer' ? (part.replicas ?? []) : [part]).map(({ name, state }) => ({ name, state })),
     ),
-    faults: [...faults, ...problems.flatMap(({ level, what }) => (level === 'fault' ? what : []))],
+    faults: [...faults, ...grave.flatMap((one) => (tolerated.includes(one) ? [] : one.what))],
+    ...(tolerated.length > 0 && { warnings: tolerated.map(({ what }) => what) }),
   };
 }
 
 function addWarning(health: HostHealth, skipped: readonly string[] = []): HostHealth {
-  const warnings = [findServiceManager()?.findWarning?.() ?? [], skipped].flat();
+  const warnings = [health.warnings ?? [], findServiceManager()?.findWarning?.() ?? [], skipped].flat();
   return warnings.length === 0 ? health : { ...health, warnings };
 }
 

@@ -29,7 +29,7 @@ const planSchema = z.object({
   install: z.boolean().optional(),
   allowDeploy: z.boolean().optional(),
   serveOnly: z.boolean().optional(),
-  /** With `serveOnly`: the DID of each host's node, so that no host can report another machine's. */
+  /** The DID of each host's node. A reinstalled host replaces it, and no serve-only host can report another machine's. */
   nodes: z.record(z.string(), z.string()).optional(),
   /** By host. */
   labels: z.record(z.string(), words).optional(),

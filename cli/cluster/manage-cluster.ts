@@ -1,4 +1,7 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
+import { labelOfInvitation, listFromMesh } from './list-from-mesh.ts';
+import { replaceHosts } from './replace-hosts.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -85,17 +88,18 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
     plan.slurm === undefined ? { usesMax: plan.hosts.length, lifeMs: 24 * hourMs } : jobInvitation;
   const wanted = {
     change: 'create',
-    label: `cluster ${flags.name}`,
+    label: labelOfInvitation(flags.name),
+    ...(plan.slurm === undefined && { isUndivided: true }),
     ...(plan.serveOnly && { serveOnly: { labels: listCommonLabels(plan, profile, flags.name) } }),
     usesMax,
     expiresAt: Date.now() + lifeMs,
   };
-  const { id: invitation, secret } = await callAsOperator<CreatedInvitation>(
+  const { id: invitation, secret, fallbacks } = await callAsOperator<CreatedInvitation>(
     own,
     'POST /invitations',
     wanted,
   );
-  const link = writeJoinLink({ ...facts, invitation: secret });
+  const link = writeJoinLink({ ...facts, invitation: secret, fallbacks });
   const order: HostOrder = {
     agents: plan.agents,
     isDeployed: plan.isDeployed,
@@ -117,19 +121,19 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
       onProgress: (line) => flags.json === true || note(line),
     }).finally(() => revoke(invitation));
     const unreached = plan.hosts.filter((host, at) => !answers[at]!.isReached && !wasReached(host));
-    const reports = healthOf(answers);
+    const { reports, nodes } = await replaceHosts(plan, healthOf(answers), { cluster: flags.name, invitation });
     if (reports.some(({ lacksAgents }) => lacksAgents)) {
-      savePlan(folder, { ...plan, unreached, isDeployed: true });
+      savePlan(folder, { ...plan, unreached, nodes, isDeployed: true });
       return startCluster(hosts, flags);
     }
-    savePlan(folder, { ...plan, unreached });
+    savePlan(folder, { ...plan, unreached, nodes });
     const lost = reports.find(({ host, isSkipped }) => !isSkipped && unreached.includes(host));
     if (lost !== undefined && flags.json !== true)
       note(
         `To take a host out of the cluster, run: ampmesh cluster down ${lost.host}${flags.name === 'default' ? '' : ` --name ${flags.name}`}`,
       );
     if (plan.serveOnly) {
-      const limited = await limitHosts(plan, reports, invitation);
+      const limited = await limitHosts({ ...plan, nodes }, reports, invitation);
       savePlan(folder, { ...plan, unreached, nodes: limited.nodes });
       for (const warning of limited.warnings) note(warning);
       return report(limited.reports, flags);
@@ -273,6 +277,10 @@ function openPlan({ name }: ClusterFlags) {
 }
 
 export async function showCluster(flags: ClusterFlags): Promise<void> {
+  const isElsewhere = readPlan(clusterFolder(flags.name)) === undefined && listLocalNodes().length > 0;
+  const listed = isElsewhere ? await listFromMesh(flags.name) : [];
+  if (listed.length > 0) return reportListed(listed, flags);
+
   const { folder, plan } = openPlan(flags);
   if (plan.slurm === undefined && plan.hosts.length === 0)
     throw wrong(`The cluster "${flags.name}" has no hosts. "ampmesh cluster up HOST" adds one.`);
@@ -327,6 +335,16 @@ async function report(reports: readonly HostHealth[], flags: ClusterFlags): Prom
   for (const { host, faults, isSkipped } of hosts)
     for (const fault of isSkipped ? [] : faults) print(`FAULT  ${host}: ${fault}`);
   printGrouped('SKIPPED', hosts, ({ isSkipped, faults }) => (isSkipped ? faults : []));
+}
+
+async function reportListed(listed: readonly HostHealth[], flags: ClusterFlags): Promise<void> {
+  const hosts = await checkConnected(listed);
+  const ok = hosts.every(({ isConnected }) => isConnected);
+  if (!ok) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json({ ok, hosts, isFromMesh: true }));
+
+  print(table(['host', 'node'], hosts.map(({ host, isConnected }) => [host, isConnected ? 'connected' : 'down'])));
+  note('Another machine has started this cluster, so its parts were not checked. To manage it from here, run "ampmesh cluster up" with its hosts and its options.');
 }
 
 /** Prints equal lines once. */

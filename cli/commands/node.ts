@@ -1,4 +1,5 @@
 /** `ampmesh node`: runs one node until it is stopped. */
+import { AmpError } from '../../protocol/errors.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -92,7 +93,7 @@ async function runNode(given: Record<string, unknown>): Promise<void> {
     onFatal(error) {
       log.fatal(
         { error: error instanceof Error ? error.message : String(error) },
-        'a write to disk failed, so the node stops and acknowledges no further messages',
+        error instanceof AmpError && error.code === 'AMP-1305' ? 'another node has this key, so this one stops' : 'a write to disk failed, so the node stops and acknowledges no further messages',
       );
       process.exit(1);
     },

@@ -41,7 +41,7 @@ export function addOperatorCommands(mesh: Command): void {
   )
     .option(
       '--keep-tokens',
-      "do not revoke the access tokens that the removed node issued. Never use this flag if that node's machine may have been stolen",
+      "do not revoke the access tokens and invitations that the removed node issued. Never use this flag if that node's machine may have been stolen",
     )
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),

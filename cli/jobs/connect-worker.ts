@@ -12,11 +12,17 @@ export async function ensureNode(flags: NodeChoice): Promise<void> {
     note(await startLastingNode());
 }
 
+/** The name of the node that a command uses, if that runs on this machine and was given one. Otherwise the host's name. */
+export function findMachineName(flags: NodeChoice): string {
+  const [node] = listLocalNodes().length === 0 ? [] : findNodes(flags, 'agent');
+  return node?.keyFile === undefined || node.name === 'node' ? hostname() : node.name;
+}
+
 /** Connects a worker that runs until it is stopped. It fails over between nodes and never gives up. */
 export async function connectWorker(flags: NodeChoice, { isLasting = true } = {}): Promise<Agent> {
   const agent = await connectAgent({
     nodes: findNodes(flags, 'agent').map(followAddress),
-    name: `${hostname().slice(0, 50)}-${process.pid}`,
+    name: `${findMachineName(flags).slice(0, 50)}-${process.pid}`,
     key: await createAgentKey(),
     transient: true,
     reachMs: 5_000,

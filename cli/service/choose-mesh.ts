@@ -1,4 +1,5 @@
 /** Decides which node `ampmesh up` runs: the service's own, one that ran without it, or one in a new or joined mesh. */
+import { setAgentKeysAside } from './leave-copied-identity.ts';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -13,7 +14,7 @@ import { removalMarkOf } from '../../node/local/removal-mark.ts';
 import { listHostsUp } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeNode, type LocalNode } from '../../protocol/local-node.ts';
-import { acceptInvitation } from '../../server/accept-invitation.ts';
+import { acceptInvitation, replacesKey } from '../../server/accept-invitation.ts';
 import { isLoopbackAddress, type JoinFacts, readJoinLink } from '../../server/join-link.ts';
 import { settleNode, tryPort } from '../../server/joined-mesh.ts';
 import { toNodeVariables } from '../../server/service/node-settings.ts';
@@ -34,6 +35,8 @@ export interface MeshWish {
   readonly maySwitch: boolean;
   /** Stops a running node, whether or not the service runs it. */
   stopNode(node: LocalNode): Promise<void>;
+  /** Runs `act` while the service is stopped. If it fails, the service runs as before. */
+  whileStopped<Result>(act: () => Promise<Result>): Promise<Result>;
 }
 
 export interface ChosenMesh {
@@ -73,13 +76,27 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
   if (values.name === 'node') node.name = unsaved && running?.name !== 'node' ? running?.name : machineName();
   const notices: string[] = [];
   const wasRemoved = existsSync(removalMarkOf(values.data));
-  if (wish.link !== undefined) {
-    const accepted = acceptInvitation(wish.link, { ...(await settle()).values, did: status?.did });
+  const isCopy = replacesKey(wish.link, values.data);
+  let { link } = wish;
+  if (isCopy) {
+    node.name = wish.settings.name ?? machineName();
+    node.announce = wish.settings.announce;
+    link = await wish.whileStopped(async () => {
+      const accepted = await acceptInvitation(wish.link!, (await settle()).values);
+      setAgentKeysAside();
+      return accepted;
+    });
+    notices.push(
+      `This machine had a copy of another one's keys, and now has its own. Delete the folders copied-* in ${homeFolder()} and ${values.data}, unless you need that machine's data.`,
+    );
+  } else if (link !== undefined) {
+    const accepted = acceptInvitation(link, { ...(await settle()).values, did: status?.did });
     // A member needs no invitation, so the same command may run again after the link has expired.
-    await accepted.catch((error: unknown) => {
+    link = await accepted.catch((error: unknown) => {
       if (current === undefined || isOther || !(error instanceof AmpError)) throw error;
       if (wasRemoved || error.facts.isRemoved === true) throw error;
       notices.push(`${error.what} This machine has joined that mesh before, and goes on with it.`);
+      return wish.link;
     });
   }
   const isNew = current === undefined || isOther;
@@ -112,7 +129,7 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
       });
   }
   if (unsaved !== undefined && !isNew) node.listen ??= unsaved.listen;
-  const facts = wish.link ?? (isNew ? await createMesh(wish.mesh ?? 'team', values.data, notices) : unsaved);
+  const facts = link ?? (isNew ? await createMesh(wish.mesh ?? 'team', values.data, notices) : unsaved);
   const settled = await settle(node.config === undefined ? facts : undefined);
   settled.remember();
   if (wish.address !== undefined) {
@@ -128,7 +145,7 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
     node.neverKeeper = true;
     notices.push("This machine has a battery, so it will not store the mesh's queues (neverKeeper).");
   }
-  if (wish.link !== undefined && (isNew || wasRemoved)) return { node, how: 'joined', notices };
+  if (wish.link !== undefined && (isNew || wasRemoved || isCopy)) return { node, how: 'joined', notices };
   return { node, how: isNew ? 'created' : 'kept', notices };
 }
 

@@ -22,8 +22,7 @@ interface InviteFlags extends OperatorFlags {
 }
 
 export async function invite(label: string | undefined, flags: InviteFlags): Promise<void> {
-  if (flags.revoke !== undefined)
-    await callAsOperator(flags, 'POST /invitations', { change: 'revoke', id: flags.revoke });
+  if (flags.revoke !== undefined) await revoke(flags.revoke, flags);
   if (flags.list === true || flags.revoke !== undefined) return list(flags);
   if (!/^[1-9]\d{0,3}$/.test(flags.uses))
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
@@ -37,23 +36,33 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     expiresAt: readEnd(flags.until, Date.now()),
   };
   const facts = await findJoinFacts(flags);
-  const { secret, hasClosedMesh, ...made } = await callAsOperator<CreatedInvitation>(
+  const { secret, hasClosedMesh, fallbacks, ...made } = await callAsOperator<CreatedInvitation>(
     flags,
     'POST /invitations',
     wanted,
   );
-  const link = writeJoinLink({ ...facts, invitation: secret });
+  const link = writeJoinLink({ ...facts, invitation: secret, ...(fallbacks?.length && { fallbacks }) });
   if (flags.json === true) return print(json({ ...made, link }));
   printSecret(link);
   note(
     `This link admits ${countOf(made.usesMax, 'machine')} until ${showMinute(made.expiresAt)}. Treat it like a password.`,
     'On the other machine, while this one is running: ampmesh up "LINK"',
   );
+  if ((made.usesHere ?? made.usesMax) < made.usesMax)
+    note(`The operator nodes share these uses. While it reaches no other, this one admits ${made.usesHere}.`);
+  else if (made.usesMax > 1)
+    note('No other operator node has this invitation. If it must outlast this machine, run "ampmesh mesh operators add MACHINE", and invite again.');
   note(...(await describeGrant(flags)));
   if (hasClosedMesh)
     note('The mesh is now invite-only. Its members stay, and "ampmesh link" alone admits nobody.');
   if (facts.bootstrap.every(isLoopbackAddress))
     note('Only this machine can reach this node. To change that, run: ampmesh up --address ADDRESS');
+}
+
+async function revoke(id: string, flags: InviteFlags): Promise<void> {
+  const { unheard = [] } = await callAsOperator<ShownInvitation>(flags, 'POST /invitations', { change: 'revoke', id });
+  for (const { did, name = did } of unheard)
+    note(`Warning: the operator node ${name} did not confirm. It honours the link until it reaches another one.`);
 }
 
 async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {

@@ -1,8 +1,8 @@
 /** `ampmesh uninstall`. */
-import { existsSync, globSync, lstatSync, readdirSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, globSync, lstatSync, readdirSync, realpathSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { releaseModels } from '../../node/adapters/embedders/release-models.ts';
-import { homeFolder, hostFolder } from '../../node/local/home-folder.ts';
+import { homeFolder, hostFolder, machineName } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { hostMarkFile } from '../../node/local/shared-home.ts';
@@ -10,12 +10,13 @@ import { AmpError } from '../../protocol/errors.ts';
 import { describeNode } from '../../protocol/local-node.ts';
 import { confirm } from '../confirm.ts';
 import { print } from '../screen.ts';
-import { stopForGood } from './up.ts';
+import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
+import { retireAndStop } from './retire.ts';
 
 /** `AMPMESH_HOME` may be a folder with other files, so only these are deleted. */
 const ownEntries = [
   ...['agents', 'answers', 'flows', 'key', 'last-mesh.json', 'machine', 'model', 'node', 'running'],
-  ...['service', 'service.env', 'service.yaml', 'starting', 'tables'],
+  ...['service', 'service.env', 'service.yaml', 'starting', 'tables', 'copied-??????'],
 ];
 
 export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<void> {
@@ -25,7 +26,7 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
     throw new AmpError('AMP-1502', 'Nothing was deleted.', {}, undefined, 'Answer "y", or add --yes.');
   const { data } = readMachineMesh() ?? {};
   const hadData = globSync(ownEntries, { cwd: home }).length > 0;
-  const hadService = await stopForGood();
+  const { hadService, warnings } = await retireAndStop();
   const [other] = listLocalNodes();
   if (other !== undefined)
     throw new AmpError(
@@ -39,14 +40,19 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
   for (const entry of globSync(ownEntries, { cwd: home }))
     rmSync(join(home, entry), { recursive: true, maxRetries: 3 });
   if (home === hostFolder()) rmSync(hostMarkFile(), { force: true });
+  const alias = join(dirname(hostFolder()), machineName());
+  if (alias !== hostFolder()) unlinkSync(alias);
   const kept = existsSync(home) ? readdirSync(home).map((entry) => join(home, entry)) : [];
   if (kept.length === 0 && existsSync(home) && !lstatSync(home).isSymbolicLink())
     rmdirSync(realpathSync(home));
   if (data !== undefined && existsSync(data)) kept.push(data);
+  const releases = removeReleases();
   print(
     hadService || hadData
       ? `The service is removed, and its data in ${home} is deleted.`
       : `Nothing was deleted: this machine has no service, and no data in ${home}.`,
+    ...(hadData ? warnings : []),
+    ...(releases === undefined ? [] : [releases]),
     ...(kept.length === 0
       ? []
       : [
@@ -54,8 +60,7 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
           ...kept.map((path) => `  ${path}`),
         ]),
     'To finish:',
-    '  ampmesh mcp install --undo        # if your assistants use ampmesh',
-    '  npm uninstall --global ampmesh',
-    '  ampmesh mesh remove MACHINE       # on an operator node, if the mesh goes on',
+    ...(isInstalledRelease() ? [] : ['  ampmesh mcp install --undo        # if your assistants use ampmesh', '  npm uninstall --global ampmesh']),
+    '  ampmesh mesh remove MACHINE       # on an operator node, to end its membership',
   );
 }

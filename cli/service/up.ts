@@ -95,7 +95,7 @@ export async function up(
   if (existsSync(environmentFile()))
     for (const warning of readEnvFile(environmentFile()).warnings) note(`Warning: ${warning}`);
   await saveVariables([...flags.env, ...(profile?.secrets ?? [])]);
-  const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode });
+  const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode, whileStopped: (act) => whileStopped(act, flags) });
   await saveServiceVariables(variables);
   markHostUp();
   await editServiceFile((document, { node: before }) => {
@@ -198,6 +198,16 @@ async function stopNode({ pid }: LocalNode): Promise<void> {
   if ((await askService())?.node.pid === pid) return void (await stopService());
   process.kill(pid, 'SIGTERM');
   await awaitExit(pid);
+}
+
+async function whileStopped<Result>(act: () => Promise<Result>, flags: UpFlags): Promise<Result> {
+  const wasRunning = await stopService();
+  try {
+    return await act();
+  } catch (error) {
+    if (wasRunning) await start(flags);
+    throw error;
+  }
 }
 
 async function awaitExit(pid: number): Promise<void> {

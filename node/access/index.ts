@@ -9,3 +9,4 @@ export { mayApprove } from './approvers.ts';
 export type { DescribeAccess, MachineReport } from './machine-reports.ts';
 export { type NodeAccessControl, openAccessControl } from './open-access-control.ts';
 export { suggestServers } from './server-problems.ts';
+export { readLine, writeLine } from './senders.ts';

@@ -3,7 +3,8 @@
  * encryption protocol, because a node that is not a member yet must get no connection on which it could open streams.
  * Each side sends one JSON frame. The frames hold no secret, and the swarm key encrypts them.
  */
-import { createHash, createHmac } from 'node:crypto';
+import { readPrivateKey } from './signing/private-key.ts';
+import { createHash, createHmac, createPublicKey, sign, timingSafeEqual, verify } from 'node:crypto';
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface';
 import * as z from 'zod';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
@@ -19,11 +20,19 @@ const requestSchema = z.object({
   node: f.did,
   name: f.name,
   proof: z.string().max(64),
+  /** The same proof for operator nodes that lack the secret. Releases before 0.9.0 send none. */
+  signature: z.string().max(128).optional(),
+  /** Instead of an invitation: the signed notice of a machine that has a copied key. */
+  copy: z.string().max(1_024).optional(),
 });
 const replySchema = z.object({
   refusal: z.string().max(500).optional(),
   /** With a refusal: the operator's signed record that has ended the node's membership. */
   admission: z.unknown().optional(),
+  /** With a refusal: this node knows the invitation. */
+  isKnown: z.boolean().optional(),
+  /** With a refusal that another operator node may not share: the addresses of those. */
+  operators: z.array(z.string().max(400)).max(8).optional(),
 });
 export type InvitationRequest = z.infer<typeof requestSchema>;
 export type InvitationReply = z.infer<typeof replySchema>;
@@ -31,10 +40,29 @@ export type InvitationReply = z.infer<typeof replySchema>;
 export const idOfInvitation = (secret: string) =>
   createHash('sha256').update(secret).digest('hex').slice(0, 12);
 
+const keyOf = (secret: string) => readPrivateKey(createHmac('sha256', secret).update('key').digest());
+const claimOf = (node: string, name: string) => utf8(`${protocol}\n${node}\n${name}`);
+
+export const publicKeyOfInvitation = (secret: string) => keyOf(secret).export({ format: 'jwk' }).x!;
+
 /** The proof names the node, so whoever records it cannot admit another one. */
 export function proveInvitation(secret: string, node: string, name: string): InvitationRequest {
-  const proof = createHmac('sha256', secret).update(`${protocol}\n${node}\n${name}`).digest('base64url');
-  return { id: idOfInvitation(secret), node, name, proof };
+  const proof = createHmac('sha256', secret).update(claimOf(node, name)).digest('base64url');
+  const signature = sign(null, claimOf(node, name), keyOf(secret)).toString('base64url');
+  return { id: idOfInvitation(secret), node, name, proof, signature };
+}
+
+export function isProven(
+  { node, name, proof, signature = '' }: InvitationRequest,
+  { secret, publicKey }: { readonly secret?: string | undefined; readonly publicKey: string },
+): boolean {
+  if (secret === undefined) {
+    const key = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x: publicKey } });
+    return verify(null, claimOf(node, name), key, Buffer.from(signature, 'base64url'));
+  }
+
+  const expected = Buffer.from(proveInvitation(secret, node, name).proof);
+  return expected.length === Buffer.byteLength(proof) && timingSafeEqual(expected, Buffer.from(proof));
 }
 
 /** The inviting node's side. */

@@ -59,6 +59,8 @@ export interface Libp2pTransportInit {
   readonly onNamed?: (node: NodeId, name: string) => void;
   /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
+  /** Called with proof that a node with this one's key runs, and has started earlier. */
+  readonly onDuplicate?: () => void;
   /** Answers a node that presents an invitation. Default: none is accepted. */
   readonly onInvitation?: Libp2pSettings['onInvitation'];
   /** A neighbour's application-specific gossipsub score, from -100 (graylisted) to 10. Default 0. */

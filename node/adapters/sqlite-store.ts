@@ -5,6 +5,7 @@
  * Once `commit` returns, its writes survive `kill -9` and a power failure, provided that the disk honours fsync.
  */
 
+import { unlessDiskFull } from '../local/disk-space.ts';
 import assert from 'node:assert/strict';
 import {
   closeSync,
@@ -295,7 +296,7 @@ function openDatabase(init: SqliteStoreInit) {
       passed.add('integrity');
     }
     createSchema(database, init.file);
-    writeOwner(init.file);
+    unlessDiskFull(() => writeOwner(init.file));
     syncFolder(init.file);
     return { database, passed, isCheckDue: mayDefer };
   } catch (cause) {

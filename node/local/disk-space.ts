@@ -3,6 +3,9 @@ import { statfsSync } from 'node:fs';
 
 /** Below this, a database cannot grow its write-ahead log. */
 const fullBytes = 8 * 2 ** 20;
+/** Below this, not even one large message fits. */
+const messageBytes = 2 ** 20;
+const sqliteFull = 13;
 
 export function freeDiskBytes(folder: string): number | undefined {
   try {
@@ -12,6 +15,28 @@ export function freeDiskBytes(folder: string): number | undefined {
   } catch {
     // The folder or its disk is gone.
     return undefined;
+  }
+}
+
+/** Unlike {@link freeDiskBytes}, it counts the blocks that are reserved for root if this process may use them. */
+export function isDiskFull(folder: string): boolean {
+  if ((freeDiskBytes(folder) ?? Infinity) >= messageBytes) return false;
+  const { blocks, bfree, bavail, bsize } = statfsSync(folder);
+  // Some file systems report no sizes.
+  return blocks > 0 && (process.getuid?.() === 0 ? bfree : bavail) * bsize < messageBytes;
+}
+
+export function isDiskFullError(error: unknown): boolean {
+  const { code, errcode, cause } = Object(error);
+  return code === 'ENOSPC' || errcode === sqliteFull || (cause !== undefined && isDiskFullError(cause));
+}
+
+/** Makes a write that the caller can do without while the disk is full. */
+export function unlessDiskFull(write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!isDiskFullError(error)) throw error;
   }
 }
 

@@ -1,7 +1,7 @@
 /** The folder in which ampmesh keeps this user's data. */
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync, readlinkSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 /**
  * Returns a path inside `$AMPMESH_HOME`, which defaults to `~/.ampmesh`. Where machines share that folder, each has its
@@ -13,7 +13,12 @@ export function homeFolder(...inside: readonly string[]): string {
 
 /** The home folder of this machine alone. It is used if it exists, and may be a link to a local disk. */
 export function hostFolder(): string {
-  return join(sharedFolder(), 'hosts', machineName());
+  const named = join(sharedFolder(), 'hosts', machineName());
+  if (!existsSync(named) || !lstatSync(named).isSymbolicLink()) return named;
+
+  // A renamed machine has a link to its first name, from which the names of its unit and sockets derive.
+  const target = readlinkSync(named);
+  return target === basename(target) ? join(dirname(named), target) : named;
 }
 
 export function machineName(): string {

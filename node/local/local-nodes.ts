@@ -15,7 +15,7 @@ import {
   readMachine,
 } from '../../protocol/local-node.ts';
 import { homeFolder } from './home-folder.ts';
-import { writePrivateFile } from './private-file.ts';
+import { writeJsonOrUseSpare } from './spare-file.ts';
 import { markStarted } from './starting-nodes.ts';
 
 function folder(): string {
@@ -25,7 +25,7 @@ function folder(): string {
 /** Registers a running node. Returns a function that unregisters it. */
 export function publishLocalNode(node: LocalNode): () => void {
   const file = join(folder(), `${node.pid}-${node.name.replaceAll(/[^a-z0-9-]/gi, '_')}.json`);
-  writePrivateFile(file, JSON.stringify({ ...node, machine: readMachine() }));
+  writeJsonOrUseSpare(file, { ...node, machine: readMachine() });
   markStarted();
   return () => rmSync(file, { force: true });
 }

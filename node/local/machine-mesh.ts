@@ -1,4 +1,5 @@
 /** Remembers the mesh that this machine belongs to, so that no command starts a node in another one by accident. */
+import { unlessDiskFull } from './disk-space.ts';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
@@ -15,7 +16,7 @@ export interface MachineMesh {
 export const machineMeshFile = () => homeFolder('last-mesh.json');
 
 export function rememberMachineMesh(known: MachineMesh): void {
-  writePrivateFile(machineMeshFile(), `${JSON.stringify(known, null, 2)}\n`);
+  unlessDiskFull(() => writePrivateFile(machineMeshFile(), `${JSON.stringify(known, null, 2)}\n`));
 }
 
 /** A node whose data folder was deleted has left its mesh. */

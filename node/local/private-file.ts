@@ -2,7 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import {
   closeSync,
+  existsSync,
   fsyncSync,
+  readFileSync,
   mkdirSync,
   openSync,
   renameSync,
@@ -11,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isDiskFullError } from './disk-space.ts';
 
 /** Replaces a file atomically and durably. Unless `mode` says otherwise, only this user can read it. */
 export function writePrivateFile(file: string, content: string | Uint8Array, mode = 0o600): void {
@@ -19,6 +22,9 @@ export function writePrivateFile(file: string, content: string | Uint8Array, mod
   try {
     writeFileSync(draft, content, { mode, flush: true });
     renameFlushed(draft, file);
+  } catch (error) {
+    // A start writes several files again as they are, and must succeed on a full disk.
+    if (!isDiskFullError(error) || !existsSync(file) || !readFileSync(file).equals(Buffer.from(content))) throw error;
   } finally {
     // On a full disk, the draft would hold the last free blocks.
     rmSync(draft, { force: true });

@@ -1,15 +1,14 @@
 /** Keeps machines apart that share one home folder, as the hosts of a cluster do. */
-import { existsSync, globSync, lstatSync, mkdirSync, readFileSync, readlinkSync, statfsSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { unlessDiskFull } from './disk-space.ts';
+import { isOnNetwork, isOnOwnDisk, readMachineId } from './host-facts.ts';
+import { followRename, markBoot } from './renamed-host.ts';
+import { existsSync, globSync, lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { homedir, hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { hostFolder, machineName, sharedFolder } from './home-folder.ts';
+import { homeFolder, hostFolder, machineName, sharedFolder } from './home-folder.ts';
 import { hasNodeElsewhere } from './local-nodes.ts';
 import { writePrivateFile } from './private-file.ts';
 
-/** NFS, SMB, CIFS, Lustre, GPFS, Ceph, BeeGFS and AFS. @see statfs(2) */
-const networkFileSystems = [
-  0x6969, 0xfe534d42, 0xff534d42, 0x0bd00bd0, 0x47504653, 0x00c36400, 0x19830326, 0x5346414f,
-];
 const sqliteBusy = 5;
 
 /** Names the machine that uses the shared folder itself. For that machine, it may be a local disk. */
@@ -19,17 +18,29 @@ export const hostMarkFile = () => `${hostFolder()}.up`;
 const readText = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8') : '');
 
 export function hasNetworkHome(): boolean {
-  if (process.platform !== 'linux' || process.env.AMPMESH_HOME !== undefined) return false;
-  return networkFileSystems.includes(statfsSync(homedir()).type >>> 0);
+  return process.env.AMPMESH_HOME === undefined && isOnNetwork(homedir());
 }
 
-/** Whether other machines probably read this home folder, and with it this machine's systemd units. */
-export function isHomeShared(): boolean {
+/** The name or id that a machine must have to start this one's systemd unit. Empty if no other machine reads the unit. */
+export function listUnitHosts(): readonly string[] {
+  if (isExported() || hasNetworkHome()) return [hostname()];
+  const isAlone = listHomes().length <= 1 && isOnOwnDisk(homedir());
+  if (isAlone || !existsSync(join(sharedFolder(), 'hosts'))) return [];
+  return [hostname()].concat(readMachineId() ?? []);
+}
+
+/** The home folders of the machines that have been in a mesh. */
+function listHomes(): string[] {
+  const marks = globSync('hosts/*.up', { cwd: sharedFolder() });
+  const own = marks.map((mark) => join(sharedFolder(), 'hosts', basename(mark, '.up')));
+  return existsSync(ownerFile()) ? [sharedFolder(), ...own] : own;
+}
+
+function isExported(): boolean {
   const exported = readText('/var/lib/nfs/etab')
     .split('\n')
     .flatMap((line) => /^\/\S*/.exec(line) ?? []);
-  const isExported = exported.some((path) => `${homedir()}/`.startsWith(path.replace(/\/?$/, '/')));
-  return isExported || existsSync(join(sharedFolder(), 'hosts')) || hasNetworkHome();
+  return exported.some((path) => `${homedir()}/`.startsWith(path.replace(/\/?$/, '/')));
 }
 
 export const ownsSharedFolder = () => readText(ownerFile()) === machineName();
@@ -40,15 +51,20 @@ export function separateHost(): void {
   // A local disk was cleaned.
   if (own?.isSymbolicLink() === true && !existsSync(hostFolder()))
     mkdirSync(resolve(dirname(hostFolder()), readlinkSync(hostFolder())), { recursive: true, mode: 0o700 });
-  if (own !== undefined || ['', machineName()].includes(readText(ownerFile()))) return;
+  if (own !== undefined || ownsSharedFolder()) return;
+
+  const hasOthers = existsSync(ownerFile()) || existsSync(join(sharedFolder(), 'hosts'));
+  const mayBeOthers = (home: string) => isOnNetwork(sharedFolder()) || isExported() || isServiceLocked(home);
+  if (hasOthers && followRename(listHomes(), mayBeOthers)) return unlessDiskFull(markHostUp);
+  if (readText(ownerFile()) === '') return;
   // A machine or container that merely has a new name must keep its data.
-  if (hasNetworkHome() || (hasNodeElsewhere() && isServiceLocked()))
+  if (hasNetworkHome() || (hasNodeElsewhere() && isServiceLocked(sharedFolder())))
     mkdirSync(hostFolder(), { recursive: true, mode: 0o700 });
 }
 
-function isServiceLocked(): boolean {
+function isServiceLocked(home: string): boolean {
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
-  const file = join(sharedFolder(), 'service', 'lock.sqlite');
+  const file = join(home, 'service', 'lock.sqlite');
   if (!existsSync(file)) return false;
   const database = new DatabaseSync(file);
   try {
@@ -65,6 +81,7 @@ function isServiceLocked(): boolean {
 export function markHostUp(): void {
   const file = existsSync(hostFolder()) ? hostMarkFile() : ownerFile();
   if (readText(file) !== machineName()) writePrivateFile(file, machineName());
+  markBoot(homeFolder());
 }
 
 /** For a machine with a folder of its own: the machines that have been in a mesh with this home folder. */

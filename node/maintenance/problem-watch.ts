@@ -1,7 +1,7 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../protocol/ports.ts';
 import { type Links, type Problem, problemKinds } from '../adapters/peers/index.ts';
-import { freeDiskBytes } from '../local/disk-space.ts';
+import { freeDiskBytes, isDiskFull } from '../local/disk-space.ts';
 import { removalNotice } from '../local/removal-mark.ts';
 import type { EventLog } from '../runtime/core/index.ts';
 
@@ -71,7 +71,9 @@ export function watchProblems(
 
 function findDiskProblems(data: string): readonly Problem[] {
   const bytes = freeDiskBytes(data) ?? 0;
-  const what = `Only ${Math.round(bytes / 1e6)} MB are free for the data folder; a node stops when its disk is full.`;
+  const what = isDiskFull(data)
+    ? `The disk that holds ${data} is full. The node answers for its sources, but takes no messages and stores no work.`
+    : `Only ${Math.round(bytes / 1e6)} MB are free for the data folder; a node stores no work when its disk is full.`;
   return bytes >= freeBytesMin
     ? []
     : [{ kind: 'disk', level: 'fault', what, todo: 'Free some disk space, and see "ampmesh compact".' }];

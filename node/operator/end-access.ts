@@ -56,7 +56,7 @@ export async function endMachineAccess(
     ({ isRevoked, uses, usesMax, expiresAt }) =>
       !isRevoked && uses.length < usesMax && expiresAt > peer.nowMs(),
   );
-  for (const { id } of open) await invitations.change({ change: 'revoke', id });
+  await Promise.all(open.map(({ id }) => invitations.change({ change: 'revoke', id })));
   // Read again, because a machine may have joined meanwhile.
   const joined = invitations
     .list()

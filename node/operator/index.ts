@@ -1,5 +1,5 @@
 /** Administration of a running node: tokens, mesh membership and space moderation. */
-export { type CreatedInvitation, createInvitationAdmin, type ShownInvitation } from './invitation-admin.ts';
+export { type CreatedInvitation, openInvitationAdmin, type ShownInvitation } from './invitation-admin.ts';
 export {
   MembershipAdmin,
   type MeshChanged,

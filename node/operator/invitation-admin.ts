@@ -1,104 +1,135 @@
-/** Invitations: secrets that admit a limited number of nodes until they expire. Only the issuing node stores them. */
-import { randomBytes, timingSafeEqual } from 'node:crypto';
+/** Invitations: secrets that admit a limited number of nodes until they expire. Every operator node honours them. */
+import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
-import { serveOnlyOwner, serverLabelsSchema } from '../../protocol/privacy/index.ts';
+import { serveOnlyOwner } from '../../protocol/privacy/index.ts';
 import {
   type InvitationReply,
   type InvitationRequest,
   idOfInvitation,
-  proveInvitation,
+  isProven,
+  publicKeyOfInvitation,
 } from '../adapters/invitation-protocol.ts';
-import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { otherNodes } from '../runtime/tokens/index.ts';
-import type { MembershipAdmin } from './membership-admin.ts';
+import { countShare, type Invitation, invitationsMax, invitationTerms } from './invitations/invitation-record.ts';
+import { type InvitationSyncComponents, openInvitationSync } from './invitations/invitation-sync.ts';
+import { openInvitationTable } from './invitations/invitation-table.ts';
+import { listFallbacks } from './invitations/list-fallbacks.ts';
+import type { NamedMachine } from './membership-admin.ts';
 import { nameServer } from './name-server.ts';
 
 export const invitationChangeSchema = z.discriminatedUnion('change', [
-  z.strictObject({
-    change: z.literal('create'),
-    label: z.string().max(64).optional(),
-    person: z.string().max(64).optional(),
-    serveOnly: z.strictObject({ labels: serverLabelsSchema }).optional(),
-    expiresAt: z.int().min(0),
-    usesMax: z.int().min(1).max(10_000),
-  }),
+  z.strictObject({ change: z.literal('create'), ...invitationTerms }),
   z.strictObject({ change: z.literal('revoke'), id: z.string().max(64) }),
 ]);
 
-export interface ShownInvitation {
-  readonly id: string;
-  /** Whom it is meant for. */
-  readonly label?: string | undefined;
-  /** The machines that use it become this person's personal machines. */
-  readonly person?: string | undefined;
-  /** The machines that use it become serve-only, and may have these labels. */
-  readonly serveOnly?: { readonly labels: readonly string[] } | undefined;
-  readonly expiresAt: number;
-  readonly usesMax: number;
-  readonly isRevoked?: boolean;
-  readonly uses: readonly { readonly node: string; readonly name: string; readonly at: number }[];
+type Terms = Pick<Invitation, keyof typeof invitationTerms>;
+
+export interface ShownInvitation extends Terms, Pick<Invitation, 'id' | 'isRevoked' | 'uses'> {
+  /** How many uses this node can grant without another operator node. Older nodes omit it. */
+  readonly usesHere?: number;
+  /** After a revocation: the operator nodes that did not confirm it, and can still spend uses. */
+  readonly unheard?: readonly NamedMachine[];
 }
 
 export interface CreatedInvitation extends ShownInvitation {
   readonly secret: string;
   /** The mesh admitted every holder of its join link before. */
   readonly hasClosedMesh: boolean;
+  /** For the link: the addresses to try while this node is away. */
+  readonly fallbacks?: readonly string[];
 }
 
-type Invitation = ShownInvitation & { readonly secret: string };
+export type InvitationAdmin = Awaited<ReturnType<typeof openInvitationAdmin>>;
 
-const bucket = 'invitations-1';
-const invitationsMax = 1_000;
-/** How long an expired invitation stays in the list. */
-const listedMs = 90 * 86_400_000;
+export async function openInvitationAdmin(
+  components: InvitationSyncComponents & { readonly store: Store },
+  meshId: string,
+) {
+  const { peer, store, mesh } = components;
+  const { operators, admissions } = peer.tokens;
+  const table = openInvitationTable(store, peer.self, () => peer.nowMs());
+  const sync = await openInvitationSync(components, table, meshId);
+  const isOrphan = ({ issuer, isKept }: Invitation) => !isKept && !operators.has(issuer);
 
-export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComponents) {
-  const all = (): Invitation[] =>
-    store.scan(bucket, '', '', invitationsMax).map(({ value }) => JSON.parse(value as string));
-  const find = (id: string): Invitation | undefined =>
-    JSON.parse(String(store.get(bucket, id) ?? 'null')) ?? undefined;
-  const save = (one: Invitation) => store.commit([{ bucket, key: one.id, value: JSON.stringify(one) }]);
-  const show = ({ secret: _, ...shown }: Invitation): ShownInvitation =>
-    shown.serveOnly ? { ...shown, person: undefined } : shown;
+  function show(invitation: Invitation): ShownInvitation {
+    const { id, label, person, serveOnly, expiresAt, usesMax, uses } = invitation;
+    return {
+      id,
+      label,
+      ...(serveOnly ? { serveOnly } : { person }),
+      expiresAt,
+      usesMax,
+      uses,
+      usesHere: countShare(invitation, peer.self),
+      ...((invitation.isRevoked || isOrphan(invitation)) && { isRevoked: true }),
+    };
+  }
 
-  async function create(wanted: Omit<ShownInvitation, 'id' | 'uses'>): Promise<Checked<CreatedInvitation>> {
+  async function create(wanted: Terms): Promise<Checked<CreatedInvitation>> {
     const { person } = wanted;
     if (person !== undefined && wanted.serveOnly !== undefined)
       return refuse('AMP-1220', 'A serve-only machine acts for no person.', 'person');
     const named = person === undefined ? undefined : peer.tokens.people.checkPerson(person);
     if (named?.ok === false) return named;
 
-    const old = all().filter(({ expiresAt }) => expiresAt < peer.nowMs() - listedMs);
-    store.commit(old.map(({ id }) => ({ bucket, key: id, value: null })));
-    if (all().length >= invitationsMax)
+    if (table.isFull())
       return refuse(
         'AMP-1220',
         `A node keeps at most ${invitationsMax} invitations. Use --uses for many machines.`,
       );
     // The link also holds the swarm key, which alone must not admit anybody.
-    const hasClosedMesh = peer.tokens.admissions.admits(otherNodes);
-    if (hasClosedMesh || !peer.tokens.operators.has(peer.self)) {
+    const hasClosedMesh = admissions.admits(otherNodes);
+    if (hasClosedMesh || !operators.has(peer.self)) {
       const closed = await mesh.change({ change: 'close' });
       if (!closed.ok) return closed;
     }
     // Groups and audiences can name the person before the machine joins.
     if (person !== undefined && peer.tokens.people.find(person) === undefined)
       peer.tokens.changeNames([{ name: person, kind: 'person', keys: [], members: [] }]);
+
     const secret = randomBytes(16).toString('base64url');
+    const id = idOfInvitation(secret);
+    const publicKey = publicKeyOfInvitation(secret);
     // Release 0.8.0 ignores `serveOnly`. After a downgrade, it must not admit a trusted machine.
     const role = wanted.serveOnly && { person: serveOnlyOwner };
-    const invitation = { ...wanted, id: idOfInvitation(secret), secret, uses: [] };
-    save({ ...invitation, ...role });
-    return accept({ ...invitation, hasClosedMesh });
+    table.save({ ...wanted, ...role, id, secret, publicKey, issuer: peer.self, uses: [], transfers: {} });
+    if (!wanted.isUndivided) await sync();
+
+    const fallbacks = listFallbacks(components, 'trusted');
+    return accept({ ...show(table.find(id)!), secret, hasClosedMesh, fallbacks });
+  }
+
+  async function revoke(id: string): Promise<Checked<ShownInvitation>> {
+    if (table.find(id) === undefined) await sync();
+    const found = table.find(id);
+    if (found === undefined) return refuse('AMP-1220', `This node has no invitation "${id}".`);
+    if (!operators.has(peer.self) && !isOrphan(found))
+      return refuse('AMP-1220', 'This node is no longer an operator. Run the command at an operator.');
+    table.save({ ...found, isRevoked: true });
+
+    const silent = await sync();
+    const revoked = table.find(id) ?? found;
+    const unheard = silent
+      .filter((did) => countShare(revoked, did) > 0)
+      .map((did) => ({ did, name: mesh.nameOf(did) }));
+    return accept({ ...show(revoked), unheard });
   }
 
   function findRefusal(invitation: Invitation): string | undefined {
     if (invitation.isRevoked) return 'The invitation was revoked.';
     if (invitation.uses.length >= invitation.usesMax) return 'The invitation has already been used.';
     if (invitation.expiresAt <= peer.nowMs()) return 'The invitation has expired.';
-    return peer.tokens.operators.has(peer.self) ? undefined : 'The inviting node is no longer an operator.';
+    return isOrphan(invitation) ? 'The inviting node is no longer an operator.' : undefined;
+  }
+
+  /** Why another operator node may succeed where this one cannot. */
+  function findObstacle(invitation: Invitation): string | undefined {
+    if (!operators.has(peer.self)) return 'The inviting node is no longer an operator.';
+    if (store.isFull) return 'The disk of the inviting node is full.';
+    if (countShare(invitation, peer.self) > 0) return undefined;
+    return 'The remaining uses of the invitation belong to an operator node that does not answer.';
   }
 
   function assignRole({ person, serveOnly }: Invitation, node: string, wantedName: string) {
@@ -112,58 +143,76 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
     ]);
   }
 
+  function refuseNode(node: string, refusal: string, mayAskOthers: boolean): InvitationReply {
+    return {
+      refusal,
+      ...(!admissions.admits(node) && { admission: admissions.of(node) }),
+      ...(mayAskOthers && { operators: listFallbacks(components, 'operators') }),
+    };
+  }
+
+  /** Decides and records without waiting, so that two nodes cannot both take the last use. */
+  function decide(invitation: Invitation, { id, node, name }: InvitationRequest): InvitationReply {
+    const record = admissions.of(node);
+    if (record !== undefined && admissions.admits(node)) return {};
+
+    // A repeat without a record follows a crash between the two writes. With a record, the node was removed since.
+    const isRepeat = invitation.uses.some((use) => use.node === node);
+    const refusal = isRepeat
+      ? record && 'This node was removed from the mesh.'
+      : (findRefusal(invitation) ?? findObstacle(invitation));
+    peer.events.note({ kind: 'invitation', id, label: invitation.label, peer: node, name, refusal });
+    if (refusal !== undefined) return refuseNode(node, refusal, refusal === findObstacle(invitation));
+
+    // The limits go first, so that no node takes the machine for a trusted one in between.
+    const assigned = assignRole(invitation, node, name);
+    if (!assigned.ok) return refuseNode(node, assigned.refusal.message, false);
+    const use = { node, name, at: peer.nowMs(), ...(invitation.issuer !== peer.self && { by: peer.self }) };
+    if (!isRepeat) table.save({ ...invitation, uses: [...invitation.uses, use] });
+    peer.tokens.admit([{ node, admitted: true }]);
+    mesh.noteName(node as never, name);
+    void sync();
+    return {};
+  }
+
+  async function redeem(request: InvitationRequest): Promise<InvitationReply> {
+    const { id, node, copy } = request;
+    if (copy !== undefined) {
+      peer.roster.copies.report(copy);
+      return {};
+    }
+
+    let invitation = table.find(id);
+    if (invitation === undefined || !isProven(request, invitation))
+      return refuseNode(node, 'The inviting node does not know this invitation.', id !== '');
+
+    // Machines that wait beside this one may take the uses that an exchange brings.
+    while (!admissions.admits(node) && !findRefusal(invitation) && countShare(invitation, peer.self) <= 0) {
+      const usedCount = invitation.uses.length;
+      await sync(id);
+      invitation = table.find(id)!;
+      if (invitation.uses.length === usedCount) break;
+    }
+    return { ...decide(invitation, request), isKnown: true };
+  }
+
   return {
+    redeem,
+    sync,
     list: () =>
-      all()
+      table
+        .list()
         .map(show)
         .sort((a, b) => a.expiresAt - b.expiresAt),
-    async change(wanted: z.infer<typeof invitationChangeSchema>): Promise<Checked<ShownInvitation>> {
-      if (wanted.change === 'create') {
-        const { change: _, ...terms } = wanted;
-        return create(terms);
-      }
-      const found = find(wanted.id);
-      if (found === undefined) return refuse('AMP-1220', `This node has no invitation "${wanted.id}".`);
-      save({ ...found, isRevoked: true });
-      return accept(show({ ...found, isRevoked: true }));
+    change(wanted: z.infer<typeof invitationChangeSchema>): Promise<Checked<ShownInvitation>> {
+      if (wanted.change === 'revoke') return revoke(wanted.id);
+      const { change: _, ...terms } = wanted;
+      return create(terms);
     },
-    /** Decides and records without waiting, so that two nodes cannot both take the last use. */
-    async redeem({ id, node, name, proof }: InvitationRequest): Promise<InvitationReply> {
-      const invitation = find(id);
-      const { admissions } = peer.tokens;
-      const record = admissions.of(node);
-      const ended = !admissions.admits(node) && { admission: record };
-      if (invitation === undefined || !isEqual(proveInvitation(invitation.secret, node, name).proof, proof))
-        return {
-          refusal: 'The inviting node does not know this invitation.',
-          ...ended,
-        };
-      const isRepeat = invitation.uses.some((use) => use.node === node);
-      if (record !== undefined && admissions.admits(node)) return {};
-      // A repeat without a record follows a crash between the two writes. With a record, the node was removed since.
-      const refusal = !isRepeat ? findRefusal(invitation) : record && 'This node was removed from the mesh.';
-      peer.events.note({ kind: 'invitation', id, label: invitation.label, peer: node, name, refusal });
-      if (refusal !== undefined) return { refusal, ...ended };
-      // The limits go first, so that no node takes the machine for a trusted one in between.
-      const assigned = assignRole(invitation, node, name);
-      if (!assigned.ok) return { refusal: assigned.refusal.message, ...ended };
-      if (!isRepeat) save({ ...invitation, uses: [...invitation.uses, { node, name, at: peer.nowMs() }] });
-      peer.tokens.admit([{ node, admitted: true }]);
-      mesh.noteName(node as never, name);
-      return {};
+    /** Keeps the invitations of a former operator node valid. */
+    async keepFrom(issuer: string): Promise<void> {
+      for (const one of table.list()) if (one.issuer === issuer) table.save({ ...one, isKept: true });
+      await sync();
     },
   };
-}
-
-interface InvitationAdminComponents {
-  readonly peer: MeshPeer;
-  readonly store: Store;
-  readonly mesh: MembershipAdmin;
-}
-
-export type InvitationAdmin = ReturnType<typeof createInvitationAdmin>;
-
-function isEqual(a: string, b: string): boolean {
-  const [one, other] = [Buffer.from(a), Buffer.from(b)];
-  return one.length === other.length && timingSafeEqual(one, other);
 }

@@ -21,13 +21,13 @@ import {
 import { findByNameOrDid } from './find-named.ts';
 
 const named = z.string().min(1).max(128);
-const serversSchema = z.array(z.strictObject({ node: named, labels: serverLabelsSchema })).max(10_000);
+const serversSchema = z.array(z.strictObject({ node: named, name: z.string().min(1).max(64).optional(), labels: serverLabelsSchema })).max(10_000);
 export const meshChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
   z.strictObject({ change: z.literal('remove'), node: named }),
   /** Makes the node this person's personal machine, or without a person a trusted one. */
   z.strictObject({ change: z.literal('assign'), node: named, person: named.optional() }),
-  /** Makes these members serve-only. Each keeps its current name, and may have these labels. */
+  /** Makes these members serve-only. Each keeps its current name unless one is given, and may have these labels. */
   z.strictObject({ change: z.literal('serve-only'), machines: serversSchema }),
   z.strictObject({ change: z.enum(['close', 'open']) }),
   /** Answers no longer miss this node's own machine. Its next start undoes that. */
@@ -46,6 +46,8 @@ export interface MeshMember {
   /** For whom its built-in tokens act. */
   readonly person?: string | undefined;
   readonly isPersonal?: boolean;
+  /** It has left on purpose, so answers do not miss it. */
+  readonly isRetired?: boolean;
   readonly isServeOnly?: boolean;
   readonly labels?: readonly string[];
   /** For a serve-only machine: the labels that it may have. */
@@ -80,6 +82,8 @@ export interface MeshChanged extends MeshMembers {
   /** The node that was invited or removed. */
   readonly node?: string | undefined;
   readonly unheard: readonly UnconfirmedNode[];
+  /** After `retire`: whether a neighbour has confirmed it. */
+  readonly isHeard?: boolean;
   /** The names of the tokens that a removed operator had issued. */
   readonly tokens?: readonly string[];
 }
@@ -246,7 +250,7 @@ export class MembershipAdmin {
     const unheard = neighbours
       .filter((did) => !answers.has(did))
       .map((did): UnconfirmedNode => ({ did, name: this.nameOf(did), why: 'silent' }));
-    return accept({ ...this.#show(unheard), node: this.#peer.self, unheard });
+    return accept({ ...this.#show(unheard), node: this.#peer.self, unheard, isHeard: answers.size > 0 });
   }
 
   async #assign(node: string, person: string | undefined): Promise<Checked<MeshChanged>> {
@@ -264,8 +268,8 @@ export class MembershipAdmin {
       return refuse('AMP-1220', `${unfit.node} is an operator node, or not the DID of a member.`, 'machines');
 
     const names = tokens.changeNames([
-      ...machines.map(({ node, labels }) =>
-        tokens.people.planServer(node, { name: this.nameOf(node) || `node-${node.slice(-8)}`, labels }),
+      ...machines.map(({ node, name = this.nameOf(node), labels }) =>
+        tokens.people.planServer(node, { name: name || `node-${node.slice(-8)}`, labels }),
       ),
       ...tokens.people.planDisowning(new Set(machines.map(({ node }) => node))),
     ]);
@@ -359,6 +363,7 @@ export class MembershipAdmin {
       answers: admissions.admits(did) && !silent.has(did),
       expiresAt: admissions.of(did)?.expiresAt,
       ...this.#describeRole(did as NodeId),
+      ...(this.#peer.roster.entries.get(did as NodeId)?.body.isRetired && { isRetired: true }),
       ...(this.#trustingServers.has(did) && { trustsServers: true }),
       ...(this.#older.has(did) && { trustsEveryMachine: true }),
     }));

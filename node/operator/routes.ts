@@ -39,7 +39,14 @@ export function serveAdminRoutes(
   serve('GET /members', async (_request, response) => void response.json(await mesh.list()));
   serve('POST /members', express.json({ limit: '1mb' }), async ({ body }, response) => {
     const read = matchSchema(meshChangeSchema, body);
-    answer(read.ok ? await mesh.change(read.value) : read, response);
+    if (!read.ok) return answer(read, response);
+
+    const changed = await mesh.change(read.value);
+    // The machine that appoints an operator may be switched off next.
+    if (changed.ok && read.value.change === 'add-operator') await invitations.sync();
+    if (changed.ok && read.value.change === 'remove-operator' && read.value.keepTokens)
+      await invitations.keepFrom(changed.value.node!);
+    answer(changed, response);
   });
   serve('GET /invitations', (_request, response) => void response.json(invitations.list()));
   serve('POST /invitations', json, async ({ body }, response) => {

@@ -8,7 +8,7 @@ import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { isCallPacket, judgeBundle } from './core/index.ts';
 import type { Modules } from './modules.ts';
-import { type MachineName, ServerBoundary } from './servers/index.ts';
+import { type MachineName, ruleOfPacket, ServerBoundary } from './servers/index.ts';
 import { mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {
@@ -31,6 +31,7 @@ export class PacketRouter {
     if (!read.ok) return this.#core.countIgnored('packet', read.refusal.code);
     const packet = this.#boundary.screen(from, read.value);
     if (packet === undefined) return this.#core.countIgnored('packet', 'serve-only');
+    if (this.#cannotStore(packet)) return;
     switch (packet.packet) {
       case 'mail':
         return this.#routeMail(from, packet);
@@ -53,7 +54,15 @@ export class PacketRouter {
     }
   }
 
+  /** On a full disk, work is dropped without a receipt, as if this node were offline. Its sender tries again. */
+  #cannotStore(packet: Packet): boolean {
+    if (!this.#core.store.isFull || packet.packet === 'bundle' || ruleOfPacket(packet) === 'directory') return false;
+    this.#core.countIgnored('packet', 'disk-full');
+    return true;
+  }
+
   #routeToKeepers(from: NodeId, bytes: Uint8Array): void {
+    if (this.#core.store.isFull) return this.#core.countIgnored('packet', 'disk-full');
     if (this.#boundary.mayReplicate(from, this.#core.self, bytes))
       this.#modules.keeping.onPacket(from, bytes);
     else this.#core.countIgnored('packet', 'serve-only');
@@ -147,6 +156,7 @@ export class PacketRouter {
   }
 
   #judge(origin: NodeId, packet: Packet): GossipVerdict {
+    if (this.#cannotStore(packet)) return 'ignore';
     switch (packet.packet) {
       case 'batch':
         return this.#modules.delivery.gossip.admitBatch(origin, packet);

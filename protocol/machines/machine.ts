@@ -54,6 +54,10 @@ export interface MachinesExplain {
   readonly members?: 'all' | 'known';
   /** Why the roster may lack sources. */
   readonly gap?: string | undefined;
+  /** The machines that are not listed because they have a copied key. `gap` names them. */
+  readonly copyCount?: number | undefined;
+  /** They are the only reason for `gap`, so a search finds nothing more. */
+  readonly lacksOnlyCopies?: boolean | undefined;
   /** The `filter.after` of the next page. */
   readonly next?: string | undefined;
 }

@@ -4,7 +4,7 @@ import { oneLine } from '../fence.ts';
 import { foldNames } from './fold-names.ts';
 import type { Machine } from './machine.ts';
 
-type Named = Pick<Machine, 'name' | 'labels'>;
+type Named = Pick<Machine, 'name' | 'labels'> & { readonly node?: string };
 
 export const selectorCharsMax = 1_000;
 const shownMax = 32;
@@ -55,11 +55,13 @@ export function selectMachines<One extends Named>(
   );
 }
 
-function hasWord({ name, labels }: Named, word: string): boolean {
+function hasWord({ name, labels, node }: Named, word: string): boolean {
   const pattern = word.toLowerCase();
   const isMatch = (text: string) =>
     matchesWildcards(text.toLowerCase(), pattern) || matchesRange(text.toLowerCase(), pattern);
   if (word.includes('=')) return labels.some(isMatch);
+  // An earlier answer has printed this name while the machine had a namesake.
+  if (node !== undefined && word === `${name}/${node.slice(-8)}`) return true;
 
   // A pattern is about names. Otherwise `web*` would select the databases of the cluster `webshop`.
   const isLabel = (label: string) => [pattern, `cluster=${pattern}`].includes(label.toLowerCase());

@@ -83,7 +83,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /tokens': 'List the tokens.',
   'POST /tokens': 'Create a token.',
   'DELETE /tokens/:name': 'Revoke a token.',
-  'GET /invitations': 'List the invitations that this node has issued, and who used them.',
+  'GET /invitations': 'List the invitations of all operator nodes, and who used them.',
   'POST /invitations': 'Create or revoke an invitation.',
   'GET /access':
     'List the people of the mesh, and the rules of the parts that run on this node. On a trusted machine, `?mesh` adds the parts and expectations of all others.',

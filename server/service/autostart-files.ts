@@ -3,15 +3,15 @@
 /** The service stops its parts and then its node, and gives each 22 s. */
 const stopSeconds = 60;
 
-/** @param host limits the unit to one of the machines that share a home folder. @see systemd.service(5) */
-export function writeSystemdUnit([program = '', ...args]: readonly string[], host?: string): string {
+/** @param hosts names or ids that limit the unit to one of the machines that share a home folder. @see systemd.service(5) */
+export function writeSystemdUnit([program = '', ...args]: readonly string[], hosts: readonly string[] = []): string {
   const quote = (word: string) => JSON.stringify(word).replaceAll('%', '%%');
   const words = [quote(program), ...args.map((word) => quote(word).replaceAll('$', '$$$$'))];
   return `# Written by "ampmesh up", and removed by "ampmesh down".
 [Unit]
 Description=ampmesh
 StartLimitIntervalSec=0
-${host === undefined ? '' : `ConditionHost=${host}\n`}
+${hosts.map((host) => `ConditionHost=${hosts.length > 1 ? '|' : ''}${host}\n`).join('')}
 [Service]
 Type=exec
 ExecStart=${words.join(' ')}

@@ -7,7 +7,7 @@ import { homedir, hostname, userInfo } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { commandArguments } from '../../node/local/own-command.ts';
-import { isHomeShared } from '../../node/local/shared-home.ts';
+import { listUnitHosts } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { writeLaunchAgent, writeLogonTask, writeSystemdUnit } from './autostart-files.ts';
 
@@ -83,7 +83,7 @@ function systemd(): ServiceManager | undefined {
     isInstalled: () => existsSync(file),
     findWarning: () => (existsSync(file) && !existsSync(lingerFile) ? stopsAtLogout : undefined),
     install() {
-      save(file, writeSystemdUnit(serviceCommand(), isHomeShared() ? hostname() : undefined));
+      save(file, writeSystemdUnit(serviceCommand(), listUnitHosts()));
       run('systemctl', '--user', 'daemon-reload');
       run('systemctl', '--user', 'enable', '--now', unit);
       const lingers =

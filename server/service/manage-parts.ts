@@ -48,7 +48,7 @@ import {
   type ServiceState,
   saveServiceVariables,
 } from './service-file.ts';
-import { defaultOwner } from './supervisor.ts';
+import { defaultOwner, nameOfMachine } from './supervisor.ts';
 
 /** How long adding waits for a part to start. Indexing is not waited for. */
 const startMs = 20_000;
@@ -146,7 +146,7 @@ export async function addFolder(
 ): Promise<PartStatus & { readonly movedFrom?: string; readonly unmatchedExclusions?: readonly string[] }> {
   requireService();
   const { folder, isFile } = readTarget(path, options);
-  const { parts, owner = defaultOwner() } = readServiceState();
+  const { parts, node, owner = defaultOwner(node) } = readServiceState();
   const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
   const usual = [
     toPartName(basename(folder)),
@@ -176,7 +176,7 @@ export async function addFolder(
     ...(exclude.length > 0 && { exclude }),
     folder,
     isFile: isFile || undefined,
-    ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
+    ...(isTaken && { owner: `${owner}@${nameOfMachine(node)}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };
   // The last matching pattern decides, so a repeated one moves to the end.

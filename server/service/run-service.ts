@@ -1,5 +1,8 @@
 /** The service's own process: the supervisor, its control socket and its log. */
 
+import { unlessDiskFull } from '../../node/local/disk-space.ts';
+import { markBoot } from '../../node/local/renamed-host.ts';
+import { reserveSpareFile } from '../../node/local/spare-file.ts';
 import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
@@ -25,6 +28,8 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   if (!hasService())
     throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
   const lock = takeLock();
+  unlessDiskFull(() => markBoot(homeFolder()));
+  reserveSpareFile();
   setTitle('service');
   shrinkWhenIdle();
   // Commands wait for the node from now on.

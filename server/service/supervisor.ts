@@ -322,7 +322,7 @@ export class Supervisor {
 
   #order(key: string, isRetry: boolean): void {
     if (key !== sharedHost && !key.startsWith('host ')) return;
-    const { owner = defaultOwner(), indexProcesses, cpuPercent, node } = this.#state!;
+    const { node, owner = defaultOwner(node), indexProcesses, cpuPercent } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
     const order = {
@@ -361,14 +361,19 @@ export class Supervisor {
   }
 }
 
+/** The name from `ampmesh up --name`, or else the host's name at the first `up`, as part of a share's name. */
+export function nameOfMachine({ name }: ServiceState['node']): string {
+  return String(name ?? machineName()).split('.')[0]!.replaceAll(/[^\p{L}\p{N}_@+-]/gu, '-') || machineName();
+}
+
 /** Many machines run as root, so the machine's name says more there. */
-export function defaultOwner(): string {
+export function defaultOwner(node: ServiceState['node'] = {}): string {
   try {
     const { uid, username } = userInfo();
-    return (uid === 0 ? machineName() : username).slice(0, 32);
+    return (uid === 0 ? nameOfMachine(node) : username).slice(0, 32);
   } catch {
     // A container's user may have no entry in the user database.
-    return machineName().slice(0, 32);
+    return nameOfMachine(node).slice(0, 32);
   }
 }
 

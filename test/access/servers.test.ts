@@ -49,7 +49,7 @@ test('every kind of packet and stream declares its rule', () => {
   );
   // These three carry packets, addresses and routing tables.
   expect(list(/`\/amp\/\$\{[\w.]+\}\/([\w-]+)\//g)).toEqual(
-    new Set([...Object.keys(streamRules), 'direct', 'hello', 'kad']),
+    new Set([...Object.keys(streamRules), 'direct', 'hello', 'kad', 'run']),
   );
 });
 

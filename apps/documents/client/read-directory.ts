@@ -31,6 +31,8 @@ export interface Directory {
   readonly sources: readonly ListedSource[];
   /** Why further sources may exist. */
   readonly gap: string | undefined;
+  /** The machines that cannot answer because they have a copied key. `gap` names them. */
+  readonly copyCount?: number | undefined;
   /** This machine is serve-only, so no other is listed. */
   readonly isServeOnly?: boolean | undefined;
 }
@@ -56,6 +58,8 @@ export function narrowDirectory(all: Directory, on: string | undefined): Directo
   const nodes = new Set(machines.map(({ node }) => node));
   return {
     ...all,
+    // Whether the selector means a copy is unknown.
+    copyCount: undefined,
     machines,
     sources: all.sources.filter(({ placement }) => nodes.has(placement.machine.node)),
   };
@@ -63,8 +67,8 @@ export function narrowDirectory(all: Directory, on: string | undefined): Directo
 
 async function readAll(agent: Agent): Promise<Directory> {
   const roster = agent.nodeFeatures?.includes(rosterFeature) ? await readRoster(agent) : undefined;
-  const { machines, gap } = roster && roster.gap === undefined ? roster : await searchMachines(agent, roster);
-  return { machines, sources: placeSources(machines), gap, isServeOnly: roster?.isServeOnly };
+  const { machines, gap } = roster && (roster.gap === undefined || roster.lacksOnlyCopies) ? roster : await searchMachines(agent, roster);
+  return { machines, sources: placeSources(machines), gap, copyCount: roster?.copyCount, isServeOnly: roster?.isServeOnly };
 }
 
 async function readRoster(agent: Agent) {
@@ -75,7 +79,7 @@ async function readRoster(agent: Agent) {
     machines.push(...(page.items as Machine[]));
     explain = page.explain ?? {};
   } while (explain.next !== undefined);
-  return { machines, gap: explain.gap, isServeOnly: explain.isServeOnly };
+  return { ...explain, machines, gap: explain.gap };
 }
 
 function placeSources(machines: readonly Machine[]): ListedSource[] {

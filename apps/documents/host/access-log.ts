@@ -1,5 +1,6 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
-import { appendFileSync, globSync, readFileSync, rmSync } from 'node:fs';
+import { isDiskFullError } from '../../../node/internal.ts';
+import { appendFileSync, globSync, readFileSync, rmSync, existsSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { type DocumentAccess, groupAccess, type SharedFolderAccess } from '../client/index.ts';
@@ -13,6 +14,9 @@ export interface AccessFilter {
 }
 
 export const keepLogDaysDefault = 90;
+/** On a full disk, this many entries wait in memory. Further requests fail. */
+const waitingMax = 10_000;
+const retryMs = 2_000;
 const dayMs = 86_400_000;
 const fileOf = (atMs: number) => `access-${new Date(atMs).toISOString().slice(0, 10)}.jsonl`;
 const listFiles = (agentFolder: string) => globSync('access-*.jsonl', { cwd: agentFolder }).sort();
@@ -25,10 +29,51 @@ export function openAccessLog(agentFolder: string, keepDays = keepLogDaysDefault
   }
   prune();
   const timer = setInterval(prune, dayMs / 24).unref();
+  const waiting: DocumentAccess[] = [];
+  let retryTimer: NodeJS.Timeout | undefined;
+
+  function append(access: DocumentAccess): void {
+    const file = join(agentFolder, fileOf(access.at));
+    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    try {
+      appendFileSync(file, `${JSON.stringify(access)}\n`, { mode: 0o600 });
+    } catch (error) {
+      // Half a line would spoil the next one.
+      if (isDiskFullError(error) && existsSync(file)) truncateSync(file, size);
+      throw error;
+    }
+  }
+
+  function appendWaiting(): void {
+    for (; waiting.length > 0; waiting.shift()) append(waiting[0]!);
+    clearInterval(retryTimer);
+    retryTimer = undefined;
+  }
+
+  function retry(): void {
+    try {
+      appendWaiting();
+    } catch {
+      // The next request gets the error, if the disk is not merely full.
+    }
+  }
+
   return {
-    record: (access: DocumentAccess) =>
-      appendFileSync(join(agentFolder, fileOf(access.at)), `${JSON.stringify(access)}\n`, { mode: 0o600 }),
-    close: () => clearInterval(timer),
+    record(access: DocumentAccess): void {
+      try {
+        appendWaiting();
+        append(access);
+      } catch (error) {
+        if (!isDiskFullError(error) || waiting.length >= waitingMax) throw error;
+        waiting.push(access);
+        retryTimer ??= setInterval(retry, retryMs).unref();
+      }
+    },
+    close(): void {
+      retry();
+      clearInterval(retryTimer);
+      clearInterval(timer);
+    },
   };
 }
 

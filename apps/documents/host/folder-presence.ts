@@ -1,5 +1,6 @@
 /** Tells a folder that was emptied from one whose drive is not mounted, and recognises one that has moved. */
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { unlessDiskFull, writePrivateFile } from '../../../node/internal.ts';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { saveSample } from '../../host/release/file-sample.ts';
 import type { Listing } from './list-folder.ts';
@@ -22,6 +23,6 @@ export function findAbsence(folder: string, listing: Listing, markFile: string):
   if (mark === before) return undefined;
   if (listing.files.length === 0 && before.endsWith(` ${folder}`))
     return `${folder} is empty, and is not the folder that was indexed. Is its drive mounted?`;
-  if (listing.files.length > 0) writeFileSync(markFile, mark, { mode: 0o600 });
+  if (listing.files.length > 0) unlessDiskFull(() => writePrivateFile(markFile, mark));
   return undefined;
 }

@@ -82,6 +82,19 @@ export interface FileFacts {
 
 const dayInName = /(?<!\d)\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?!\d)/;
 
+/** SQLITE_IOERR_SHMSIZE: on a full disk, the index of the write-ahead log does not fit. */
+const noRoomForLogIndex = 4_874;
+
+function openDatabase(file: string): Database {
+  try {
+    return new Database(file, schema);
+  } catch (error) {
+    if (Object(error).errcode !== noRoomForLogIndex) throw error;
+    // SQLite then keeps that index in memory.
+    return new Database(file, `PRAGMA locking_mode = EXCLUSIVE; ${schema}`);
+  }
+}
+
 export class PassageIndex {
   readonly db: Database;
   readonly vectors: PassageVectors;
@@ -90,7 +103,7 @@ export class PassageIndex {
 
   /** `file` may be `:memory:`. */
   constructor(file: string) {
-    this.db = new Database(file, schema);
+    this.db = openDatabase(file);
     try {
       if (isErasing(this.db)) this.db.exec('PRAGMA secure_delete = ON');
       this.vectors = new PassageVectors(this.db);

@@ -167,7 +167,7 @@ export function sumCoverage(
   const total = new Set(all.map(({ from }) => from.machine)).size;
   return {
     isComplete: !gaps.some(lacksData),
-    machines: { answered: total - silent.size, total },
+    machines: { answered: total - silent.size, total: total + (selection.copyCount ?? 0) },
     sources,
     gaps: [...new Map(gaps.map((gap) => [JSON.stringify(gap), gap])).values()].sort(bySeverity),
     label: mergeOwners(all.flatMap(({ privateOwner }) => privateOwner ?? [])),

@@ -46,7 +46,7 @@ export async function listSources(agent: Agent, given: SourceAccess, isGuest = f
   const access = { ...given, directory: given.directory ?? {} };
   const among = access.among && new Set(access.among);
   const isAmong = (one: { readonly agent: Did }) => among?.has(one.agent) ?? true;
-  const { sources: listed, gap } = await readDirectory(agent, access);
+  const { sources: listed, gap, copyCount } = await readDirectory(agent, access);
   const { owners, offline } = await listOwners(agent, 'documents', access);
 
   // A guest, and a request for certain folders, use nothing else.
@@ -60,7 +60,7 @@ export async function listSources(agent: Agent, given: SourceAccess, isGuest = f
   });
   const sources: Source[] = [...owners.filter(isAmong).map(place), ...code.sources];
   const unanswered: Unanswered[] = [...offline.filter(isAmong).map(place), ...code.unanswered];
-  return { sources, unanswered, gap };
+  return { sources, unanswered, gap, copyCount };
 }
 
 const audienceOf = ({ tags }: ListedSource) => readAudienceTags(tags).audience?.join();

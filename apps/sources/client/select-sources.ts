@@ -25,6 +25,8 @@ export interface Selection {
   readonly missing: readonly (Omit<SelectedSource, 'address'> & { readonly reason: string })[];
   /** Why the list itself may be incomplete. */
   readonly gaps: readonly Gap[];
+  /** The machines with a copied key, which one of the gaps names. */
+  readonly copyCount?: number | undefined;
 }
 
 /** A job's own selector, `access.on`, applies too. @throws AmpError AMP-1502 if a selector matches nothing */
@@ -69,6 +71,7 @@ export async function selectSources(
     sources: sources.filter((one) => chosen.has(one)).sort(byName),
     missing: missing.filter((one) => chosen.has(one)),
     gaps,
+    copyCount: listed.copyCount,
   };
 }
 

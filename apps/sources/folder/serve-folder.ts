@@ -114,7 +114,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { rule, recovery } = openRule(seat, given, findEnclosingRule(knowledge.folder));
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
-  const sent = trackSentFiles(store);
+  const sent = trackSentFiles(store, seat.folder);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const consent = openConsentFile(seat.folder);
   consent.create(inferFormats(knowledge));

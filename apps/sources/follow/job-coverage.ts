@@ -22,10 +22,12 @@ export class JobCoverage {
   readonly #answered = new Map<string, Answered>();
   readonly #unanswered = new Map<string, Unanswered>();
   readonly #listGap: string | undefined;
+  readonly #copyCount: number;
 
-  constructor(missing: readonly Unanswered[], listGap: string | undefined) {
+  constructor(missing: readonly Unanswered[], listGap: string | undefined, copyCount = 0) {
     for (const one of missing) this.noteFailure(one);
     this.#listGap = listGap;
+    this.#copyCount = copyCount;
   }
 
   noteFailure(failure: Unanswered): void {
@@ -80,7 +82,7 @@ export class JobCoverage {
       notices: limitLines([...toLines(reported), ...omissions]),
       gaps: limitLines([...unreadLines, ...toLines(other), ...omissions]),
       hasUnread: reported.some(lacksData),
-      ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total } }),
+      ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total: total + this.#copyCount } }),
     };
   }
 }

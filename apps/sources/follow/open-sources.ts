@@ -39,7 +39,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   const announcements = isWholeMesh ? openAnnouncementSource(agent) : undefined;
 
   const { notePrivate, judgeNoted, isUnconfined, ...labels } = trackLabels(agent, listed.sources);
-  const coverage = new JobCoverage(listed.unanswered, listed.gap);
+  const coverage = new JobCoverage(listed.unanswered, listed.gap, listed.copyCount);
   const heldBack = new Set<string>();
   const noteFailure = (name: string, reason: string) => coverage.noteFailure({ name, reason });
 

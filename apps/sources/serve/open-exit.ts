@@ -3,9 +3,11 @@
  * the audience and the budget, and writes the access log.
  */
 
+import { isDiskFull } from '../../../node/internal.ts';
+import { hasRoom } from '../sql/scratch-space.ts';
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import {
   type Gap,
   type OperationReply,
@@ -95,6 +97,14 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   // The rules may have changed since it was written.
   clearCache();
 
+  const isDiskLow = () => cacheFolder !== undefined && existsSync(dirname(cacheFolder)) && !hasRoom(dirname(cacheFolder));
+
+  function listDiskGaps(isQuery: boolean): Gap[] {
+    if (!isDiskLow()) return [];
+    if (isDiskFull(dirname(cacheFolder!))) return [{ severity: 'assumed', text: 'its disk is full, so it stores nothing.' }];
+    return isQuery ? [{ severity: 'assumed', text: 'its disk is nearly full, so it keeps no cache.' }] : [];
+  }
+
   /** A running query would lose its files, or write them again. */
   function forgetWhenIdle(): void {
     if (kept === undefined || cacheFolder === undefined || running.size > 0) return;
@@ -128,13 +138,14 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
 
   async function records(request: SourceRequest, given: RecordScope = {}): Promise<SourceReply> {
     const scope = { deadlineAtMs: Date.now() + scanMs, ...given };
+    const release = (found: Found) => releaseRecords(request, { ...found, gaps: [...found.gaps, ...listDiskGaps(false)] }, share);
     const own = await share.collect?.(request, given, scanner);
-    if (own !== undefined) return releaseRecords(request, own, share);
+    if (own !== undefined) return release(own);
 
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       const { order, isStillAllowed } = await list(request, scope);
       const found = await scanner.scan(order);
-      if ((await isStillAllowed?.()) !== false) return releaseRecords(request, found, share);
+      if ((await isStillAllowed?.()) !== false) return release(found);
     }
     throw new Error('its columns kept changing while they were read');
   }
@@ -142,7 +153,10 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   function run({ request, ...order }: Order<OperationRequest>, signal: AbortSignal): Promise<OperationReply> {
     if (request.kind !== 'query') return scanner.operate({ ...order, request, cursorKey });
     const timeoutMs = Math.max(0, order.deadlineAtMs - Date.now()) + killGraceMs;
-    return runSql('query', { ...order, request, cacheFolder }, { timeoutMs, signal });
+    const isLow = isDiskLow();
+    // The host needs that space more than the next query does.
+    if (isLow && running.size <= 1) clearCache();
+    return runSql('query', { ...order, request, cacheFolder: isLow ? undefined : cacheFolder }, { timeoutMs, signal });
   }
 
   /** A rotation during the read could count a line twice, or not at all. */
@@ -165,6 +179,7 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
       if ((await isStillAllowed?.()) === false) continue;
       reply.coverage.gaps.unshift(...tableGaps);
       if (hasChanged?.()) continue;
+      if (given.kind !== 'follow') reply.coverage.gaps.push(...listDiskGaps(given.kind === 'query'));
 
       const hasOwnGaps = reply.coverage.gaps.length > (order.gaps?.length ?? 0);
       if (given.kind === 'follow' && version !== undefined && !hasOwnGaps)

@@ -2,6 +2,7 @@
  * A source's masked records as Parquet files, so that a repeated query reads only what is new. Each segment belongs to
  * a group, such as one log. The cache is deleted when its source stops, so its format may change freely.
  */
+import { hasRoom, isInMemory, memoryBytesMax } from './scratch-space.ts';
 import { hash } from 'node:crypto';
 import {
   existsSync,
@@ -10,7 +11,6 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  statfsSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -21,8 +21,6 @@ import { quoteText } from '../../../protocol/sources/index.ts';
 
 /** About 5 GB of access logs. */
 export const cacheBytesMax = 2 * 2 ** 30;
-/** A query must not fill the disk of the host that it investigates. */
-const freeBytesMin = 256 * 2 ** 20;
 /** Larger dictionaries and Bloom filters cost more to write than they save. */
 const parquetOptions = (hasDictionary: boolean) =>
   `FORMAT parquet, COMPRESSION lz4, WRITE_BLOOM_FILTER false, DICTIONARY_SIZE_LIMIT ${hasDictionary ? 4_000 : 0}`;
@@ -55,7 +53,7 @@ export function openSegmentCache(
   db: DuckDBConnection,
   folder: string,
   isShared = false,
-  bytesMax = cacheBytesMax,
+  bytesMax = isInMemory(folder) ? memoryBytesMax : cacheBytesMax,
 ) {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const touched = new Set<string>();
@@ -97,8 +95,7 @@ export function openSegmentCache(
   }
 
   function checkDisk(): void {
-    const { bavail, bsize } = statfsSync(folder);
-    if (bavail * bsize < freeBytesMin) throw new LimitError('its disk is nearly full, so it runs no query');
+    if (!hasRoom(folder)) throw new LimitError('its disk is nearly full, and the query needs more room. Give a time window or a path');
   }
 
   async function write(key: string, select: string, hasDictionary = true): Promise<void> {

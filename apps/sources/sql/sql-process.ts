@@ -2,6 +2,7 @@
  * Runs SQL in a process of its own, so that no query can block its host or exhaust its memory. All sources of this process
  * share it. It starts on demand, runs one order at a time, and ends when it is idle. A second one runs beside a long order.
  */
+import { chooseScratchRoot } from './scratch-space.ts';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -73,7 +74,7 @@ async function stop(worker: ChildProcess): Promise<void> {
 }
 
 async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> {
-  const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
+  const scratch = await mkdtemp(join(chooseScratchRoot(), 'ampmesh-table-'));
   try {
     const startMs = performance.now();
     const reply = await withDeadline(limits, (signal) => send({ ...order, scratch }, signal));

@@ -1,6 +1,9 @@
 /** The releases that `cluster up --install` has put on a host. Hosts may share their home folder, so each has its own links. */
+import { sharedFolder } from '../../../node/local/home-folder.ts';
 import {
+  existsSync,
   globSync,
+  readFileSync,
   lstatSync,
   mkdirSync,
   readlinkSync,
@@ -21,6 +24,9 @@ export const currentWord = `${releasesWord}/"current-$(uname -n)"`;
 export const toCommand = (folderWord: string) =>
   `${folderWord}/node ${commandFlags().join(' ')} ${folderWord}/ampmesh/cli/ampmesh.js`;
 
+const launcherFile = () => join(homedir(), '.local/bin/ampmesh');
+export const isInstalledRelease = () => process.execPath.includes(`/${place}/`);
+
 const readLink = (path: string) => lstatSync(path, { throwIfNoEntry: false }) && readlinkSync(path);
 
 /** Makes this release the host's own. The previous one stays, for processes that still run from it, and for a rollback. */
@@ -34,11 +40,24 @@ export function selectRelease(id: string): void {
 
   if (replaced !== undefined) relink(previous, replaced);
   relink(current, id);
-  writeLauncher(id);
+  writeLauncher();
 
   const used = globSync('{current,previous}-*', { cwd: folder }).map((link) => readLink(join(folder, link)));
   if (outdated !== undefined && !used.includes(outdated))
     rmSync(join(folder, basename(outdated)), { recursive: true, force: true });
+}
+
+/** Deletes the releases and their command, unless another machine uses this home folder. Returns a sentence if there are any. */
+export function removeReleases(): string | undefined {
+  const folder = join(homedir(), place);
+  if (!existsSync(folder)) return undefined;
+  const isUsed = globSync(['service.yaml', 'hosts/*.up'], { cwd: sharedFolder() }).length > 0;
+  if (isUsed || process.env.AMPMESH_HOME !== undefined)
+    return `The releases in ${folder} stay, because another machine or service may use them.`;
+
+  if (existsSync(launcherFile()) && readFileSync(launcherFile(), 'utf8').includes(currentWord)) rmSync(launcherFile());
+  rmSync(folder, { recursive: true });
+  return `The releases in ${folder} are deleted.`;
 }
 
 function relink(path: string, target: string): void {
@@ -46,14 +65,14 @@ function relink(path: string, target: string): void {
   symlinkSync(target, path);
 }
 
-/** The user's own `ampmesh` is never replaced. */
-function writeLauncher(id: string): void {
-  const file = join(homedir(), '.local/bin/ampmesh');
+/** The user's own `ampmesh` is never replaced. A renamed host has no link yet, and takes the newest. */
+function writeLauncher(): void {
+  const file = launcherFile();
   if (lstatSync(file, { throwIfNoEntry: false }) !== undefined) return;
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(
     file,
-    `#!/bin/sh\nrelease=${currentWord}\n[ -e "$release" ] || release=${releasesWord}/${id}\nexec ${toCommand('"$release"')} "$@"\n`,
+    `#!/bin/sh\nrelease=${currentWord}\n[ -e "$release" ] || release=$(ls -dt ${releasesWord}/current-* | head -n 1)\nexec ${toCommand('"$release"')} "$@"\n`,
     { mode: 0o755 },
   );
 }

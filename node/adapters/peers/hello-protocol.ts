@@ -92,12 +92,12 @@ export async function callBack(
   return { seenAs, result };
 }
 
-async function readJson(stream: Stream): Promise<unknown> {
+export async function readJson(stream: Stream): Promise<unknown> {
   const [frame = new Uint8Array()] = await readFrames(stream, helloBytesMax, 1);
   return JSON.parse(readUtf8(frame) ?? '');
 }
 
-async function writeJson(stream: Stream, said: object, signal: AbortSignal): Promise<void> {
+export async function writeJson(stream: Stream, said: object, signal: AbortSignal): Promise<void> {
   stream.send(encodeFrames([utf8(JSON.stringify(said))]));
   await stream.close({ signal });
 }

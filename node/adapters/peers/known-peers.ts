@@ -29,7 +29,7 @@ export function createKnownPeers({
   clock,
 }: {
   readonly store: Store;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'nowMs'>;
 }): KnownPeers {
   const waiting = new Map<NodeId, Omit<KnownPeer, 'node'>>();
   let hasJustWritten = false;

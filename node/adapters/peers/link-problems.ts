@@ -17,6 +17,7 @@ export const problemKinds = [
   'access',
   'graph',
   'rules',
+  'copy',
 ] as const;
 
 export interface Problem {
@@ -124,7 +125,7 @@ function findMissing({ neighbours, wanted, hasEnough, isIdentified, nameOf }: Li
             peer: node,
             ...facts,
             what: `${nameOf(node)} is not connected: ${tried[0]} ${what}.`,
-            todo: `${todo} If it is gone permanently, no action is needed: messages are routed without it.`,
+            todo: `${todo} Messages are routed without it. If it is gone permanently and answers miss it, run "ampmesh mesh remove" with its name.`,
           },
     ];
   });

@@ -3,8 +3,10 @@
  * from an agent passes through this service exactly once.
  */
 
+import { isCallType } from '../../../protocol/calls/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
+import { fullDiskMessage } from '../../../protocol/full-disk.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
 import { ownServeOnlyRefusal, privacyGuarantee } from '../../../protocol/privacy/index.ts';
@@ -23,6 +25,8 @@ import type { MessagingComponents } from './messaging-components.ts';
 import { WriteBudget } from './write-budget.ts';
 
 const graphWrites = new Set(['claim', 'attest', 'relate', 'amend', 'document', 'sync']);
+/** These, and calls, promise nothing that must be stored. */
+const unstored = new Set(['ping', 'pong', 'signature', 'receipt', 'query', 'subscribe', 'unsubscribe', 'announce', 'withdraw', 'call_drain', 'track_work', 'slot', 'slot_end', 'sense']);
 
 export class PermissionService {
   readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence' | 'capabilities'>;
@@ -40,6 +44,8 @@ export class PermissionService {
     if (!said.ok) return said;
     if (this.#parts.core.servers.hasSelf && needsMembership(message))
       return { ok: false, refusal: ownServeOnlyRefusal };
+    if (this.#parts.core.store.isFull && !unstored.has(message.type) && !isCallType(message.type))
+      return refuse('AMP-1301', fullDiskMessage);
     if (
       access.limits !== undefined &&
       isEnvelopeType(message.type) &&

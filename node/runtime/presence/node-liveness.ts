@@ -61,9 +61,13 @@ export class NodeLiveness {
     return this.#watches?.get(node)?.silentMs ?? 0;
   }
 
+  unreachableSinceMsOf(node: NodeId): number | undefined {
+    return this.#watches?.get(node)?.unreachableSinceMs;
+  }
+
   /** For how long packets to the node have failed. */
   unreachableMsOf(node: NodeId): number | undefined {
-    const sinceMs = this.#watches?.get(node)?.unreachableSinceMs;
+    const sinceMs = this.unreachableSinceMsOf(node);
     return sinceMs === undefined ? undefined : this.#core.clock.nowMs() - sinceMs;
   }
 
@@ -83,9 +87,9 @@ export class NodeLiveness {
   }
 
   /** A packet to the node has failed. */
-  noteUnreachable(node: NodeId): void {
+  noteUnreachable(node: NodeId, sinceMs = this.#core.clock.nowMs()): void {
     const watch = this.#watches?.get(node) ?? this.#watch(node);
-    watch.unreachableSinceMs ??= this.#core.clock.nowMs();
+    watch.unreachableSinceMs ??= sinceMs;
   }
 
   noteHeard(node: NodeId): void {

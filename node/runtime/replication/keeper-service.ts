@@ -294,6 +294,8 @@ export class KeeperService implements TimerOwner {
   onTimer(timer: string, atMs: number): void {
     if (timer !== 'tick') return this.#openTurn();
     this.#isTicking = false;
+    // An election or an expired lease would have to be stored.
+    if (this.#core.store.isFull) return this.#openTurn();
     this.#files.tick(atMs);
     this.#leases.tick(atMs);
     const isWanted = this.#tickRelay(atMs);

@@ -10,3 +10,5 @@ export { listOffers } from './list-offers.ts';
 export type { RosterInit } from './roster-components.ts';
 export { isSourceRecord } from './roster-entry.ts';
 export { RosterService } from './roster-service.ts';
+export { type CopyNotice, copyForm } from './copy-notices.ts';
+export { describeCopies } from './describe-copies.ts';

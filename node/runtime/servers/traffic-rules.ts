@@ -44,6 +44,8 @@ export const streamRules = {
   record: 'directory',
   /** A server gets only the files that a call to it has named. */
   blob: 'question',
+  /** Its handler answers only operator nodes. */
+  invitations: 'work',
   channel: 'agent',
   models: 'model',
 } as const satisfies Record<string, TrafficRule>;

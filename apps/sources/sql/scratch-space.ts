@@ -1,0 +1,22 @@
+/** Where a query puts its temporary files. It must not fill the disk of the host that it investigates. */
+import { existsSync, statfsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+
+
+/** Linux has it. */
+const memoryFolder = '/dev/shm';
+/** A container's has only 64 MiB in all. */
+const freeBytesMin = { disk: 256 * 2 ** 20, memory: 8 * 2 ** 20 } as const;
+/** What one query may store there. */
+export const memoryBytesMax = 256 * 2 ** 20;
+
+export const isInMemory = (folder: string) => `${folder}/`.startsWith(`${memoryFolder}/`);
+
+export function hasRoom(folder: string): boolean {
+  if (!existsSync(folder)) return false;
+  const { bavail, bsize, files, ffree } = statfsSync(folder);
+  const hasInodes = files === 0 || ffree > 0;
+  return hasInodes && bavail * bsize >= freeBytesMin[isInMemory(folder) ? 'memory' : 'disk'];
+}
+
+export const chooseScratchRoot = () => (!hasRoom(tmpdir()) && hasRoom(memoryFolder) ? memoryFolder : tmpdir());

@@ -1,0 +1,32 @@
+/** Opens a node's database, and decides which of its writes may wait in memory while the disk is full. */
+import { join } from 'node:path';
+import type { Write } from '../protocol/ports.ts';
+import { deferWhenFull } from './adapters/defer-when-full.ts';
+import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
+import { nodeBucket } from './node-identity.ts';
+import type { NodeInit } from './node-init.ts';
+
+const logs = ['events', 'trail', 'access-log-1'];
+/** Agents and neighbours send these again after a restart. */
+const directories = [
+  ...['agents', 'keys', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
+  ...['discovery/capability', 'discovery/annex', 'discovery/sequence', 'discovery/beacon'],
+  ...['known-peers', 'seen-nodes', 'older-nodes-1', 'roster-1', 'copy-notices-1', 'unreachable-machines-1'],
+];
+/** If these deletions are lost, the rows expire again. */
+const expiring = ['seen', 'tokens', 'mail', 'discovery/outcome', 'discovery/playbook', 'blob-senders', 'model-usage-1'];
+/** Another operator's revocation must apply at once. The node does not confirm it. */
+const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];
+
+export function openNodeStore({ data, onFatal }: Pick<NodeInit, 'data' | 'onFatal'>): SqliteStore {
+  const store = openSqliteStore({ file: join(data, 'node.sqlite'), onDamage: onFatal, survivesFullDisk: true });
+
+  function mayWait({ bucket, key, value }: Write): boolean {
+    if (logs.includes(bucket) || directories.includes(bucket)) return true;
+    // A stored message that is delivered or expires now would do so again.
+    if (bucket === 'dead' || (bucket === 'mail' && key.startsWith('marks-'))) return true;
+    if (value === null) return expiring.includes(bucket);
+    return operatorRecords.includes(bucket) && JSON.parse(String(value)).signer !== store.get(nodeBucket, 'did');
+  }
+  return deferWhenFull(store, mayWait);
+}

@@ -1,0 +1,43 @@
+/** Stores the invitations that this node has issued, and its replicas of the other operators' ones. */
+import type { Store } from '../../../protocol/ports.ts';
+import { publicKeyOfInvitation } from '../../adapters/invitation-protocol.ts';
+import { type Invitation, invitationsMax } from './invitation-record.ts';
+
+/** Release 0.8.0 would spend all uses of a replica, so those have a bucket that it does not read. */
+const buckets = { own: 'invitations-1', replicas: 'invitation-replicas-1' } as const;
+/** How long an expired invitation stays in the list. */
+const listedMs = 90 * 86_400_000;
+
+export type StoredInvitation = Invitation & { readonly secret?: string | undefined };
+export type InvitationTable = ReturnType<typeof openInvitationTable>;
+
+export function openInvitationTable(store: Store, self: string, nowMs: () => number) {
+  const bucketOf = ({ secret }: StoredInvitation) => (secret === undefined ? buckets.replicas : buckets.own);
+  const isListed = ({ expiresAt }: Invitation) => expiresAt >= nowMs() - listedMs;
+  const invitations = new Map<string, StoredInvitation>();
+
+  for (const bucket of Object.values(buckets))
+    for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
+      // The rows of earlier releases lack these three fields.
+      const row = { issuer: self, transfers: {}, ...JSON.parse(String(value)) };
+      invitations.set(key, { ...row, publicKey: row.publicKey ?? publicKeyOfInvitation(row.secret) });
+    }
+
+  const list = () => [...invitations.values()].filter(isListed);
+
+  return {
+    list,
+    find: (id: string) => invitations.get(id),
+    isFull: () => list().filter(({ issuer }) => issuer === self).length >= invitationsMax,
+    /** It is durable when this returns. Outdated invitations are deleted with it. */
+    save(one: StoredInvitation): void {
+      const old = [...invitations.values()].filter((other) => !isListed(other));
+      store.commit([
+        ...old.map((other) => ({ bucket: bucketOf(other), key: other.id, value: null })),
+        { bucket: bucketOf(one), key: one.id, value: JSON.stringify(one) },
+      ]);
+      for (const { id } of old) invitations.delete(id);
+      invitations.set(one.id, one);
+    },
+  };
+}
