@@ -3,7 +3,8 @@ import type { RequestHandler } from 'express';
 import { fullDiskMessage } from '../../protocol/full-disk.ts';
 import type { Route } from '../permissions/index.ts';
 
-const storingRoutes: readonly Route[] = ['POST /approvals/:id', 'POST /mail/:id/resend', 'POST /tokens', 'DELETE /tokens/:name', 'POST /people', 'POST /members', 'POST /invitations', 'POST /spaces/:id'];
+/** `POST /members` decides by itself, because a full machine can still retire. */
+const storingRoutes: readonly Route[] = ['POST /approvals/:id', 'POST /mail/:id/resend', 'POST /tokens', 'DELETE /tokens/:name', 'POST /people', 'POST /invitations', 'POST /spaces/:id'];
 
 export function refuseWhenFull(route: Route, isFull: () => boolean): RequestHandler<Record<string, string>>[] {
   if (!storingRoutes.includes(route)) return [];

@@ -14,7 +14,7 @@ import { openSqliteStore } from '../adapters/sqlite-store.ts';
 import { unlessDiskFull } from '../local/disk-space.ts';
 import { machineName } from '../local/home-folder.ts';
 import { bindingFileOf, describeHost, isCopiedFolder, readBinding, saveBinding } from '../local/host-binding.ts';
-import { ownDid } from '../node-identity.ts';
+import { nodeBucket, ownDid } from '../node-identity.ts';
 import { type NodeInit, readSwarmKey } from '../node-init.ts';
 import { type CopyNotice, copyForm } from '../runtime/roster/index.ts';
 
@@ -22,6 +22,8 @@ export type CopyInit = Pick<NodeInit, 'data' | 'bootstrap' | 'swarmKey'>;
 
 /** One member is enough, because it tells the others. */
 const peersToldMax = 4;
+/** The store has the id of a copy too, which outlasts the deletion of `host.json`. */
+const copyKey = 'copy';
 
 /**
  * Returns the function to call when a running node turns out to be a copy.
@@ -31,6 +33,11 @@ export async function guardIdentity(store: Store, init: CopyInit & Pick<NodeInit
   const { data } = init;
   // A node that has never had a neighbour simply moves with its folder.
   if (isCopiedFolder(data) && listMemberAddresses(store, init).length > 0) throw await standDown(store, init);
+
+  if (store.get(nodeBucket, copyKey) !== undefined) {
+    await sendNotice(store, init, true);
+    unlessDiskFull(() => store.commit([{ bucket: nodeBucket, key: copyKey, value: null }]));
+  }
 
   const host = describeHost(data);
   if (!isDeepStrictEqual(readBinding(data), host)) unlessDiskFull(() => saveBinding(data, host));
@@ -55,9 +62,10 @@ async function standDown(store: Store, init: CopyInit): Promise<AmpError> {
   const binding = readBinding(data) ?? describeHost(data);
   if (binding.copyId === undefined)
     unlessDiskFull(() => {
+      const copyId = randomUUID();
       // The original may have voted since. If this folder is accepted later, it counts as a restored backup.
-      store.commit([restoreMarker(randomUUID())]);
-      saveBinding(data, { ...binding, copyId: randomUUID() });
+      store.commit([restoreMarker(copyId), { bucket: nodeBucket, key: copyKey, value: copyId }]);
+      saveBinding(data, { ...binding, copyId });
     });
   await sendNotice(store, init, false);
 
@@ -74,7 +82,7 @@ async function sendNotice(store: Store, init: CopyInit, hasEnded: boolean): Prom
   const keys = createEd25519Keys({ store, rng: createSecureRng() });
   const node = ownDid(store, keys.create);
   // An image may have been taken from a machine that was a copy already.
-  const id = hash('sha256', `${readBinding(init.data)?.copyId} ${describeHost(init.data).machineId}`).slice(0, 16);
+  const id = hash('sha256', `${store.get(nodeBucket, copyKey)} ${describeHost(init.data).machineId}`).slice(0, 16);
   const name = machineName().replaceAll(/[^\w.-]/g, '-').slice(0, 64) || 'node';
   const notice: Omit<CopyNotice, 'sig'> = { record: 'copy', node, id, name, at: Date.now(), hasEnded };
   const text = toBase64Url(sealRecord(copyForm, notice, keys, node).bytes);

@@ -2,6 +2,7 @@
  * Administers which nodes belong to the mesh. It remembers the nodes it has seen, so that an offline node stays a
  * member when the mesh becomes invite-only, and can be named if it misses a revocation.
  */
+import { fullDiskMessage } from '../../protocol/full-disk.ts';
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
 import { isDid } from '../../protocol/did.ts';
@@ -198,6 +199,7 @@ export class MembershipAdmin {
 
   async change(wanted: z.infer<typeof meshChangeSchema>): Promise<Checked<MeshChanged>> {
     const { operators } = this.#peer.tokens;
+    if (this.#store.isFull && wanted.change !== 'retire') return refuse('AMP-1301', fullDiskMessage);
     if (wanted.change === 'recover-operator') return this.#changeOperator(wanted.record);
     if (wanted.change === 'retire') return this.#retire();
     if (!operators.has(this.#peer.self)) {
