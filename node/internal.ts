@@ -2,6 +2,8 @@
  * The private names of `node/` that the applications in `apps/` may use. They carry no compatibility promise.
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
+
+export { deferWhenFull } from './adapters/defer-when-full.ts';
 export { type EmbedderChoice, openModelEmbedder } from './adapters/embedders/index.ts';
 export { indexing } from './adapters/embedders/indexing-policy.ts';
 export { createWordSimilarity, openWordVectors } from './adapters/embedders/open-words.ts';
@@ -9,6 +11,7 @@ export { adviseOnReach, proxyFetch } from './adapters/proxy-fetch.ts';
 export { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 export type { MachineResources } from './llm-scheduler/index.ts';
 export { readGpuMemory } from './llm-scheduler/model-settings.ts';
+export { isDiskFull, isDiskFullError, unlessDiskFull } from './local/disk-space.ts';
 export { stopMs, supervisorVariable } from './local/follow-supervisor.ts';
 export { homeFolder } from './local/home-folder.ts';
 export { followAddress, listLocalNodes, type NodeAccess, relocateNode } from './local/local-nodes.ts';
@@ -17,5 +20,3 @@ export { commandFlags, findNodeProgram } from './local/own-command.ts';
 export { renameFlushed, writePrivateFile } from './local/private-file.ts';
 export { embedderChoice } from './node-init.ts';
 export { readPackageInfo, readProjectVersion } from './package-info.ts';
-export { deferWhenFull } from './adapters/defer-when-full.ts';
-export { isDiskFull, isDiskFullError, unlessDiskFull } from './local/disk-space.ts';

@@ -14,19 +14,33 @@ const directories = [
   ...['known-peers', 'seen-nodes', 'older-nodes-1', 'roster-1', 'copy-notices-1', 'unreachable-machines-1'],
 ];
 /** If these deletions are lost, the rows expire again. */
-const expiring = ['seen', 'tokens', 'mail', 'discovery/outcome', 'discovery/playbook', 'blob-senders', 'model-usage-1'];
+const expiring = [
+  'seen',
+  'tokens',
+  'mail',
+  'discovery/outcome',
+  'discovery/playbook',
+  'blob-senders',
+  'model-usage-1',
+];
 /** Another operator's revocation must apply at once. The node does not confirm it. */
 const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];
 
 export function openNodeStore({ data, onFatal }: Pick<NodeInit, 'data' | 'onFatal'>): SqliteStore {
-  const store = openSqliteStore({ file: join(data, 'node.sqlite'), onDamage: onFatal, survivesFullDisk: true });
+  const store = openSqliteStore({
+    file: join(data, 'node.sqlite'),
+    onDamage: onFatal,
+    survivesFullDisk: true,
+  });
 
   function mayWait({ bucket, key, value }: Write): boolean {
     if (logs.includes(bucket) || directories.includes(bucket)) return true;
     // A stored message that is delivered or expires now would do so again.
     if (bucket === 'dead' || (bucket === 'mail' && key.startsWith('marks-'))) return true;
     if (value === null) return expiring.includes(bucket);
-    return operatorRecords.includes(bucket) && JSON.parse(String(value)).signer !== store.get(nodeBucket, 'did');
+    return (
+      operatorRecords.includes(bucket) && JSON.parse(String(value)).signer !== store.get(nodeBucket, 'did')
+    );
   }
   return deferWhenFull(store, mayWait);
 }

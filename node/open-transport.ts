@@ -1,13 +1,24 @@
 /** Creates a node's libp2p transport from its settings. */
 import { createLibp2pTransport } from './adapters/libp2p-transport.ts';
-import type { Libp2pTransport, Libp2pTransportComponents, Libp2pTransportInit } from './adapters/libp2p-transport-types.ts';
+import type {
+  Libp2pTransport,
+  Libp2pTransportComponents,
+  Libp2pTransportInit,
+} from './adapters/libp2p-transport-types.ts';
 import { type NodeInit, readSwarmKey } from './node-init.ts';
 import { topicsOf } from './runtime/core/index.ts';
 import { isBeaconPublication } from './runtime/discovery/index.ts';
 
-type Wiring = Pick<Libp2pTransportInit, 'seed' | 'meshId' | 'card' | 'mayConnect' | 'onNamed' | 'onInvitation' | 'onDuplicate' | 'metrics'>;
+type Wiring = Pick<
+  Libp2pTransportInit,
+  'seed' | 'meshId' | 'card' | 'mayConnect' | 'onNamed' | 'onInvitation' | 'onDuplicate' | 'metrics'
+>;
 
-export function openTransport(components: Libp2pTransportComponents, init: NodeInit, wiring: Wiring): Promise<Libp2pTransport> {
+export function openTransport(
+  components: Libp2pTransportComponents,
+  init: NodeInit,
+  wiring: Wiring,
+): Promise<Libp2pTransport> {
   const swarmKey = readSwarmKey(init.swarmKey);
   const topics = topicsOf(wiring.meshId);
 

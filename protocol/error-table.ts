@@ -123,7 +123,10 @@ export const errorTable = {
     name: 'store-bad-text',
     todo: 'Replace each unpaired surrogate in the text, or store the data as bytes.',
   },
-  'AMP-1305': { name: 'copied-key', todo: 'Give each machine a key of its own. Build images before their machine joins a mesh.' },
+  'AMP-1305': {
+    name: 'copied-key',
+    todo: 'Give each machine a key of its own. Build images before their machine joins a mesh.',
+  },
   'AMP-1310': {
     name: 'over-transport-limit',
     todo: 'Stay below the size limit (`bytesMax`). Upload large content as a file (a blob), and attach the file’s hash.',

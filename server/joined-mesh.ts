@@ -1,5 +1,5 @@
 /** A node that joined by a link remembers its mesh, its port for other nodes and its flags, in `mesh.json` of its data folder. */
-import { isCopiedFolder } from '../node/local/host-binding.ts';
+
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -7,6 +7,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { readSavedText } from '../apps/host/settings-file.ts';
+import { isCopiedFolder } from '../node/local/host-binding.ts';
 import { writePrivateFile } from '../node/local/private-file.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { type JoinFacts, readJoinLink } from './join-link.ts';
@@ -71,10 +72,7 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
           ...link,
           ...{ invitation: undefined, fallbacks: undefined },
           format: 1,
-          name:
-            origins.name === 'default'
-              ? String(earlierName ?? hostname())
-              : values.name,
+          name: origins.name === 'default' ? String(earlierName ?? hostname()) : values.name,
           listen:
             origins.listen === 'default' ? await listenToAll(link.bootstrap, before?.listen) : values.listen,
         };

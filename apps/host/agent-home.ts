@@ -3,7 +3,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentKey, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
-import { deferWhenFull, homeFolder, openSqliteStore, type SqliteStore, writePrivateFile } from '../../node/internal.ts';
+import {
+  deferWhenFull,
+  homeFolder,
+  openSqliteStore,
+  type SqliteStore,
+  writePrivateFile,
+} from '../../node/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface AgentHome {
@@ -43,7 +49,10 @@ export function openAgentHome(name: string): AgentHome {
     return {
       name,
       folder,
-      store: deferWhenFull(openSqliteStore({ file: join(folder, 'agent.db'), survivesFullDisk: true }), ({ bucket }) => cacheBuckets.includes(bucket)),
+      store: deferWhenFull(
+        openSqliteStore({ file: join(folder, 'agent.db'), survivesFullDisk: true }),
+        ({ bucket }) => cacheBuckets.includes(bucket),
+      ),
     };
   } catch (error) {
     if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;

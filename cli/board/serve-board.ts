@@ -11,7 +11,7 @@ import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/y
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
-import { connectWorker, findMachineName, ensureNode } from '../jobs/connect-worker.ts';
+import { connectWorker, ensureNode, findMachineName } from '../jobs/connect-worker.ts';
 import { note } from '../screen.ts';
 
 export interface ServeBoardFlags extends PersonFlags {

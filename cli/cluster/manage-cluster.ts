@@ -1,13 +1,12 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
-import { labelOfInvitation, listFromMesh } from './list-from-mesh.ts';
-import { replaceHosts } from './replace-hosts.ts';
-import { listLocalNodes } from '../../node/local/local-nodes.ts';
+
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { foldNames } from '../../protocol/machines/index.ts';
@@ -39,6 +38,8 @@ import { listHosts } from './host-list.ts';
 import { installOnHosts } from './install/install-hosts.ts';
 import { prepareRelease } from './install/pack-release.ts';
 import { limitHosts, listCommonLabels } from './limit-hosts.ts';
+import { labelOfInvitation, listFromMesh } from './list-from-mesh.ts';
+import { replaceHosts } from './replace-hosts.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
 import { cancelJob, readJobHealth, readJobState, submitJob } from './slurm-job.ts';
 import { askHosts, type HostAnswer } from './ssh-hosts.ts';
@@ -94,11 +95,11 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
     usesMax,
     expiresAt: Date.now() + lifeMs,
   };
-  const { id: invitation, secret, fallbacks } = await callAsOperator<CreatedInvitation>(
-    own,
-    'POST /invitations',
-    wanted,
-  );
+  const {
+    id: invitation,
+    secret,
+    fallbacks,
+  } = await callAsOperator<CreatedInvitation>(own, 'POST /invitations', wanted);
   const link = writeJoinLink({ ...facts, invitation: secret, fallbacks });
   const order: HostOrder = {
     agents: plan.agents,
@@ -121,7 +122,10 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
       onProgress: (line) => flags.json === true || note(line),
     }).finally(() => revoke(invitation));
     const unreached = plan.hosts.filter((host, at) => !answers[at]!.isReached && !wasReached(host));
-    const { reports, nodes } = await replaceHosts(plan, healthOf(answers), { cluster: flags.name, invitation });
+    const { reports, nodes } = await replaceHosts(plan, healthOf(answers), {
+      cluster: flags.name,
+      invitation,
+    });
     if (reports.some(({ lacksAgents }) => lacksAgents)) {
       savePlan(folder, { ...plan, unreached, nodes, isDeployed: true });
       return startCluster(hosts, flags);
@@ -343,8 +347,15 @@ async function reportListed(listed: readonly HostHealth[], flags: ClusterFlags):
   if (!ok) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ ok, hosts, isFromMesh: true }));
 
-  print(table(['host', 'node'], hosts.map(({ host, isConnected }) => [host, isConnected ? 'connected' : 'down'])));
-  note('Another machine has started this cluster, so its parts were not checked. To manage it from here, run "ampmesh cluster up" with its hosts and its options.');
+  print(
+    table(
+      ['host', 'node'],
+      hosts.map(({ host, isConnected }) => [host, isConnected ? 'connected' : 'down']),
+    ),
+  );
+  note(
+    'Another machine has started this cluster, so its parts were not checked. To manage it from here, run "ampmesh cluster up" with its hosts and its options.',
+  );
 }
 
 /** Prints equal lines once. */

@@ -26,7 +26,9 @@ export async function replaceHosts(
     if (joined.has(did) || reports.some((other) => other.did === did)) return false;
     if (plan.nodes?.[host] !== undefined) return plan.nodes[host] === did;
     const isNamesake = name === host.replace(/^.*@/, '').split('.')[0];
-    return isNamesake && labels?.includes(`cluster=${cluster}`) === true && !Object.values(nodes).includes(did);
+    return (
+      isNamesake && labels?.includes(`cluster=${cluster}`) === true && !Object.values(nodes).includes(did)
+    );
   }
 
   async function replace(health: HostHealth): Promise<HostHealth> {
@@ -44,7 +46,10 @@ export async function replaceHosts(
       }
 
       await callAsOperator(own, 'POST /members', { change: 'remove', node: old.did });
-      await inheritName(members.find((one) => one.did === did), old);
+      await inheritName(
+        members.find((one) => one.did === did),
+        old,
+      );
       result = { ...result, changes: [...(result.changes ?? []), `replaced its earlier node ${shown}`] };
     }
     return result;

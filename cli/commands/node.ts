@@ -1,5 +1,5 @@
 /** `ampmesh node`: runs one node until it is stopped. */
-import { AmpError } from '../../protocol/errors.ts';
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -7,6 +7,7 @@ import { findLastNode, rememberMachineMesh } from '../../node/local/machine-mesh
 import { setTitle } from '../../node/local/own-command.ts';
 import { hasLowMemory, shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
 import {
@@ -93,7 +94,9 @@ async function runNode(given: Record<string, unknown>): Promise<void> {
     onFatal(error) {
       log.fatal(
         { error: error instanceof Error ? error.message : String(error) },
-        error instanceof AmpError && error.code === 'AMP-1305' ? 'another node has this key, so this one stops' : 'a write to disk failed, so the node stops and acknowledges no further messages',
+        error instanceof AmpError && error.code === 'AMP-1305'
+          ? 'another node has this key, so this one stops'
+          : 'a write to disk failed, so the node stops and acknowledges no further messages',
       );
       process.exit(1);
     },

@@ -1,5 +1,5 @@
 /** Decides which node `ampmesh up` runs: the service's own, one that ran without it, or one in a new or joined mesh. */
-import { setAgentKeysAside } from './leave-copied-identity.ts';
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -22,6 +22,7 @@ import { hasServiceRun, serviceFile } from '../../server/service/service-client.
 import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import type { NodeSettings, ResolvedSettings } from '../../server/settings.ts';
 import { listenFor, toMultiaddr } from '../commands/init.ts';
+import { setAgentKeysAside } from './leave-copied-identity.ts';
 import { hasBattery } from './machine.ts';
 
 export interface MeshWish {

@@ -51,7 +51,9 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
   if ((made.usesHere ?? made.usesMax) < made.usesMax)
     note(`The operator nodes share these uses. While it reaches no other, this one admits ${made.usesHere}.`);
   else if (made.usesMax > 1)
-    note('No other operator node has this invitation. If it must outlast this machine, run "ampmesh mesh operators add MACHINE", and invite again.');
+    note(
+      'No other operator node has this invitation. If it must outlast this machine, run "ampmesh mesh operators add MACHINE", and invite again.',
+    );
   note(...(await describeGrant(flags)));
   if (hasClosedMesh)
     note('The mesh is now invite-only. Its members stay, and "ampmesh link" alone admits nobody.');
@@ -60,9 +62,14 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
 }
 
 async function revoke(id: string, flags: InviteFlags): Promise<void> {
-  const { unheard = [] } = await callAsOperator<ShownInvitation>(flags, 'POST /invitations', { change: 'revoke', id });
+  const { unheard = [] } = await callAsOperator<ShownInvitation>(flags, 'POST /invitations', {
+    change: 'revoke',
+    id,
+  });
   for (const { did, name = did } of unheard)
-    note(`Warning: the operator node ${name} did not confirm. It honours the link until it reaches another one.`);
+    note(
+      `Warning: the operator node ${name} did not confirm. It honours the link until it reaches another one.`,
+    );
 }
 
 async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {

@@ -1,5 +1,14 @@
 /** `ampmesh uninstall`. */
-import { existsSync, globSync, lstatSync, readdirSync, realpathSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  lstatSync,
+  readdirSync,
+  realpathSync,
+  rmdirSync,
+  rmSync,
+  unlinkSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { releaseModels } from '../../node/adapters/embedders/release-models.ts';
 import { homeFolder, hostFolder, machineName } from '../../node/local/home-folder.ts';
@@ -8,9 +17,9 @@ import { readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { hostMarkFile } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeNode } from '../../protocol/local-node.ts';
+import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
 import { confirm } from '../confirm.ts';
 import { print } from '../screen.ts';
-import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
 import { retireAndStop } from './retire.ts';
 
 /** `AMPMESH_HOME` may be a folder with other files, so only these are deleted. */
@@ -60,7 +69,12 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
           ...kept.map((path) => `  ${path}`),
         ]),
     'To finish:',
-    ...(isInstalledRelease() ? [] : ['  ampmesh mcp install --undo        # if your assistants use ampmesh', '  npm uninstall --global ampmesh']),
+    ...(isInstalledRelease()
+      ? []
+      : [
+          '  ampmesh mcp install --undo        # if your assistants use ampmesh',
+          '  npm uninstall --global ampmesh',
+        ]),
     '  ampmesh mesh remove MACHINE       # on an operator node, to end its membership',
   );
 }

@@ -95,7 +95,16 @@ export async function up(
   if (existsSync(environmentFile()))
     for (const warning of readEnvFile(environmentFile()).warnings) note(`Warning: ${warning}`);
   await saveVariables([...flags.env, ...(profile?.secrets ?? [])]);
-  const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode, whileStopped: (act) => whileStopped(act, flags) });
+  const chosen = await chooseMesh({
+    link,
+    settings: wanted,
+    variables,
+    mesh,
+    address,
+    maySwitch,
+    stopNode,
+    whileStopped: (act) => whileStopped(act, flags),
+  });
   await saveServiceVariables(variables);
   markHostUp();
   await editServiceFile((document, { node: before }) => {

@@ -8,5 +8,5 @@ export { findAccessProblems } from './access-problems.ts';
 export { mayApprove } from './approvers.ts';
 export type { DescribeAccess, MachineReport } from './machine-reports.ts';
 export { type NodeAccessControl, openAccessControl } from './open-access-control.ts';
-export { suggestServers } from './server-problems.ts';
 export { readLine, writeLine } from './senders.ts';
+export { suggestServers } from './server-problems.ts';

@@ -12,7 +12,8 @@ const checkEveryMs = 1_000;
 /** The 20,000 retained events take about a tenth of this. */
 const waitingBytesMax = 64 * 2 ** 20;
 
-const sizeOf = (write: Write | undefined) => (write === undefined ? 0 : write.key.length + (write.value?.length ?? 0));
+const sizeOf = (write: Write | undefined) =>
+  write === undefined ? 0 : write.key.length + (write.value?.length ?? 0);
 const compareKeys = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 /** @param store was opened with `survivesFullDisk` */

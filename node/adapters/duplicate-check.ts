@@ -38,11 +38,15 @@ interface DuplicateCheckInit {
 type Run = Pick<Statement, 'run' | 'startedAtMs'>;
 const byStart = (a: Run, b: Run) => a.startedAtMs - b.startedAtMs || compareText(a.run, b.run);
 
-export function createDuplicateCheck(libp2p: MeshLibp2p, { meshId, seed, startedAtMs, onDuplicate }: DuplicateCheckInit) {
+export function createDuplicateCheck(
+  libp2p: MeshLibp2p,
+  { meshId, seed, startedAtMs, onDuplicate }: DuplicateCheckInit,
+) {
   const protocol = `/amp/${meshId}/run/1`;
   const own: Run = { run: randomUUID(), startedAtMs };
   const holds = new WeakMap<Connection, Promise<unknown>>();
-  const bytesOf = (one: Omit<Statement, 'sig'>) => utf8(JSON.stringify([protocol, one.run, one.startedAtMs, one.seen]));
+  const bytesOf = (one: Omit<Statement, 'sig'>) =>
+    utf8(JSON.stringify([protocol, one.run, one.startedAtMs, one.seen]));
 
   function provesDuplicate(other: Statement): boolean {
     if (other.seen !== own.run || byStart(other, own) >= 0) return false;
@@ -55,7 +59,11 @@ export function createDuplicateCheck(libp2p: MeshLibp2p, { meshId, seed, started
       const { other } = questionSchema.parse(await readJson(stream));
       if (other !== undefined && provesDuplicate(other)) onDuplicate?.();
       const statement = { ...own, seen: other?.run };
-      await writeJson(stream, { ...statement, sig: toBase64Url(createSigner(seed)(bytesOf(statement))) }, signal);
+      await writeJson(
+        stream,
+        { ...statement, sig: toBase64Url(createSigner(seed)(bytesOf(statement))) },
+        signal,
+      );
     });
   }
 
@@ -101,7 +109,10 @@ export function createDuplicateCheck(libp2p: MeshLibp2p, { meshId, seed, started
       ),
     );
     const waited = sleep(holdMs, undefined, { ref: false }).then(() => (isDifferent ? compared : undefined));
-    holds.set(connection, Promise.race([compared, waited]).then(() => holds.delete(connection)));
+    holds.set(
+      connection,
+      Promise.race([compared, waited]).then(() => holds.delete(connection)),
+    );
   }
 
   return {

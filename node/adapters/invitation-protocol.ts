@@ -3,13 +3,14 @@
  * encryption protocol, because a node that is not a member yet must get no connection on which it could open streams.
  * Each side sends one JSON frame. The frames hold no secret, and the swarm key encrypts them.
  */
-import { readPrivateKey } from './signing/private-key.ts';
+
 import { createHash, createHmac, createPublicKey, sign, timingSafeEqual, verify } from 'node:crypto';
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface';
 import * as z from 'zod';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import * as f from '../../protocol/message-fields.ts';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
+import { readPrivateKey } from './signing/private-key.ts';
 
 const protocol = '/amp/invitation/1';
 const frameBytesMax = 2_048;

@@ -5,7 +5,6 @@
  * Once `commit` returns, its writes survive `kill -9` and a power failure, provided that the disk honours fsync.
  */
 
-import { unlessDiskFull } from '../local/disk-space.ts';
 import assert from 'node:assert/strict';
 import {
   closeSync,
@@ -23,6 +22,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
+import { unlessDiskFull } from '../local/disk-space.ts';
 import { checkStoreFile } from './check-store-file.ts';
 import { ErasableValues, hasErasableValues, isErasable } from './erasable-values.ts';
 import { migrateStore } from './store-formats.ts';

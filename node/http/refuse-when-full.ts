@@ -4,9 +4,20 @@ import { fullDiskMessage } from '../../protocol/full-disk.ts';
 import type { Route } from '../permissions/index.ts';
 
 /** `POST /members` decides by itself, because a full machine can still retire. */
-const storingRoutes: readonly Route[] = ['POST /approvals/:id', 'POST /mail/:id/resend', 'POST /tokens', 'DELETE /tokens/:name', 'POST /people', 'POST /invitations', 'POST /spaces/:id'];
+const storingRoutes: readonly Route[] = [
+  'POST /approvals/:id',
+  'POST /mail/:id/resend',
+  'POST /tokens',
+  'DELETE /tokens/:name',
+  'POST /people',
+  'POST /invitations',
+  'POST /spaces/:id',
+];
 
-export function refuseWhenFull(route: Route, isFull: () => boolean): RequestHandler<Record<string, string>>[] {
+export function refuseWhenFull(
+  route: Route,
+  isFull: () => boolean,
+): RequestHandler<Record<string, string>>[] {
   if (!storingRoutes.includes(route)) return [];
   return [
     (_request, response, next) => {

@@ -13,7 +13,13 @@ import { createSecureRng } from '../adapters/secure-rng.ts';
 import { openSqliteStore } from '../adapters/sqlite-store.ts';
 import { unlessDiskFull } from '../local/disk-space.ts';
 import { machineName } from '../local/home-folder.ts';
-import { bindingFileOf, describeHost, isCopiedFolder, readBinding, saveBinding } from '../local/host-binding.ts';
+import {
+  bindingFileOf,
+  describeHost,
+  isCopiedFolder,
+  readBinding,
+  saveBinding,
+} from '../local/host-binding.ts';
 import { nodeBucket, ownDid } from '../node-identity.ts';
 import { type NodeInit, readSwarmKey } from '../node-init.ts';
 import { type CopyNotice, copyForm } from '../runtime/roster/index.ts';
@@ -47,7 +53,10 @@ export async function guardIdentity(store: Store, init: CopyInit & Pick<NodeInit
     if (isStandingDown) return;
     isStandingDown = true;
     // A regular stop would tell the mesh that the original has left.
-    Promise.all([disconnect(), standDown(store, init)]).then(([, error]) => init.onFatal(error), init.onFatal);
+    Promise.all([disconnect(), standDown(store, init)]).then(
+      ([, error]) => init.onFatal(error),
+      init.onFatal,
+    );
   };
 }
 
@@ -82,8 +91,14 @@ async function sendNotice(store: Store, init: CopyInit, hasEnded: boolean): Prom
   const keys = createEd25519Keys({ store, rng: createSecureRng() });
   const node = ownDid(store, keys.create);
   // An image may have been taken from a machine that was a copy already.
-  const id = hash('sha256', `${store.get(nodeBucket, copyKey)} ${describeHost(init.data).machineId}`).slice(0, 16);
-  const name = machineName().replaceAll(/[^\w.-]/g, '-').slice(0, 64) || 'node';
+  const id = hash('sha256', `${store.get(nodeBucket, copyKey)} ${describeHost(init.data).machineId}`).slice(
+    0,
+    16,
+  );
+  const name =
+    machineName()
+      .replaceAll(/[^\w.-]/g, '-')
+      .slice(0, 64) || 'node';
   const notice: Omit<CopyNotice, 'sig'> = { record: 'copy', node, id, name, at: Date.now(), hasEnded };
   const text = toBase64Url(sealRecord(copyForm, notice, keys, node).bytes);
   const addresses = listMemberAddresses(store, init);

@@ -13,7 +13,10 @@ const nodeEntries = ['*.sqlite*', 'token', 'agent-token', 'blobs', 'graph', 'rem
  * Moves the original's data into a subfolder `copied-*`. Nothing moves unless `admit` succeeds for the new key. The node
  * must not run.
  */
-export async function replaceCopiedKey<Result>(init: CopyInit, admit: (node: NodeId) => Promise<Result>): Promise<Result> {
+export async function replaceCopiedKey<Result>(
+  init: CopyInit,
+  admit: (node: NodeId) => Promise<Result>,
+): Promise<Result> {
   const { data } = init;
   // After a failure, the next attempt has the same key, and spends no second use of the invitation.
   const draft = join(data, 'new-key');

@@ -56,5 +56,7 @@ export function isOtherHost(before: HostBinding, now: HostBinding, isMounted: bo
 export function isCopiedFolder(data: string): boolean {
   const before = readBinding(data);
   if (before === undefined) return false;
-  return before.copyId !== undefined || isOtherHost(before, describeHost(data), isContainer() || isOnNetwork(data));
+  return (
+    before.copyId !== undefined || isOtherHost(before, describeHost(data), isContainer() || isOnNetwork(data))
+  );
 }

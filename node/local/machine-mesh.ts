@@ -1,8 +1,9 @@
 /** Remembers the mesh that this machine belongs to, so that no command starts a node in another one by accident. */
-import { unlessDiskFull } from './disk-space.ts';
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
+import { unlessDiskFull } from './disk-space.ts';
 import { homeFolder } from './home-folder.ts';
 import { writePrivateFile } from './private-file.ts';
 

@@ -11,7 +11,8 @@ const describeBoot = () => [machineName(), hashMachineId() ?? '', readBootId(), 
 /** Records which machine uses a home folder. */
 export function markBoot(home: string): void {
   const file = join(home, markName);
-  if (!existsSync(file) || readFileSync(file, 'utf8') !== describeBoot()) writePrivateFile(file, describeBoot());
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== describeBoot())
+    writePrivateFile(file, describeBoot());
 }
 
 /**

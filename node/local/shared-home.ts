@@ -1,13 +1,14 @@
 /** Keeps machines apart that share one home folder, as the hosts of a cluster do. */
-import { unlessDiskFull } from './disk-space.ts';
-import { isOnNetwork, isOnOwnDisk, readMachineId } from './host-facts.ts';
-import { followRename, markBoot } from './renamed-host.ts';
+
 import { existsSync, globSync, lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
+import { unlessDiskFull } from './disk-space.ts';
 import { homeFolder, hostFolder, machineName, sharedFolder } from './home-folder.ts';
+import { isOnNetwork, isOnOwnDisk, readMachineId } from './host-facts.ts';
 import { hasNodeElsewhere } from './local-nodes.ts';
 import { writePrivateFile } from './private-file.ts';
+import { followRename, markBoot } from './renamed-host.ts';
 
 const sqliteBusy = 5;
 

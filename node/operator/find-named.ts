@@ -4,7 +4,12 @@ import { nameMachines } from '../../protocol/machines/index.ts';
 
 /** Resolves a name, DID suffix, `NAME/SUFFIX` or full DID to a DID. Names are not unique, so an ambiguous one is an error. */
 export function findByNameOrDid(
-  all: readonly { readonly did: string; readonly name?: string | undefined; readonly state?: string; readonly isRetired?: boolean }[],
+  all: readonly {
+    readonly did: string;
+    readonly name?: string | undefined;
+    readonly state?: string;
+    readonly isRetired?: boolean;
+  }[],
   said: string,
   code: ErrorCode,
 ): Checked<string> {
@@ -14,7 +19,10 @@ export function findByNameOrDid(
 
   function isPrintedName({ did, name }: (typeof all)[number]): boolean {
     const plain = nameMachines(new Map([[did, name]])).get(did);
-    return plain === said || (suffix !== undefined && did.endsWith(suffix) && [plain, name, 'node'].includes(prefix));
+    return (
+      plain === said ||
+      (suffix !== undefined && did.endsWith(suffix) && [plain, name, 'node'].includes(prefix))
+    );
   }
   const exact = all.filter(({ did, name }) => name === said || (end.length >= 6 && did.endsWith(end)));
   const matches = exact.length > 0 ? exact : all.filter(isPrintedName);

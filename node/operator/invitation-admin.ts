@@ -12,7 +12,12 @@ import {
   publicKeyOfInvitation,
 } from '../adapters/invitation-protocol.ts';
 import { otherNodes } from '../runtime/tokens/index.ts';
-import { countShare, type Invitation, invitationsMax, invitationTerms } from './invitations/invitation-record.ts';
+import {
+  countShare,
+  type Invitation,
+  invitationsMax,
+  invitationTerms,
+} from './invitations/invitation-record.ts';
 import { type InvitationSyncComponents, openInvitationSync } from './invitations/invitation-sync.ts';
 import { openInvitationTable } from './invitations/invitation-table.ts';
 import { listFallbacks } from './invitations/list-fallbacks.ts';

@@ -2,11 +2,12 @@
  * Administers which nodes belong to the mesh. It remembers the nodes it has seen, so that an offline node stays a
  * member when the mesh becomes invite-only, and can be named if it misses a revocation.
  */
-import { fullDiskMessage } from '../../protocol/full-disk.ts';
+
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
 import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { fullDiskMessage } from '../../protocol/full-disk.ts';
 import { type OperatorRecord, operatorRecordSchema } from '../../protocol/operator-record.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { serverLabelsSchema } from '../../protocol/privacy/index.ts';
@@ -22,7 +23,11 @@ import {
 import { findByNameOrDid } from './find-named.ts';
 
 const named = z.string().min(1).max(128);
-const serversSchema = z.array(z.strictObject({ node: named, name: z.string().min(1).max(64).optional(), labels: serverLabelsSchema })).max(10_000);
+const serversSchema = z
+  .array(
+    z.strictObject({ node: named, name: z.string().min(1).max(64).optional(), labels: serverLabelsSchema }),
+  )
+  .max(10_000);
 export const meshChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
   z.strictObject({ change: z.literal('remove'), node: named }),

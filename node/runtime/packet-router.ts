@@ -56,7 +56,8 @@ export class PacketRouter {
 
   /** On a full disk, work is dropped without a receipt, as if this node were offline. Its sender tries again. */
   #cannotStore(packet: Packet): boolean {
-    if (!this.#core.store.isFull || packet.packet === 'bundle' || ruleOfPacket(packet) === 'directory') return false;
+    if (!this.#core.store.isFull || packet.packet === 'bundle' || ruleOfPacket(packet) === 'directory')
+      return false;
     this.#core.countIgnored('packet', 'disk-full');
     return true;
   }

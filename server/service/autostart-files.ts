@@ -4,7 +4,10 @@
 const stopSeconds = 60;
 
 /** @param hosts names or ids that limit the unit to one of the machines that share a home folder. @see systemd.service(5) */
-export function writeSystemdUnit([program = '', ...args]: readonly string[], hosts: readonly string[] = []): string {
+export function writeSystemdUnit(
+  [program = '', ...args]: readonly string[],
+  hosts: readonly string[] = [],
+): string {
   const quote = (word: string) => JSON.stringify(word).replaceAll('%', '%%');
   const words = [quote(program), ...args.map((word) => quote(word).replaceAll('$', '$$$$'))];
   return `# Written by "ampmesh up", and removed by "ampmesh down".

@@ -1,15 +1,15 @@
 /** The service's own process: the supervisor, its control socket and its log. */
 
-import { unlessDiskFull } from '../../node/local/disk-space.ts';
-import { markBoot } from '../../node/local/renamed-host.ts';
-import { reserveSpareFile } from '../../node/local/spare-file.ts';
 import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { unlessDiskFull } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { setTitle } from '../../node/local/own-command.ts';
+import { markBoot } from '../../node/local/renamed-host.ts';
 import { shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
+import { reserveSpareFile } from '../../node/local/spare-file.ts';
 import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { watchRemovedParts } from './forget-removed.ts';

@@ -363,7 +363,11 @@ export class Supervisor {
 
 /** The name from `ampmesh up --name`, or else the host's name at the first `up`, as part of a share's name. */
 export function nameOfMachine({ name }: ServiceState['node']): string {
-  return String(name ?? machineName()).split('.')[0]!.replaceAll(/[^\p{L}\p{N}_@+-]/gu, '-') || machineName();
+  return (
+    String(name ?? machineName())
+      .split('.')[0]!
+      .replaceAll(/[^\p{L}\p{N}_@+-]/gu, '-') || machineName()
+  );
 }
 
 /** Many machines run as root, so the machine's name says more there. */

@@ -15,7 +15,9 @@ test.skipIf(lacksServer)('kube-apiserver accepts the manifests, and refuses a mi
   const { router: host } = await network.addPublicLan();
   const cwd = network.folder;
   const deploy = join(import.meta.dirname, '../../deploy');
-  host.sh(`cd ${cwd}; ip addr add 10.9.0.1/24 dev lan; openssl genrsa -out key 2048; echo test,admin,1,system:masters > tokens`);
+  host.sh(
+    `cd ${cwd}; ip addr add 10.9.0.1/24 dev lan; openssl genrsa -out key 2048; echo test,admin,1,system:masters > tokens`,
+  );
 
   const flags = {
     'etcd-servers': 'http://127.0.0.1:2379',
@@ -29,17 +31,23 @@ test.skipIf(lacksServer)('kube-apiserver accepts the manifests, and refuses a mi
     'service-account-signing-key-file': 'key',
   };
   host.spawn(['etcd'], { cwd, stdio: 'ignore' });
-  host.spawn(['kube-apiserver', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)], { cwd, stdio: 'ignore' });
+  host.spawn(['kube-apiserver', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)], {
+    cwd,
+    stdio: 'ignore',
+  });
 
   const kubectl = `HOME=${cwd} KUBECONFIG= kubectl --server https://127.0.0.1:6443 --token test --insecure-skip-tls-verify`;
   const apply = `${kubectl} apply --validate=strict --warnings-as-errors -o name -f`;
-  await vi.waitFor(() => host.sh(`${kubectl} get namespace default 2>&1`), { timeout: 120_000, interval: 2_000 });
+  await vi.waitFor(() => host.sh(`${kubectl} get namespace default 2>&1`), {
+    timeout: 120_000,
+    interval: 2_000,
+  });
   console.log(host.sh(`${kubectl} version`));
 
-  expect(host.sh(`${apply} ${deploy}/daemonset.yaml -f ${deploy}/kubernetes.yaml`).trim().split('\n')).toEqual([
-    'daemonset.apps/ampmesh-hosts',
-    'service/ampmesh',
-    'statefulset.apps/ampmesh',
-  ]);
-  expect(() => host.sh(`sed s/readOnly/readonly/ ${deploy}/daemonset.yaml | ${apply} -`)).toThrow('unknown field');
+  expect(
+    host.sh(`${apply} ${deploy}/daemonset.yaml -f ${deploy}/kubernetes.yaml`).trim().split('\n'),
+  ).toEqual(['daemonset.apps/ampmesh-hosts', 'service/ampmesh', 'statefulset.apps/ampmesh']);
+  expect(() => host.sh(`sed s/readOnly/readonly/ ${deploy}/daemonset.yaml | ${apply} -`)).toThrow(
+    'unknown field',
+  );
 });

@@ -1,8 +1,8 @@
 /** Invitations on real nodes, while operator nodes are lost or apart. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { idOfInvitation } from '../../node/adapters/invitation-protocol.ts';
+import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { openNodeKey } from '../../node/local/node-key.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { acceptInvitation } from '../../server/accept-invitation.ts';
@@ -23,13 +23,15 @@ async function startMesh() {
   onTestFinished(mesh.stop);
   const { nodes } = mesh;
   const operators = [openNodeKey(join(mesh.folder, 'n0'))];
-  const start = async () => mesh.start({ operators, listen: [`/ip4/127.0.0.1/tcp/${(await reservePort()).port}`] });
+  const start = async () =>
+    mesh.start({ operators, listen: [`/ip4/127.0.0.1/tcp/${(await reservePort()).port}`] });
   await start();
   await start();
   await until(() => nodes[0]!.transport.links.neighbours().some(({ name }) => name === 'n1'));
   let hostCount = 0;
 
-  const redeem = (link: JoinFacts, name = `web${++hostCount}`) => acceptInvitation(link, { name, data: join(mesh.folder, name) });
+  const redeem = (link: JoinFacts, name = `web${++hostCount}`) =>
+    acceptInvitation(link, { name, data: join(mesh.folder, name) });
   return {
     ...mesh,
     operators,
@@ -40,7 +42,13 @@ async function startMesh() {
     async invite(usesMax: number, more = {}) {
       const terms = { change: 'create', usesMax, expiresAt: Date.now() + 3_600_000, ...more };
       const { id, secret, fallbacks } = await post(nodes[0]!, '/invitations', terms);
-      return { id, mesh: mesh.mesh, bootstrap: nodes[0]!.transport.addresses(), invitation: secret, fallbacks };
+      return {
+        id,
+        mesh: mesh.mesh,
+        bootstrap: nodes[0]!.transport.addresses(),
+        invitation: secret,
+        fallbacks,
+      };
     },
     async countAdmitted(link: JoinFacts, count: number) {
       const results = await Promise.allSettled(Array.from({ length: count }, () => redeem(link)));
@@ -77,7 +85,9 @@ test('a member in the link names an operator that has joined since', async () =>
   const later = await mesh.start();
   await mesh.appoint(2);
   await mesh.nodes[0]!.stop();
-  await expect.poll(async () => (await mesh.redeem(link, 'web')).bootstrap).toContain(later.transport.addresses()[0]);
+  await expect
+    .poll(async () => (await mesh.redeem(link, 'web')).bootstrap)
+    .toContain(later.transport.addresses()[0]);
 });
 
 test('operators that cannot reach each other admit no more machines than the link has uses', async () => {
@@ -98,14 +108,17 @@ test('one connected operator can spend every use, also for machines that come at
   expect(await mesh.countAdmitted({ ...(await mesh.invite(4)), fallbacks: [] }, 5)).toBe(4);
 });
 
-test.each([false, true])('the links of a removed operator stay valid only with its tokens: %s', async (keepTokens) => {
-  const mesh = await startMesh();
-  await mesh.appoint();
-  const link = await mesh.invite(10);
-  await post(mesh.nodes[1]!, '/members', { change: 'remove-operator', node: 'n0', keepTokens });
-  await mesh.nodes[0]!.stop();
-  expect(await mesh.countAdmitted(link, 1)).toBe(Number(keepTokens));
-});
+test.each([false, true])(
+  'the links of a removed operator stay valid only with its tokens: %s',
+  async (keepTokens) => {
+    const mesh = await startMesh();
+    await mesh.appoint();
+    const link = await mesh.invite(10);
+    await post(mesh.nodes[1]!, '/members', { change: 'remove-operator', node: 'n0', keepTokens });
+    await mesh.nodes[0]!.stop();
+    expect(await mesh.countAdmitted(link, 1)).toBe(Number(keepTokens));
+  },
+);
 
 test('a member that is no operator gets no invitations', async () => {
   const mesh = await startMesh();
@@ -120,7 +133,13 @@ test('an invitation that release 0.8.0 has stored keeps its uses, and is replica
   await mesh.nodes[0]!.stop();
   const id = idOfInvitation(link.invitation);
   const uses = [{ node: mesh.nodes[1]!.did, name: 'n1', at: 1 }];
-  const value = JSON.stringify({ expiresAt: Date.now() + 3_600_000, usesMax: 3, id, secret: link.invitation, uses });
+  const value = JSON.stringify({
+    expiresAt: Date.now() + 3_600_000,
+    usesMax: 3,
+    id,
+    secret: link.invitation,
+    uses,
+  });
   const store = openSqliteStore({ file: join(mesh.folder, 'n0', 'node.sqlite') });
   store.commit([{ bucket: 'invitations-1', key: id, value }]);
   store.close();

@@ -32,7 +32,11 @@ function mountDisk() {
     rmdirSync(folder);
   });
   const film = join(folder, 'film');
-  return { folder, fill: () => spawnSync('sh', ['-c', `cat /dev/zero >> ${film}`]), free: () => rmSync(film) };
+  return {
+    folder,
+    fill: () => spawnSync('sh', ['-c', `cat /dev/zero >> ${film}`]),
+    free: () => rmSync(film),
+  };
 }
 
 test('no keeper hears a copy, which stops and stays out until its owner accepts it', async () => {
@@ -44,7 +48,8 @@ test('no keeper hears a copy, which stops and stays out until its owner accepts 
   await until(() => original.peer.peers().length === 2);
 
   const witnesses = mesh.nodes.slice(0, 2);
-  const countHeard = () => witnesses.filter(({ peer }) => peer.ignoredCounts.has('packet unknown-machine')).length;
+  const countHeard = () =>
+    witnesses.filter(({ peer }) => peer.ignoredCounts.has('packet unknown-machine')).length;
   const marker = Buffer.from(JSON.stringify({ packet: 'machine', machine: 'marker', body: {} }));
   const fatal = Promise.withResolvers<unknown>();
   const copy = await mesh.start({ data, onFatal: fatal.resolve });
@@ -76,7 +81,9 @@ test('a node does not stop for a statement that is altered, or from its earlier 
   async function ask(other?: object) {
     await until(() => mesh.nodes[1]!.peer.peers().length > 0);
     const stream = await transport.openStream(mesh.nodes[1]!.did, protocol);
-    return Object((await Promise.all([readJson(stream), writeJson(stream, { other }, AbortSignal.timeout(15_000))]))[0]);
+    return Object(
+      (await Promise.all([readJson(stream), writeJson(stream, { other }, AbortSignal.timeout(15_000))]))[0],
+    );
   }
 
   const earlier = await ask();
@@ -88,55 +95,63 @@ test('a node does not stop for a statement that is altered, or from its earlier 
   expect(stop).not.toHaveBeenCalled();
 });
 
-test.skipIf(whyNoHosts())('a keeper with a full disk acknowledges nothing, also after a restart, and then catches up', async () => {
-  const disk = mountDisk();
-  const { mesh, asker, replicaOf } = await startKeepers({ data: disk.folder });
-  const local = await mesh.attach(2, 'local');
-  const received: unknown[] = [];
-  local.on('message', ({ content }) => void received.push(content));
-  await untilKnown(asker, [local]);
-  await until(() => replicaOf(2).openTasks.q === 1);
+test.skipIf(whyNoHosts())(
+  'a keeper with a full disk acknowledges nothing, also after a restart, and then catches up',
+  async () => {
+    const disk = mountDisk();
+    const { mesh, asker, replicaOf } = await startKeepers({ data: disk.folder });
+    const local = await mesh.attach(2, 'local');
+    const received: unknown[] = [];
+    local.on('message', ({ content }) => void received.push(content));
+    await untilKnown(asker, [local]);
+    await until(() => replicaOf(2).openTasks.q === 1);
 
-  await mesh.nodes[2]!.stop();
-  disk.fill();
-  const full = await mesh.restart(2, { port: Number(new URL(mesh.nodes[2]!.httpUrl).port) });
-  await until(() => local.isUp && full.peer.peers().length === 2);
-  const question = { type: 'question', content: 'Stored?' } as const;
-  await expect(local.send({ ...question, to: asker.did })).rejects.toMatchObject({ code: 'AMP-1301' });
-  await expect(local.queue('q').add('refused')).rejects.toMatchObject({ code: 'AMP-1301' });
-  const headers = { authorization: `Bearer ${full.token}` };
-  expect((await fetch(`${full.httpUrl}/tokens/any`, { method: 'DELETE', headers })).status).toBe(507);
+    await mesh.nodes[2]!.stop();
+    disk.fill();
+    const full = await mesh.restart(2, { port: Number(new URL(mesh.nodes[2]!.httpUrl).port) });
+    await until(() => local.isUp && full.peer.peers().length === 2);
+    const question = { type: 'question', content: 'Stored?' } as const;
+    await expect(local.send({ ...question, to: asker.did })).rejects.toMatchObject({ code: 'AMP-1301' });
+    await expect(local.queue('q').add('refused')).rejects.toMatchObject({ code: 'AMP-1301' });
+    const headers = { authorization: `Bearer ${full.token}` };
+    expect((await fetch(`${full.httpUrl}/tokens/any`, { method: 'DELETE', headers })).status).toBe(507);
 
-  await asker.send({ ...question, to: local.did });
-  await asker.queue('q').add('second');
-  await until(() => (full.peer.ignoredCounts.get('packet disk-full') ?? 0) > 10);
-  expect([received, replicaOf(2).openTasks.q]).toEqual([[], 1]);
+    await asker.send({ ...question, to: local.did });
+    await asker.queue('q').add('second');
+    await until(() => (full.peer.ignoredCounts.get('packet disk-full') ?? 0) > 10);
+    expect([received, replicaOf(2).openTasks.q]).toEqual([[], 1]);
 
-  disk.free();
-  await until(() => received.length > 0 && replicaOf(2).openTasks.q === 2);
-  expect(received).toEqual(['Stored?']);
-});
+    disk.free();
+    await until(() => received.length > 0 && replicaOf(2).openTasks.q === 2);
+    expect(received).toEqual(['Stored?']);
+  },
+);
 
-test.skipIf(whyNoHosts())('writes that wait for a full disk read like stored ones, and others fail whole', async () => {
-  const disk = mountDisk();
-  const file = openSqliteStore({ file: join(disk.folder, 'store.sqlite'), survivesFullDisk: true });
-  const store = deferWhenFull(file, ({ bucket }) => bucket === 'log');
-  onTestFinished(store.close);
-  const oracle = createSimDisk().open();
-  const random = RandomStream.fromSeed(1);
-  const drawKey = () => String(random.uint32() % 30);
+test.skipIf(whyNoHosts())(
+  'writes that wait for a full disk read like stored ones, and others fail whole',
+  async () => {
+    const disk = mountDisk();
+    const file = openSqliteStore({ file: join(disk.folder, 'store.sqlite'), survivesFullDisk: true });
+    const store = deferWhenFull(file, ({ bucket }) => bucket === 'log');
+    onTestFinished(store.close);
+    const oracle = createSimDisk().open();
+    const random = RandomStream.fromSeed(1);
+    const drawKey = () => String(random.uint32() % 30);
 
-  for (let step = 0; step < 300; step++) {
-    if (step === 50) disk.fill();
-    const write = { bucket: 'log', key: drawKey(), value: step % 3 === 0 ? null : `${step}` };
-    for (const one of [store, oracle]) one.commit([write]);
-    const range = ['log', drawKey(), step % 2 === 0 ? '' : drawKey(), 5] as const;
-    expect(store.scan(...range)).toEqual(oracle.scan(...range));
-    expect(store.get('log', range[1])).toBe(oracle.get('log', range[1]));
-  }
-  expect(() => store.commit(['log', 'mail'].map((bucket) => ({ bucket, key: 'new', value: '' })))).toThrow('AMP-1301');
+    for (let step = 0; step < 300; step++) {
+      if (step === 50) disk.fill();
+      const write = { bucket: 'log', key: drawKey(), value: step % 3 === 0 ? null : `${step}` };
+      for (const one of [store, oracle]) one.commit([write]);
+      const range = ['log', drawKey(), step % 2 === 0 ? '' : drawKey(), 5] as const;
+      expect(store.scan(...range)).toEqual(oracle.scan(...range));
+      expect(store.get('log', range[1])).toBe(oracle.get('log', range[1]));
+    }
+    expect(() => store.commit(['log', 'mail'].map((bucket) => ({ bucket, key: 'new', value: '' })))).toThrow(
+      'AMP-1301',
+    );
 
-  disk.free();
-  await until(() => !store.isFull);
-  expect(file.scan('log', '', '', 100)).toEqual(oracle.scan('log', '', '', 100));
-});
+    disk.free();
+    await until(() => !store.isFull);
+    expect(file.scan('log', '', '', 100)).toEqual(oracle.scan('log', '', '', 100));
+  },
+);

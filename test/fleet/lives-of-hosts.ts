@@ -30,7 +30,8 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
 
   async function compare(): Promise<void> {
     const { rows, coverage } = await fleet.query('SELECT machine, text FROM lines ORDER BY ALL');
-    const list = (wanted: string) => [...truth].flatMap(([{ name }, state]) => (state === wanted ? name : []));
+    const list = (wanted: string) =>
+      [...truth].flatMap(([{ name }, state]) => (state === wanted ? name : []));
     const gaps = JSON.stringify(coverage.gaps);
 
     expect({ ...coverage, rows }, `seed ${seed}: ${history.join(', ')}: ${gaps}`).toMatchObject({
@@ -58,7 +59,9 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
     await copy.boot();
     truth.set(copy, 'named');
     await check();
-    expect((await head.try('doctor')).said).toMatch(new RegExp(`FAULT.*${copy.name} has a copy of the key of ${host.name}`));
+    expect((await head.try('doctor')).said).toMatch(
+      new RegExp(`FAULT.*${copy.name} has a copy of the key of ${host.name}`),
+    );
 
     if (!isOriginalOn) await host.boot();
     truth.set(host, 'answers');
@@ -107,19 +110,19 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
 
   head.write('profile.yaml', stringify(profile));
   const role = seed % 2 === 1 ? ['--serve-only'] : [];
-    for (const kinds = Object.keys(events); kinds.length > 0; await check()) {
-      if (truth.size === 1) {
-        const added = await addHost();
-        await added.boot();
-        await clusterUp(added.name, '--profile', 'profile.yaml', '--ssh', fleet.ssh, ...role);
-        truth.set(added, 'answers');
-        continue;
-      }
-
-      const [kind] = kinds.splice(draw(kinds.length), 1);
-      const host = [...truth.keys()][1 + draw(truth.size - 1)]!;
-      history.push(`${kind} ${host.name}`);
-      console.log(`seed ${seed}: ${history.at(-1)}`);
-      await events[kind!]!(host);
+  for (const kinds = Object.keys(events); kinds.length > 0; await check()) {
+    if (truth.size === 1) {
+      const added = await addHost();
+      await added.boot();
+      await clusterUp(added.name, '--profile', 'profile.yaml', '--ssh', fleet.ssh, ...role);
+      truth.set(added, 'answers');
+      continue;
     }
+
+    const [kind] = kinds.splice(draw(kinds.length), 1);
+    const host = [...truth.keys()][1 + draw(truth.size - 1)]!;
+    history.push(`${kind} ${host.name}`);
+    console.log(`seed ${seed}: ${history.at(-1)}`);
+    await events[kind!]!(host);
+  }
 }

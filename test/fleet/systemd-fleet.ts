@@ -97,7 +97,9 @@ export async function startSystemdFleet() {
     onDisk(`echo ${name} > etc/hostname; mount --bind -o ro /usr usr`);
 
     async function run(script: string): Promise<{ code: number; said: string }> {
-      const child = head.spawnProgram([...ssh.split(' '), name, `exec 2>&1; ${script}`], { stdio: ['ignore', 'pipe', 'ignore'] });
+      const child = head.spawnProgram([...ssh.split(' '), name, `exec 2>&1; ${script}`], {
+        stdio: ['ignore', 'pipe', 'ignore'],
+      });
       const [said, [code]] = await Promise.all([text(child.stdout!), once(child, 'exit')]);
       return { code, said };
     }
@@ -120,7 +122,9 @@ export async function startSystemdFleet() {
     async function halt(how: 'shutdown' | 'power cut'): Promise<void> {
       if (container === undefined) return;
       if (container.exitCode === null) {
-        const [init] = readFileSync(`/proc/${container.pid}/task/${container.pid}/children`, 'utf8').split(' ');
+        const [init] = readFileSync(`/proc/${container.pid}/task/${container.pid}/children`, 'utf8').split(
+          ' ',
+        );
         if (how === 'power cut' && init) process.kill(Number(init), 'SIGKILL');
         else container.kill('SIGTERM');
         await once(container, 'exit');

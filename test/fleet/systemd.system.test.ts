@@ -1,6 +1,12 @@
 /** The shipped profile under real systemd, without root. The tests follow one host, in order. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { lacksSystemd, patiently, type SystemdFleet, type SystemdHost, startSystemdFleet } from './systemd-fleet.ts';
+import {
+  lacksSystemd,
+  patiently,
+  type SystemdFleet,
+  type SystemdHost,
+  startSystemdFleet,
+} from './systemd-fleet.ts';
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 
@@ -14,7 +20,9 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
 
   /** Returns the notices of a complete result. */
   async function countOrder(): Promise<string> {
-    const { rows, coverage } = await fleet.query("SELECT machine, count(*) FROM lines WHERE text LIKE '%ord-5521%' GROUP BY ALL");
+    const { rows, coverage } = await fleet.query(
+      "SELECT machine, count(*) FROM lines WHERE text LIKE '%ord-5521%' GROUP BY ALL",
+    );
     const notices = coverage.gaps.map(({ source, text }) => `${source}: ${text}`).join('\n');
     expect(coverage, notices).toMatchObject({ isComplete: true, machines: { answered: 1, total: 1 } });
     expect(rows.map(String)).toEqual(['web01,1']);
@@ -26,7 +34,16 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
     host = await fleet.addHost('web01', { diskMiB: 420 });
     host.onDisk('echo "$(date -uIs) ERROR ord-5521 payment refused" > var/log/shop.log');
     await host.boot();
-    rollout = await fleet.head.run('cluster', 'up', 'web01', '--profile', 'linux-server', '--serve-only', '--ssh', fleet.ssh);
+    rollout = await fleet.head.run(
+      'cluster',
+      'up',
+      'web01',
+      '--profile',
+      'linux-server',
+      '--serve-only',
+      '--ssh',
+      fleet.ssh,
+    );
   });
   afterAll(() => fleet.stop());
 
@@ -45,7 +62,9 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
   test('answers with a full disk, and says so', async () => {
     fillDisk();
     expect(await countOrder()).toContain('its disk is full');
-    expect((await fleet.head.try('ask', 'What happened to ord-5521?', '--fresh')).said).toContain('payment refused');
+    expect((await fleet.head.try('ask', 'What happened to ord-5521?', '--fresh')).said).toContain(
+      'payment refused',
+    );
     expect((await readStatus()).service.node).toMatchObject({ state: 'running', restartCount: 0 });
   });
 
@@ -57,7 +76,8 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
   });
 
   test('recovers by itself, and writes the access log of that time', async () => {
-    const countLogged = () => Number(host.onDisk('cat home/ops/.ampmesh/hosts/web01/agents/logs-0/access-* | wc -l'));
+    const countLogged = () =>
+      Number(host.onDisk('cat home/ops/.ampmesh/hosts/web01/agents/logs-0/access-* | wc -l'));
     const before = countLogged();
     host.onDisk('rm srv/film');
 

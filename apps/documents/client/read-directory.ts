@@ -67,8 +67,17 @@ export function narrowDirectory(all: Directory, on: string | undefined): Directo
 
 async function readAll(agent: Agent): Promise<Directory> {
   const roster = agent.nodeFeatures?.includes(rosterFeature) ? await readRoster(agent) : undefined;
-  const { machines, gap } = roster && (roster.gap === undefined || roster.lacksOnlyCopies) ? roster : await searchMachines(agent, roster);
-  return { machines, sources: placeSources(machines), gap, copyCount: roster?.copyCount, isServeOnly: roster?.isServeOnly };
+  const { machines, gap } =
+    roster && (roster.gap === undefined || roster.lacksOnlyCopies)
+      ? roster
+      : await searchMachines(agent, roster);
+  return {
+    machines,
+    sources: placeSources(machines),
+    gap,
+    copyCount: roster?.copyCount,
+    isServeOnly: roster?.isServeOnly,
+  };
 }
 
 async function readRoster(agent: Agent) {

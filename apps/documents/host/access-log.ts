@@ -1,7 +1,8 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
-import { isDiskFullError } from '../../../node/internal.ts';
-import { appendFileSync, globSync, readFileSync, rmSync, existsSync, statSync, truncateSync } from 'node:fs';
+
+import { appendFileSync, existsSync, globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDiskFullError } from '../../../node/internal.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { type DocumentAccess, groupAccess, type SharedFolderAccess } from '../client/index.ts';
 import { readAudienceFile } from './audience-file.ts';

@@ -1,7 +1,8 @@
 /** Tells a folder that was emptied from one whose drive is not mounted, and recognises one that has moved. */
-import { unlessDiskFull, writePrivateFile } from '../../../node/internal.ts';
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { unlessDiskFull, writePrivateFile } from '../../../node/internal.ts';
 import { saveSample } from '../../host/release/file-sample.ts';
 import type { Listing } from './list-folder.ts';
 

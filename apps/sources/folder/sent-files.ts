@@ -1,8 +1,8 @@
 /** The files of a folder that have left it since its epoch last grew. A change to any other file outdates no answer. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDiskFullError } from '../../../node/internal.ts';
 import type { AgentStore } from '../../../client/connection/index.ts';
+import { isDiskFullError } from '../../../node/internal.ts';
 import type { DocumentAccess } from '../../documents/client/index.ts';
 import { hasAnnounced } from '../../documents/host/announce-summary.ts';
 import { historyName } from '../kinds/git/folder-history.ts';
@@ -29,13 +29,13 @@ export function trackSentFiles(store: AgentStore, agentFolder: string) {
     hasHistory: () => existsSync(gapFile) || store.keys(bucket).some((sent) => sent.endsWith(historyName)),
     note({ action, files }: DocumentAccess): void {
       try {
-      // A query names only some of its tables, and no files.
-      if (action === 'query' && files.length > 0) store.save(bucket, completeKey, null);
-      for (const { file } of files) if (!has(file)) store.save(bucket, file, '');
-} catch (error) {
-if (!isDiskFullError(error)) throw error;
-writeFileSync(gapFile, '');
-}
+        // A query names only some of its tables, and no files.
+        if (action === 'query' && files.length > 0) store.save(bucket, completeKey, null);
+        for (const { file } of files) if (!has(file)) store.save(bucket, file, '');
+      } catch (error) {
+        if (!isDiskFullError(error)) throw error;
+        writeFileSync(gapFile, '');
+      }
     },
     /** The entries of an archive lie below its name. */
     mayHaveLeft(files: readonly string[]): boolean {

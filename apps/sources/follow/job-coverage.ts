@@ -82,7 +82,9 @@ export class JobCoverage {
       notices: limitLines([...toLines(reported), ...omissions]),
       gaps: limitLines([...unreadLines, ...toLines(other), ...omissions]),
       hasUnread: reported.some(lacksData),
-      ...(total > 0 && { machines: { answered: total - countMachines(unanswered), total: total + this.#copyCount } }),
+      ...(total > 0 && {
+        machines: { answered: total - countMachines(unanswered), total: total + this.#copyCount },
+      }),
     };
   }
 }

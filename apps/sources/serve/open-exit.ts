@@ -3,11 +3,10 @@
  * the audience and the budget, and writes the access log.
  */
 
-import { isDiskFull } from '../../../node/internal.ts';
-import { hasRoom } from '../sql/scratch-space.ts';
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isDiskFull } from '../../../node/internal.ts';
 import {
   type Gap,
   type OperationReply,
@@ -25,6 +24,7 @@ import { openCursor } from '../scan/follow-cursor.ts';
 import { openScanner, type Scanner } from '../scan/open-scanner.ts';
 import type { Order } from '../scan/order.ts';
 import type { Found } from '../scan/scan-inputs.ts';
+import { hasRoom } from '../sql/scratch-space.ts';
 import { keepGroups } from '../sql/segment-cache.ts';
 import { runSql } from '../sql/sql-process.ts';
 import { rememberIdlePolls } from './idle-polls.ts';
@@ -97,11 +97,13 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   // The rules may have changed since it was written.
   clearCache();
 
-  const isDiskLow = () => cacheFolder !== undefined && existsSync(dirname(cacheFolder)) && !hasRoom(dirname(cacheFolder));
+  const isDiskLow = () =>
+    cacheFolder !== undefined && existsSync(dirname(cacheFolder)) && !hasRoom(dirname(cacheFolder));
 
   function listDiskGaps(isQuery: boolean): Gap[] {
     if (!isDiskLow()) return [];
-    if (isDiskFull(dirname(cacheFolder!))) return [{ severity: 'assumed', text: 'its disk is full, so it stores nothing.' }];
+    if (isDiskFull(dirname(cacheFolder!)))
+      return [{ severity: 'assumed', text: 'its disk is full, so it stores nothing.' }];
     return isQuery ? [{ severity: 'assumed', text: 'its disk is nearly full, so it keeps no cache.' }] : [];
   }
 
@@ -138,7 +140,8 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
 
   async function records(request: SourceRequest, given: RecordScope = {}): Promise<SourceReply> {
     const scope = { deadlineAtMs: Date.now() + scanMs, ...given };
-    const release = (found: Found) => releaseRecords(request, { ...found, gaps: [...found.gaps, ...listDiskGaps(false)] }, share);
+    const release = (found: Found) =>
+      releaseRecords(request, { ...found, gaps: [...found.gaps, ...listDiskGaps(false)] }, share);
     const own = await share.collect?.(request, given, scanner);
     if (own !== undefined) return release(own);
 
@@ -156,7 +159,11 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
     const isLow = isDiskLow();
     // The host needs that space more than the next query does.
     if (isLow && running.size <= 1) clearCache();
-    return runSql('query', { ...order, request, cacheFolder: isLow ? undefined : cacheFolder }, { timeoutMs, signal });
+    return runSql(
+      'query',
+      { ...order, request, cacheFolder: isLow ? undefined : cacheFolder },
+      { timeoutMs, signal },
+    );
   }
 
   /** A rotation during the read could count a line twice, or not at all. */

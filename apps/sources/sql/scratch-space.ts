@@ -2,7 +2,6 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-
 /** Linux has it. */
 const memoryFolder = '/dev/shm';
 /** A container's has only 64 MiB in all. */
@@ -19,4 +18,5 @@ export function hasRoom(folder: string): boolean {
   return hasInodes && bavail * bsize >= freeBytesMin[isInMemory(folder) ? 'memory' : 'disk'];
 }
 
-export const chooseScratchRoot = () => (!hasRoom(tmpdir()) && hasRoom(memoryFolder) ? memoryFolder : tmpdir());
+export const chooseScratchRoot = () =>
+  !hasRoom(tmpdir()) && hasRoom(memoryFolder) ? memoryFolder : tmpdir();

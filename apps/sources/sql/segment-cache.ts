@@ -2,7 +2,7 @@
  * A source's masked records as Parquet files, so that a repeated query reads only what is new. Each segment belongs to
  * a group, such as one log. The cache is deleted when its source stops, so its format may change freely.
  */
-import { hasRoom, isInMemory, memoryBytesMax } from './scratch-space.ts';
+
 import { hash } from 'node:crypto';
 import {
   existsSync,
@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { isAlive } from '../../../protocol/is-alive.ts';
 import { quoteText } from '../../../protocol/sources/index.ts';
+import { hasRoom, isInMemory, memoryBytesMax } from './scratch-space.ts';
 
 /** About 5 GB of access logs. */
 export const cacheBytesMax = 2 * 2 ** 30;
@@ -95,7 +96,10 @@ export function openSegmentCache(
   }
 
   function checkDisk(): void {
-    if (!hasRoom(folder)) throw new LimitError('its disk is nearly full, and the query needs more room. Give a time window or a path');
+    if (!hasRoom(folder))
+      throw new LimitError(
+        'its disk is nearly full, and the query needs more room. Give a time window or a path',
+      );
   }
 
   async function write(key: string, select: string, hasDictionary = true): Promise<void> {

@@ -2,7 +2,7 @@
  * Runs SQL in a process of its own, so that no query can block its host or exhaust its memory. All sources of this process
  * share it. It starts on demand, runs one order at a time, and ends when it is idle. A second one runs beside a long order.
  */
-import { chooseScratchRoot } from './scratch-space.ts';
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { indexing } from '../../../node/internal.ts';
 import { cpuBudget } from '../scan/cpu-budget.ts';
+import { chooseScratchRoot } from './scratch-space.ts';
 import { SqlTurns } from './sql-turns.ts';
 import type { SqlTasks } from './sql-worker.ts';
 

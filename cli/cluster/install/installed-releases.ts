@@ -1,11 +1,11 @@
 /** The releases that `cluster up --install` has put on a host. Hosts may share their home folder, so each has its own links. */
-import { sharedFolder } from '../../../node/local/home-folder.ts';
+
 import {
   existsSync,
   globSync,
-  readFileSync,
   lstatSync,
   mkdirSync,
+  readFileSync,
   readlinkSync,
   rmSync,
   symlinkSync,
@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { sharedFolder } from '../../../node/local/home-folder.ts';
 import { commandFlags } from '../../../node/local/own-command.ts';
 
 const place = '.local/share/ampmesh-releases';
@@ -55,7 +56,8 @@ export function removeReleases(): string | undefined {
   if (isUsed || process.env.AMPMESH_HOME !== undefined)
     return `The releases in ${folder} stay, because another machine or service may use them.`;
 
-  if (existsSync(launcherFile()) && readFileSync(launcherFile(), 'utf8').includes(currentWord)) rmSync(launcherFile());
+  if (existsSync(launcherFile()) && readFileSync(launcherFile(), 'utf8').includes(currentWord))
+    rmSync(launcherFile());
   rmSync(folder, { recursive: true });
   return `The releases in ${folder} are deleted.`;
 }

@@ -82,7 +82,11 @@ export async function openInvitationSync(
   });
 
   async function call(node: string, message: Message): Promise<Message> {
-    const stream = await transport.openStream(node as NodeId, protocol, AbortSignal.timeout(limits.timeoutMs));
+    const stream = await transport.openStream(
+      node as NodeId,
+      protocol,
+      AbortSignal.timeout(limits.timeoutMs),
+    );
     try {
       writeLine(stream, message);
       return messageSchema.parse(await readLine(stream, limits));
@@ -145,5 +149,8 @@ export async function openInvitationSync(
 
 function digestOf({ isRevoked = false, isKept = false, uses, transfers }: Invitation): string {
   const spent = uses.map(({ node, by }) => `${node} ${by}`).sort();
-  return hash('sha256', JSON.stringify([isRevoked, isKept, spent, Object.entries(transfers).sort()])).slice(0, 16);
+  return hash('sha256', JSON.stringify([isRevoked, isKept, spent, Object.entries(transfers).sort()])).slice(
+    0,
+    16,
+  );
 }

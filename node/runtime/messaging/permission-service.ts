@@ -3,8 +3,8 @@
  * from an agent passes through this service exactly once.
  */
 
-import { isCallType } from '../../../protocol/calls/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { isCallType } from '../../../protocol/calls/index.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
 import { fullDiskMessage } from '../../../protocol/full-disk.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
@@ -26,7 +26,22 @@ import { WriteBudget } from './write-budget.ts';
 
 const graphWrites = new Set(['claim', 'attest', 'relate', 'amend', 'document', 'sync']);
 /** These, and calls, promise nothing that must be stored. */
-const unstored = new Set(['ping', 'pong', 'signature', 'receipt', 'query', 'subscribe', 'unsubscribe', 'announce', 'withdraw', 'call_drain', 'track_work', 'slot', 'slot_end', 'sense']);
+const unstored = new Set([
+  'ping',
+  'pong',
+  'signature',
+  'receipt',
+  'query',
+  'subscribe',
+  'unsubscribe',
+  'announce',
+  'withdraw',
+  'call_drain',
+  'track_work',
+  'slot',
+  'slot_end',
+  'sense',
+]);
 
 export class PermissionService {
   readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence' | 'capabilities'>;

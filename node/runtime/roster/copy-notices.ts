@@ -47,14 +47,20 @@ export class CopyNotices {
   }
 
   list(): CopyNotice[] {
-    return [...this.#held.values()].map(({ body }) => body).filter((one) => !one.hasEnded && this.#isCurrent(one));
+    return [...this.#held.values()]
+      .map(({ body }) => body)
+      .filter((one) => !one.hasEnded && this.#isCurrent(one));
   }
 
   /** Takes a notice from the copy itself, and tells the mesh. */
   report(text: string): void {
     const { publications, topics } = this.#parts.core;
     if (this.#add(text) === 'new')
-      publications.publish(topics.presence, { packet: 'machine', machine: 'roster', body: { copies: [text] } });
+      publications.publish(topics.presence, {
+        packet: 'machine',
+        machine: 'roster',
+        body: { copies: [text] },
+      });
   }
 
   /** Takes notices from another node. Returns whether all are valid. */
@@ -82,7 +88,8 @@ export class CopyNotices {
     const read = readRecordText(copyForm, text, core);
     if (!read.ok) return 'refused';
     const { body } = read.value;
-    if (!this.#isCurrent(body) || !isSignedBy(core, body.node as NodeId, copyForm.domain, body)) return 'refused';
+    if (!this.#isCurrent(body) || !isSignedBy(core, body.node as NodeId, copyForm.domain, body))
+      return 'refused';
 
     const key = `${body.node} ${body.id}`;
     const known = this.#held.get(key)?.body;

@@ -9,6 +9,9 @@ export function describeCopies(roster: RosterService): { readonly node: NodeId; 
     const original = nameMachines(new Map([[node, roster.nameOf(node)]])).get(node);
     const names = foldNames(copies.map(({ name }) => name));
     const verb = copies.length === 1 ? 'has' : 'have';
-    return { node, text: `${names} ${verb} a copy of the key of ${original} (…${node.slice(-8)}), and cannot answer` };
+    return {
+      node,
+      text: `${names} ${verb} a copy of the key of ${original} (…${node.slice(-8)}), and cannot answer`,
+    };
   });
 }

@@ -34,7 +34,9 @@ export class EphemeralWatch {
     this.#probedAtMs = new Map(unwatched.map((node) => [node, this.#probedAtMs.get(node) ?? -probeEveryMs]));
 
     const due = [...this.#probedAtMs]
-      .filter(([node, atMs]) => nowMs - atMs >= probeEveryMs && !connected.has(node) && !this.#stored.has(node))
+      .filter(
+        ([node, atMs]) => nowMs - atMs >= probeEveryMs && !connected.has(node) && !this.#stored.has(node),
+      )
       .sort((a, b) => a[1] - b[1]);
     for (const [node] of due.slice(0, probesPerSweepMax)) {
       this.#probedAtMs.set(node, nowMs);

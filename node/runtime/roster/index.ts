@@ -4,11 +4,12 @@
  *
  * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
  */
+
+export { type CopyNotice, copyForm } from './copy-notices.ts';
+export { describeCopies } from './describe-copies.ts';
 export { listMachines } from './list-machines.ts';
 export { listMembers } from './list-members.ts';
 export { listOffers } from './list-offers.ts';
 export type { RosterInit } from './roster-components.ts';
 export { isSourceRecord } from './roster-entry.ts';
 export { RosterService } from './roster-service.ts';
-export { type CopyNotice, copyForm } from './copy-notices.ts';
-export { describeCopies } from './describe-copies.ts';
