@@ -90,7 +90,7 @@ export async function startSystemdFleet() {
     const onDisk = (script: string) => namespace.sh(`cd ${root}; ${script}`);
     let container: ChildProcess | undefined;
 
-    namespace.sh(`mkdir ${root}`);
+    namespace.sh(`mkdir ${root}; mount -t tmpfs run /run`);
     if (diskMiB > 0) namespace.sh(`mount -t tmpfs -o size=${diskMiB}m disk ${root}`);
     onDisk(imageOf === '' ? installSystem(at('key.pub')) : `cp -a ${at(imageOf)}/. .`);
     if (!keepsMachineId) onDisk('systemd-id128 new > etc/machine-id');

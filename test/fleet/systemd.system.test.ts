@@ -39,7 +39,7 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
       'up',
       'web01',
       '--profile',
-      'linux-server',
+      `${import.meta.dirname}/../../deploy/profiles/linux-server.yaml`,
       '--serve-only',
       '--ssh',
       fleet.ssh,
