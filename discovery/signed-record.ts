@@ -6,7 +6,7 @@ import { compareBytes, fromBase64Url, readUtf8, toHex, utf8 } from '../protocol/
 import { type SignatureDomain, signingBytes, toCanonicalJson } from '../protocol/canonical.ts';
 import { matchReceived } from '../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
-import { readJsonObject } from '../protocol/json.ts';
+import { type JsonSizes, readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { checkSignature, signObject } from '../protocol/signing.ts';
 import type { RecordMemo } from './record-memo.ts';
@@ -16,6 +16,8 @@ export interface RecordForm<Body> {
   readonly domain: SignatureDomain;
   readonly schema: z.ZodType<Body>;
   readonly bytesMax: number;
+  /** @default those of a message */
+  readonly jsonSizes?: JsonSizes;
 }
 
 /**
@@ -32,7 +34,7 @@ export function readSigned<Body>(
   }
   const text = readUtf8(bytes);
   if (text === undefined) return refuse('AMP-1001', 'The record is not valid UTF-8.');
-  const json = readJsonObject(text, form.bytesMax);
+  const json = readJsonObject(text, form.bytesMax, form.jsonSizes);
   if (!json.ok) return json;
   if (compareBytes(utf8(toCanonicalJson(json.value)), bytes) !== 0) {
     return refuse('AMP-1601', 'The record is not in its canonical form (RFC 8785).');

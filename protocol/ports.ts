@@ -137,6 +137,10 @@ export interface Transport {
   roundTrips?(): ReadonlyMap<NodeId, number>;
   /** Returns a number that grows whenever bytes arrive from a connected node, even within one long message. */
   receivedCountOf?(node: NodeId): number | undefined;
+  /** Makes room for connections to this many machines that local agents ask, unless a limit is configured. */
+  reserveConnections?(count: number): void;
+  /** Notes that a call uses the connection to this node, so that others are evicted first. */
+  keepConnection?(node: NodeId): void;
 }
 
 export type DirectoryEvent =

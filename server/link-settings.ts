@@ -35,7 +35,7 @@ export const linkSettings = {
     kind: 'count',
     fallback: 300,
     about:
-      'maximum number of connections to other nodes. At the limit, a new one replaces the least needed incoming one. Raise it on a relay for several hundred nodes',
+      'maximum number of connections to other nodes. At the limit, a new one replaces the least needed incoming one. Raise it on a relay for several hundred nodes. Unless you set it, a node whose agents ask sources keeps one more for each machine with sources, up to 2,000 more',
     must: { be: 'from 32 to 20000', fits: (text) => Number(text) >= 32 && Number(text) <= 20_000 },
   },
   stunPort: {

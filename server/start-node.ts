@@ -66,7 +66,7 @@ interface ResolvedNodeInit extends NodeListeners {
 
 /** Like {@link startNode}, for a caller that needs the resolved settings before the node starts. */
 export async function startResolvedNode(
-  { values, remember }: SettledNode,
+  { values, origins, remember }: SettledNode,
   sources: SettingSources,
   { joined, onEvent, onProblem, onFatal = crash, onReloaded }: ResolvedNodeInit,
 ): Promise<CompleteNode> {
@@ -74,6 +74,7 @@ export async function startResolvedNode(
   if (joined !== undefined) await acceptInvitation(joined, values);
   const node = await startPeer({
     ...values,
+    connectionsMax: origins.connectionsMax === 'default' ? undefined : values.connectionsMax,
     openIntegrations,
     describeAccess: async (facts) => (await import('./access/mesh-access.ts')).describeAccess(facts),
     onEvent,

@@ -60,7 +60,8 @@ export type DhtIndexInput =
   /**
    * A local agent announced, updated or withdrew a public capability. Records with a restricted audience are ignored.
    */
-  | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry })
+  /** With `staysHere`, a new record is found only by a query that asks every node. */
+  | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry; readonly staysHere?: boolean })
   /** `request` is the caller's own name for the query and comes back with `found`. */
   | (MachineInput & {
       readonly type: 'ask';
@@ -183,7 +184,7 @@ export class DhtIndex
     const { atMs } = input;
     switch (input.type) {
       case 'announce':
-        return this.#announce(input.entry, atMs);
+        return this.#announce(input.entry, atMs, input.staysHere);
       case 'ask':
         return this.#asker.begin(input.request, input.query, atMs, input.sentences);
       case 'closest-found':
@@ -224,10 +225,11 @@ export class DhtIndex
     };
   }
 
-  #announce(entry: OpenedEntry, atMs: number): readonly DhtIndexEffect[] {
+  #announce(entry: OpenedEntry, atMs: number, staysHere = false): readonly DhtIndexEffect[] {
     if (entry.capability.body.audience !== 'mesh') return ignore('private');
     this.#put(this.#own, ownBucket, entry, atMs);
-    const isPlaced = this.#announcer.recordCount < this.placedMax || this.#announcer.has(entry);
+    const isPlaced =
+      (!staysHere && this.#announcer.recordCount < this.placedMax) || this.#announcer.has(entry);
     return isPlaced ? this.#announcer.announce(entry, atMs) : [];
   }
 

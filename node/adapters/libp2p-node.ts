@@ -1,4 +1,5 @@
 /** Configures the libp2p node that the transport uses: its modules and their limits. */
+
 import {
   type CircuitRelayService,
   circuitRelayServer,
@@ -17,6 +18,7 @@ import { createLibp2p } from 'libp2p';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { planConnectionsMax, reservedConnectionsMax } from '../../protocol/connection-limit.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { publicHalf } from './ed25519-keys.ts';
 import { gossipOptions } from './gossip-settings.ts';
@@ -58,7 +60,7 @@ export interface Libp2pSettings {
   readonly isRelay: boolean;
   readonly isDhtServer: boolean;
   readonly dialTimeoutMs: number;
-  readonly connectionsMax: number;
+  readonly connectionsMax: number | undefined;
   readonly mayConnect: (node: NodeId) => boolean;
   readonly onInvitation: ((request: InvitationRequest) => Promise<InvitationReply>) | undefined;
   readonly scoreOf: (node: NodeId) => number;
@@ -110,7 +112,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),
     connectionManager: {
-      maxConnections: connectionsMax + connectionsSpare,
+      maxConnections: planConnectionsMax(connectionsMax, reservedConnectionsMax) + connectionsSpare,
       inboundConnectionThreshold: hostConnectionsPerSecond,
       maxIncomingPendingConnections: 64,
       maxParallelDials: 32,
@@ -146,7 +148,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
         querySelfInterval: selfLookupEveryMs,
         allowQueryWithZeroPeers: true,
       }),
-      ...(settings.isRelay ? { relay: relayService(connectionsMax) } : {}),
+      ...(settings.isRelay ? { relay: relayService(planConnectionsMax(connectionsMax, 0)) } : {}),
     },
   });
 }

@@ -65,7 +65,7 @@ export async function createLibp2pTransport(
   const dialTimeoutMs = init.dialTimeoutMs ?? dialTimeoutMsDefault;
   const {
     mayConnect = () => true,
-    connectionsMax = 300,
+    connectionsMax,
     stun = [],
     stunPort = 0,
     isDhtServer = true,
@@ -344,6 +344,8 @@ export async function createLibp2pTransport(
     clockAheadMs: (node) => links.neighbours().find((one) => one.node === node)?.clockAheadMs,
     roundTrips: links.roundTrips,
     receivedCountOf: links.receivedCountOf,
+    reserveConnections: links.reserveConnections,
+    keepConnection: links.keepConnection,
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener, newPolicy) {

@@ -57,8 +57,8 @@ export interface MaintenanceSettings {
   readonly stun?: readonly string[];
   /** The UDP port on which the node answers STUN requests. @default 0: none */
   readonly stunPort?: number;
-  /** Connections to other nodes. @default 300 */
-  readonly connectionsMax?: number;
+  /** Connections to other nodes. @default 300, and one more for each machine whose sources it asks */
+  readonly connectionsMax?: number | undefined;
   /** Reads the settings again, for `ampmesh config reload`. */
   readonly onReload?: (() => Promise<Readonly<Record<string, unknown>>>) | undefined;
 }

@@ -11,7 +11,7 @@ import type { Members } from '../../protocol/records.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
 import type { ApprovalAnswer, HeldListener } from './decisions/index.ts';
 import type { DeliveryComponents } from './delivery/index.ts';
-import type { CapabilityServiceComponents } from './discovery/index.ts';
+import { type CapabilityServiceComponents, isRosterOnly } from './discovery/index.ts';
 import type { Modules } from './modules.ts';
 import type { LocalAgent, LocationListener, Speaker } from './presence/index.ts';
 import type { SpaceServiceComponents } from './spaces/index.ts';
@@ -69,6 +69,18 @@ export class UpwardCalls
     // Archived spaces follow an agent only from the node that it has left.
     const shared = hasLeft ? spaces.service.list(agent) : spaces.service.machine.spacesOf(agent);
     for (const space of shared) spaces.service.greet(space, node);
+  }
+
+  isLocatedByRoster(agent: Did): boolean {
+    const { index, dht } = this.#modules.capabilities;
+    const records = index.recordsOf(agent);
+    return (
+      dht?.placesSources === false && records.length > 0 && records.every(({ body }) => isRosterOnly(body))
+    );
+  }
+
+  locateByRoster(agent: Did): void {
+    this.#modules.roster.locateSource(agent);
   }
 
   /** Callers cache the replicas of a skill together with their verdicts. */

@@ -154,6 +154,28 @@ export class GossipWorld {
     for (const index of this.#running)
       for (const edge of this.#graph.edgesOf(index))
         if (!this.#canReach(index, this.#graph.neighbourAt(edge))) this.#hangUp(edge);
+    for (const index of this.#running)
+      this.#greeted?.closeWhere(index, (other) => !this.#canReach(index, other));
+  }
+
+  /** Set if the model of connections decides who is a neighbour. Otherwise the gossip graph does. */
+  get #greeted(): ConnectionModel | undefined {
+    const { connections } = this.#components;
+    return connections?.hasGreetings ? connections : undefined;
+  }
+
+  /** Notifies one end of a connection that it has opened or closed. */
+  notifyConnection(index: number, other: number, isOpen: boolean): void {
+    const { node } = this.#byIndex[other]!;
+    this.#later(this.#byIndex[index]!, 1, () => ({ type: isOpen ? 'peer-up' : 'peer-down', node }));
+  }
+
+  reserveConnections({ index }: Attached, count: number): void {
+    this.#components.connections?.reserve(index, count);
+  }
+
+  keepConnection({ index }: Attached, node: NodeId): void {
+    this.#components.connections?.keep(index, this.indexOf(node));
   }
 
   heal(): void {
@@ -318,21 +340,24 @@ export class GossipWorld {
   #connect(dialler: Attached, other: Attached): void {
     if (!this.network.connect(dialler.index, other.index)) return;
     this.#components.connections?.pin(dialler.index, other.index);
-    this.#later(dialler, 1, () => ({ type: 'peer-up', node: other.node }));
-    this.#later(other, 1, () => ({ type: 'peer-up', node: dialler.node }));
+    this.#notifyEdge(dialler.index, other.index, true);
   }
 
   #hangUp(edge: number): void {
-    const ends = [edge >> this.#graph.slotBits, this.#graph.neighbourAt(edge)].map(
-      (index) => this.#byIndex[index]!,
-    );
+    const other = this.#graph.neighbourAt(edge);
     this.network.disconnect(edge);
-    const [left, right] = ends as [Attached, Attached];
-    this.#later(left, 1, () => ({ type: 'peer-down', node: right.node }));
-    this.#later(right, 1, () => ({ type: 'peer-down', node: left.node }));
+    this.#notifyEdge(edge >> this.#graph.slotBits, other, false);
+  }
+
+  #notifyEdge(a: number, b: number, isOpen: boolean): void {
+    if (this.#greeted !== undefined) return;
+    this.notifyConnection(a, b, isOpen);
+    this.notifyConnection(b, a, isOpen);
   }
 
   neighbours(attached: Attached): NodeId[] {
+    if (this.#greeted !== undefined)
+      return this.#greeted.peersOf(attached.index).map((other) => this.#byIndex[other]!.node);
     return this.#graph
       .edgesOf(attached.index)
       .map((edge) => this.#byIndex[this.#graph.neighbourAt(edge)]!.node);
@@ -437,6 +462,14 @@ export class PeerTransport implements GossipTransport {
 
   roundTrips(): RoundTrips {
     return this.#world.roundTrips(this.#attached);
+  }
+
+  reserveConnections(count: number): void {
+    this.#world.reserveConnections(this.#attached, count);
+  }
+
+  keepConnection(node: NodeId): void {
+    this.#world.keepConnection(this.#attached, node);
   }
 
   #check(bytes: Uint8Array, limit: number): void {

@@ -2,6 +2,7 @@
  * What libp2p costs on top of the links: headers, handshakes, keep-alive traffic, relays for hidden nodes, and the limit on
  * connections. The sizes come from real nodes; `ampmesh bench links` compares the two.
  */
+import { CallPartners, chooseEvicted, planConnectionsMax } from '../../protocol/connection-limit.ts';
 import { connectRoundTrips } from '../../protocol/travel-time.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
@@ -12,6 +13,11 @@ export interface ConnectionSettings {
   readonly hiddenShare?: number;
   /** The setting `connectionsMax` of every node. Default 300. */
   readonly max?: number;
+  /**
+   * As on real nodes, every connection makes two nodes neighbours, which greet each other, and outbound connections are
+   * evicted too. Default false: only those of gossip do, which is faster.
+   */
+  readonly greetings?: boolean;
 }
 
 export interface ConnectionComponents {
@@ -59,19 +65,27 @@ export class ConnectionModel {
   readonly sentBytes: Float64Array;
   readonly sentCounts: Float64Array;
   readonly isHidden: Uint8Array;
+  /** The connections that each node has opened. */
+  readonly dialCounts: Uint32Array;
+  readonly hasGreetings: boolean;
   evictedCount = 0;
   /** The links as gossip and direct messages use them. */
   readonly gossip: LinkModel;
   readonly direct: LinkModel;
   readonly #parts: ConnectionComponents;
-  readonly #max: number;
+  readonly #max: number | undefined;
+  readonly #reservedCounts: Uint32Array;
+  readonly #callPartners: (CallPartners<number> | undefined)[] = [];
   /** By node, the oldest first. */
   readonly #open: Map<number, Connection>[];
   #chargedTick: number;
 
   constructor(parts: ConnectionComponents, settings: ConnectionSettings, nodeCount: number) {
     this.#parts = parts;
-    this.#max = settings.max ?? 300;
+    this.#max = settings.max;
+    this.hasGreetings = settings.greetings === true;
+    this.#reservedCounts = new Uint32Array(nodeCount);
+    this.dialCounts = new Uint32Array(nodeCount);
     this.#chargedTick = parts.nowTick();
     this.sentBytes = new Float64Array(nodeCount);
     this.sentCounts = new Float64Array(nodeCount);
@@ -86,6 +100,26 @@ export class ConnectionModel {
 
   countOf(node: number): number {
     return this.#open[node]!.size;
+  }
+
+  peersOf(node: number): number[] {
+    return [...this.#open[node]!.keys()];
+  }
+
+  /** @see Transport.reserveConnections */
+  reserve(node: number, count: number): void {
+    if (this.hasGreetings) this.#reservedCounts[node] = count;
+  }
+
+  /** @see Transport.keepConnection */
+  keep(node: number, other: number): void {
+    if (!this.hasGreetings) return;
+    this.#callPartners[node] ??= new CallPartners();
+    this.#callPartners[node].add(other);
+  }
+
+  #maxOf(node: number): number {
+    return planConnectionsMax(this.#max, this.#reservedCounts[node]!);
   }
 
   /** The round trip of each established connection of a node, in ms. */
@@ -126,7 +160,12 @@ export class ConnectionModel {
 
   /** Closes the connections of a node that has stopped. */
   closeAll(node: number): void {
-    for (const other of [...this.#open[node]!.keys()]) this.#close(node, other);
+    this.closeWhere(node, () => true);
+    this.#reservedCounts[node] = 0;
+  }
+
+  closeWhere(node: number, isClosed: (other: number) => boolean): void {
+    for (const other of this.#open[node]!.keys()) if (isClosed(other)) this.#close(node, other);
   }
 
   /** Adds the pings and hellos since the last call, at the present number of connections. Call it before reading. */
@@ -186,6 +225,7 @@ export class ConnectionModel {
   #add(caller: number, callee: number, relay: number | undefined, findingMs: number): Connection {
     const setupMs = findingMs + connectRoundTrips * this.#roundTripMs(caller, callee, relay);
     const readyTick = this.#parts.nowTick() + Math.round(setupMs * ticksPerMs);
+    this.dialCounts[caller]! += 1;
     const connection: Connection = {
       caller,
       relay,
@@ -197,7 +237,7 @@ export class ConnectionModel {
       [caller, callee],
       [callee, caller],
     ] as const) {
-      if (this.#open[node]!.size >= this.#max) this.#evict(node);
+      if (this.#open[node]!.size >= this.#maxOf(node)) this.#evict(node);
       this.#open[node]!.set(other, connection);
       this.#parts.onChange(node, other, true);
       this.sentBytes[node]! += handshakeBytes;
@@ -211,8 +251,15 @@ export class ConnectionModel {
     const callers = [...this.#open[node]!]
       .filter(([, one]) => one.caller !== node && !one.isPinned)
       .map(([other]) => other);
-    const nearest = new Set(callers.toSorted(this.#parts.byDistance(node)).slice(0, this.#max / 4));
-    const least = callers.find((one) => !nearest.has(one)) ?? callers[0];
+    const nearest = new Set(callers.toSorted(this.#parts.byDistance(node)).slice(0, this.#maxOf(node) / 4));
+    const answered = [...(this.hasGreetings ? this.#open[node]! : [])]
+      .filter(([, one]) => !one.isPinned && Math.max(one.readyTick, ...one.usedTicks) < this.#parts.nowTick())
+      .map(([other]) => other);
+    const least = chooseEvicted(
+      callers,
+      answered,
+      (one) => !nearest.has(one) && !this.#callPartners[node]?.has(one),
+    );
     if (least === undefined) return;
     this.evictedCount += 1;
     this.#close(node, least);

@@ -369,6 +369,7 @@ export class PeerWorld {
       onChange: (node, other, isOpen) => {
         if (this.connections!.isHidden[other] === 0)
           this.kademlia.network.tables[isOpen ? 'add' : 'remove'](node, other);
+        if (settings.greetings) this.gossip.notifyConnection(node, other, isOpen);
       },
       byDistance: (node) => (a, b) => this.kademlia.network.tables.compare(a, b, ...keyOf(node)),
     };
@@ -401,6 +402,8 @@ export class PeerWorld {
       unsubscribe: (topic) => transport.unsubscribe(topic),
       peers: () => transport.peers(),
       roundTrips: () => transport.roundTrips!(),
+      reserveConnections: (count) => transport.reserveConnections!(count),
+      keepConnection: (node) => transport.keepConnection!(node),
       send: (to, bytes) => {
         witness.sent!(index, to, bytes);
         transport.send(to, bytes);

@@ -121,9 +121,13 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   connections: {
     ...optional({
       type: 'map',
-      keys: { hiddenShare: optional(number(0, 1)), max: optional(integer(32, 20_000)) },
+      keys: {
+        hiddenShare: optional(number(0, 1)),
+        max: optional(integer(32, 20_000)),
+        greetings: optional({ type: 'boolean' }),
+      },
     }),
-    note: 'models and reports what libp2p costs: handshakes, keep-alive traffic, relays for a share of hidden nodes, and a limit on connections',
+    note: 'models and reports what libp2p costs: handshakes, keep-alive traffic, relays for a share of hidden nodes, a limit on connections, and with `greetings` what nodes exchange on each connection',
   },
   index: {
     ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),

@@ -13,7 +13,12 @@ import {
   connectAgent,
   serveModel,
 } from '../../client/index.ts';
-import { createMeshPeer, type MeshPeerComponents, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import {
+  createMeshPeer,
+  type MeshPeer,
+  type MeshPeerComponents,
+  type MeshPeerInit,
+} from '../../node/runtime/mesh-peer.ts';
 import { noDocumentsTag } from '../../protocol/own-marks.ts';
 import { type OperationRequest, toCoverage } from '../../protocol/sources/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -30,6 +35,8 @@ export interface FleetInit extends Pick<VirtualWorldInit, 'index' | 'connections
   readonly skewsMs?: number[];
   settingsOf?(host: number): Partial<MeshPeerInit>;
   onPeer?(host: number, components: MeshPeerComponents): void;
+  /** Called while only the asker's node runs. */
+  beforeHosts?(peer: MeshPeer, nodes: readonly string[]): void;
 }
 
 /** Texts by the names of their files. */
@@ -62,7 +69,7 @@ export function runFleet<Value>(init: FleetInit, play: (fleet: Fleet) => Promise
 }
 
 async function startFleet(
-  { hostCount, sourcesEach = 1, lateCount = 0 }: FleetInit,
+  { hostCount, sourcesEach = 1, lateCount = 0, beforeHosts }: FleetInit,
   { world, crash }: VirtualWorld,
 ) {
   const logs = Array.from({ length: hostCount }, (_, host) => writeHostLog(host, hostCount));
@@ -87,6 +94,10 @@ async function startFleet(
   }
 
   const peer = world.boot(hostCount);
+  beforeHosts?.(
+    peer,
+    world.places.map(({ node }) => node),
+  );
   for (let host = 0; host < hostCount - lateCount; host++) await start(host);
   const asker = await connect(hostCount, 'asker');
   await pass(30_000);

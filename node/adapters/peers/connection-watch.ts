@@ -6,6 +6,7 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import { PING_PROTOCOL } from '@libp2p/ping';
 import type { NodeId } from '../../../protocol/brand.ts';
+import { CallPartners, chooseEvicted, planConnectionsMax } from '../../../protocol/connection-limit.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { sortByDistance } from '../libp2p-patches/kad-routing.ts';
 import { gossipPartnersOf, insideOf } from '../libp2p-patches/libp2p-inside.ts';
@@ -59,13 +60,18 @@ export interface ConnectionWatch {
   noteUse(node: NodeId): void;
   /** @see Transport.receivedCountOf */
   receivedCountOf(node: NodeId): number | undefined;
+  /** @see Transport.reserveConnections */
+  reserve(count: number): void;
+  /** @see Transport.keepConnection */
+  keep(node: NodeId): void;
 }
 
 /** Starts tracking connections. */
 export function watchConnections(
   { libp2p, mayConnect, onSilent }: ConnectionWatchComponents,
-  { connectionsMax }: { readonly connectionsMax: number },
+  init: { readonly connectionsMax: number | undefined },
 ): ConnectionWatch {
+  let connectionsMax = planConnectionsMax(init.connectionsMax, 0);
   /** The oldest first. */
   const watched = new Map<Connection, Watch>();
   /** Nodes that this node has used since the last check. */
@@ -73,6 +79,7 @@ export function watchConnections(
   /** By connected node: the value of `receivedCount` at its latest bytes. */
   const receivedAt = new Map<NodeId, number>();
   let receivedCount = 0;
+  const callPartners = new CallPartners<NodeId>();
   const spared = new WeakSet<Stream>();
 
   libp2p.addEventListener('connection:open', ({ detail: connection }) => {
@@ -110,7 +117,7 @@ export function watchConnections(
   }
 
   /**
-   * Evicts the oldest inbound connection, whose peer knows other nodes by now. If possible, it spares gossipsub mesh peers
+   * Evicts one connection. If possible, it spares recent partners in calls, gossipsub mesh peers
    * and the callers closest to this node in the DHT, because others look for a relay to those here (`find-relays.ts`).
    */
   function freeCapacity(): void {
@@ -123,10 +130,10 @@ export function watchConnections(
       ...gossipPartnersOf(libp2p),
       ...nearest.slice(0, connectionsMax / 4).map(String),
     ]);
-    const isSpare = ({ remotePeer }: Connection) => !needed.has(remotePeer.toString());
-    // A question to a large fleet fills the limit with this node's own connections.
+    const isSpare = (one: Connection) =>
+      !needed.has(one.remotePeer.toString()) && !callPartners.has(watched.get(one)!.node);
     const answered = [...watched].flatMap(([connection, { isAwaited }]) => (isAwaited ? [] : connection));
-    const least = callers.find(isSpare) ?? answered.find(isSpare) ?? callers[0];
+    const least = chooseEvicted(callers, answered, isSpare);
     if (least !== undefined) end(least, 'evicted for a new connection');
   }
 
@@ -194,5 +201,13 @@ export function watchConnections(
     used.clear();
   }
 
-  return { check, noteUse: (node) => void used.add(node), receivedCountOf: (node) => receivedAt.get(node) };
+  return {
+    check,
+    noteUse: (node) => void used.add(node),
+    receivedCountOf: (node) => receivedAt.get(node),
+    keep: (node) => callPartners.add(node),
+    reserve(count) {
+      connectionsMax = planConnectionsMax(init.connectionsMax, count);
+    },
+  };
 }

@@ -40,7 +40,7 @@ export interface LinksInit extends PeerDialerInit {
   readonly meshId: string;
   readonly card: NodeCard;
   readonly onNamed?: NeighboursInit['onNamed'];
-  readonly connectionsMax: number;
+  readonly connectionsMax: number | undefined;
   /** Configured STUN servers. Those of neighbours are added to them. */
   readonly stun: readonly string[];
   /** Whether the node serves the DHT while others can dial it. */
@@ -75,6 +75,8 @@ export interface LinkManager extends Links {
   /** Records that this node relies on its connection to `node`, so that a failure is detected quickly. */
   noteUse(node: NodeId): void;
   receivedCountOf(node: NodeId): number | undefined;
+  reserveConnections(count: number): void;
+  keepConnection(node: NodeId): void;
   stop(): void;
 }
 
@@ -181,6 +183,8 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     explainRelay: (neighbour) => explainRelay(neighbour, webRtc),
     noteUse: connections.noteUse,
     receivedCountOf: connections.receivedCountOf,
+    reserveConnections: connections.reserve,
+    keepConnection: connections.keep,
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
     nearCount: () => neighbours.nearCount(),

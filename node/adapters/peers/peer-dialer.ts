@@ -11,6 +11,7 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId, toPeerId } from '../node-id.ts';
 import { addressesMax, isRelayed, nodeInAddress, orderAddresses, withoutName } from './addresses.ts';
+import { DialSlots } from './dial-slots.ts';
 import { findRelays } from './find-relays.ts';
 import type { KnownPeers } from './known-peers.ts';
 import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
@@ -102,6 +103,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
   const self = toNodeId(libp2p.peerId);
   const candidates = new Map<string, Candidate>();
   const random = () => rng.uint32() / 2 ** 32;
+  const slots = new DialSlots(clock);
   let silenced: readonly string[] = [];
   let isStopped = false;
 
@@ -209,19 +211,22 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const later = (call: () => void) => clock.setTimer(clock.nowMs() + init.dialTimeoutMs, call);
     const startedAtMs = clock.nowMs();
     const isShakingHands = () => [...candidate.states.values()].includes('no-handshake');
-    // A handshake in progress gets twice the time, since restarting it would only add load to a busy machine.
-    let cancelTimeout = later(() => {
-      if (isShakingHands()) cancelTimeout = later(cancel);
-      else cancel();
-    });
+    async function reachInTime(): Promise<Connection> {
+      controller.signal.throwIfAborted();
+      // A handshake in progress gets twice the time, since restarting it would only add load to a busy machine.
+      let cancelTimeout = later(() => {
+        if (isShakingHands()) cancelTimeout = later(cancel);
+        else cancel();
+      });
+      return reach(candidate, controller.signal).finally(() => cancelTimeout());
+    }
     const called = Promise.withResolvers<Connection>();
     candidate.onCalled = (connection) => {
       called.resolve(connection);
       // Let a running handshake finish. If both sides cancelled theirs, no connection would remain.
       if (!isShakingHands()) cancel();
     };
-    const reaching = reach(candidate, controller.signal).finally(() => {
-      cancelTimeout();
+    const reaching = slots.run(reachInTime, isShakingHands).finally(() => {
       Object.assign(candidate, {
         dialing: undefined,
         cancel: undefined,

@@ -60,6 +60,14 @@ export class GuardedTransport {
     return this.#port.receivedCountOf?.(node);
   }
 
+  reserveConnections(count: number): void {
+    this.#port.reserveConnections?.(count);
+  }
+
+  keepConnection(node: NodeId): void {
+    this.#port.keepConnection?.(node);
+  }
+
   get roundTrips(): Transport['roundTrips'] {
     return this.#port.roundTrips?.bind(this.#port);
   }

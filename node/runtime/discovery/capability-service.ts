@@ -252,7 +252,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
    * Announces own records in the DHT, including withdrawals, because a holder otherwise retains a record until it
    * expires.
    */
-  #announceOwnInDht(): void {
+  announceOwnInDht(): void {
     if (this.dht === undefined) return;
     for (const { sealed, annex } of this.index.recordsOfNode(this.#core.self))
       this.dht.announce({ capability: sealed, ...(annex === undefined ? {} : { annex }) });
@@ -348,7 +348,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     const hasGrown = placedMax > dht.index.placedMax;
     const isWoken = dht.index.isReserve && isDhtNeeded;
     Object.assign(dht.index, { placedMax, isReserve: !isDhtNeeded });
-    if (hasGrown || isWoken) this.#announceOwnInDht();
+    if (hasGrown || isWoken) this.announceOwnInDht();
   }
 
   judgePublished(machine: string, body: JsonObject): GossipVerdict {
@@ -406,7 +406,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     this.#load();
     // Start at the end of the turn, so that the first beacon includes capabilities announced during startup.
     this.#core.turn.beforeCommit(() => this.step({ type: 'start', atMs: this.#core.clock.nowMs() }));
-    this.#announceOwnInDht();
+    this.announceOwnInDht();
     if (this.isDhtNeeded) this.dht?.watchSize(true);
     this.#own.renew();
   }

@@ -1,6 +1,6 @@
 /** Drives the DHT index: own records into the mesh, the records that this node keeps for others, and queries. */
 
-import type { CapabilityContext } from '../../../discovery/capability-record.ts';
+import type { CapabilityContext, CapabilityRecord } from '../../../discovery/capability-record.ts';
 import {
   createConceptKeys,
   type DhtFound,
@@ -16,7 +16,7 @@ import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
-import { noDocumentsTag } from '../../../protocol/own-marks.ts';
+import { documentsCapability, noDocumentsTag } from '../../../protocol/own-marks.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
@@ -34,7 +34,12 @@ export interface DhtHost {
   send(to: NodeId, message: IndexMessage): void;
   /** Mean number of records of a node, from the neighbours' beacons. */
   recordsPerNode(): number;
+  announceOwnInDht(): void;
 }
+
+/** A source without documents has no topic to search for, and the roster lists it. */
+export const isRosterOnly = ({ tags = [], audience }: CapabilityRecord) =>
+  audience === 'mesh' && [noDocumentsTag, ...documentsCapability.tags].every((tag) => tags.includes(tag));
 
 /** Nodes that a lookup for the size wants: Kademlia's k, and more than a small mesh has. */
 const sizeLookupCount = 20;
@@ -62,6 +67,7 @@ export class DhtService implements TimerOwner {
   #found: readonly NodeId[] = [];
   #sizeLookups = 0;
   #largestCount = 1;
+  placesSources = false;
 
   constructor(parts: DhtServiceComponents, directory: Directory, host: DhtHost) {
     this.#parts = parts;
@@ -229,9 +235,18 @@ export class DhtService implements TimerOwner {
   }
 
   announce(entry: OpenedEntry): void {
-    // The first record loads the codebook. The roster already lists a host's logs.
-    if (this.index.isReserve && entry.capability.body.tags?.includes(noDocumentsTag)) return;
-    this.#step({ type: 'announce', entry, atMs: this.#core.clock.nowMs() });
+    const isRostered = isRosterOnly(entry.capability.body);
+    // The first record loads the codebook.
+    if (this.index.isReserve && isRostered) return;
+    const staysHere = isRostered && !this.placesSources;
+    this.#step({ type: 'announce', entry, staysHere, atMs: this.#core.clock.nowMs() });
+  }
+
+  /** Sets whether sources without documents are stored at other nodes too. */
+  placeSources(isNeeded: boolean): void {
+    const isNew = isNeeded && !this.placesSources;
+    this.placesSources = isNeeded;
+    if (isNew) this.#host.announceOwnInDht();
   }
 
   /** `done` is called once, at the query's deadline at the latest. */

@@ -225,6 +225,7 @@ export class CallService {
   }
 
   fromNode(node: NodeId, bytes: Uint8Array): void {
+    this.#core.transport.keepConnection(node);
     for (const { from, frame, text } of this.#link.read(node, bytes)) {
       if (this.#parts.presence.registry.locate(from)?.node !== node)
         this.#core.countIgnored('call', 'not-its-agent');

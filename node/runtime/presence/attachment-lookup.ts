@@ -15,7 +15,15 @@ import { encodePacket } from '../core/index.ts';
 import { encodeAttachmentBytes, keyOfAgent } from './attachment-bytes.ts';
 import type { LocalAgents } from './local-agents.ts';
 
+/** The roster carries the attachments of sources, so they are not republished in the DHT. */
+export interface RosterLocations {
+  /** Whether a local agent is only a listed source. */
+  isLocatedByRoster(agent: Did): boolean;
+  locateByRoster(agent: Did): void;
+}
+
 export interface AttachmentLookupComponents {
+  readonly listener: RosterLocations;
   readonly core: PeerCore;
   readonly registry: AttachmentRegistry;
   readonly local: LocalAgents;
@@ -57,6 +65,8 @@ export class AttachmentLookup {
   announce(attachment: Verified<Attachment>): void {
     this.#ownPacket = undefined;
     const agent = attachment.agent as Did;
+    // A source's new record is stored once too.
+    if (this.#parts.listener.isLocatedByRoster(agent)) this.#putAtMs.delete(agent);
     this.#core.turn.afterCommit(() => {
       const bytes = encodePacket({ packet: 'attachments', attachments: [attachment] });
       for (const node of this.#core.transport.peers()) this.#core.transport.send(node, bytes);
@@ -70,7 +80,9 @@ export class AttachmentLookup {
   #put(agent: Did): void {
     const attachment = this.#parts.registry.locate(agent);
     if (attachment?.node !== this.#core.self) return;
+    const isRepeat = this.#putAtMs.has(agent);
     this.#putAtMs.set(agent, this.#core.clock.nowMs());
+    if (isRepeat && this.#parts.listener.isLocatedByRoster(agent)) return;
     const key = keyOfAgent(this.#core.keys, this.#core.mesh, agent);
     this.#directory.putRecord(`put ${agent}`, key, encodeAttachmentBytes(attachment));
   }
@@ -108,6 +120,7 @@ export class AttachmentLookup {
 
   /** Retries a failed lookup with exponential backoff. */
   #findAgain(agent: Did): void {
+    if (this.#parts.registry.locate(agent) === undefined) this.#parts.listener.locateByRoster(agent);
     const attempts = (this.#wanted.get(agent) ?? 0) + 1;
     if (this.#parts.registry.locate(agent) !== undefined || attempts >= attemptsMax)
       return void this.#wanted.delete(agent);

@@ -9,12 +9,16 @@ import { type Attachment, checkAttachment } from '../../../protocol/records.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { decodeAttachmentBytes, encodeAttachmentBytes, keyOfAgent } from './attachment-bytes.ts';
-import { AttachmentLookup, type AttachmentLookupComponents } from './attachment-lookup.ts';
+import {
+  AttachmentLookup,
+  type AttachmentLookupComponents,
+  type RosterLocations,
+} from './attachment-lookup.ts';
 import { type AttachmentSync, createAttachmentSync } from './attachment-sync.ts';
 
 export interface AttachmentServiceComponents extends AttachmentLookupComponents {
   readonly directory: Directory | undefined;
-  readonly listener: { readonly onLocated: (agent: Did, node: NodeId) => void };
+  readonly listener: RosterLocations & { readonly onLocated: (agent: Did, node: NodeId) => void };
 }
 
 /** Maximum number of attachment records in one packet. Receivers learn the rest from the agents' own announcements. */

@@ -3,13 +3,14 @@ import { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
+import type { RosterLocations } from './attachment-lookup.ts';
 import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
 import { type LivenessListener, NodeLiveness } from './node-liveness.ts';
 import { NodeStatusLog } from './node-status-log.ts';
 
 /** Receives changes of agent locations. */
-export interface LocationListener {
+export interface LocationListener extends RosterLocations {
   /** Called when an agent is found to be attached to `node`. */
   onLocated(agent: Did, node: NodeId): void;
 }

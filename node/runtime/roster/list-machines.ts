@@ -31,6 +31,8 @@ const sourcesPerPage = 1_000;
 /** Lists machines in the order of their DIDs, after the DID `after`. */
 export function listMachines(parts: Parts, viewer: MachineViewer, after: string) {
   const { core, roster, capabilities } = parts;
+  // Whoever lists the machines is about to ask them, and should not have to dial them again next time.
+  core.transport.reserveConnections(roster.entries.size);
   const watched = roster.listWatched();
   const known = [...listIndexed(parts, viewer), ...listRostered(parts)].filter(
     ({ node }) => !roster.hasEnded(node, watched.has(node)) && (node === core.self || !core.servers.hasSelf),
@@ -100,7 +102,9 @@ function* listIndexed({ core, presence, capabilities }: Parts, viewer: Seeker): 
 }
 
 function* listRostered({ core, presence, capabilities, roster }: Parts): Generator<KnownSource> {
-  for (const [node, { body }] of roster.entries) {
+  /** An overflow that lags behind its entry may repeat a source. */
+  const listed = new Set<string>();
+  for (const [node, body] of roster.listWithOverflow()) {
     if (node === core.self) continue;
     roster.locateSources(body);
 
@@ -108,6 +112,9 @@ function* listRostered({ core, presence, capabilities, roster }: Parts): Generat
       const agent = attachment.agent as Did;
       const isElsewhere = (presence.registry.locate(agent) ?? attachment).node !== node;
       if (isElsewhere || capabilities.index.recordOf(agent, capability) !== undefined) continue;
+      const key = `${node} ${agent} ${capability}`;
+      if (listed.has(key)) continue;
+      listed.add(key);
       yield { node, agent, name: attachment.name ?? agent.slice(-8), capability, tags, guarantees };
     }
   }

@@ -11,12 +11,11 @@ export function listOffers(
 ): CapabilityRecord[] {
   if (!capabilities.isDhtNeeded) return [];
 
-  return [...roster.entries]
+  return [...roster.listWithOverflow()]
     .filter(
-      ([node, { body }]) =>
-        body.offers.length > 0 && !roster.isOutOfReach(node) && !roster.hasEnded(node, false),
+      ([node, body]) => body.offers.length > 0 && !roster.isOutOfReach(node) && !roster.hasEnded(node, false),
     )
-    .flatMap(([node, { body }]) => {
+    .flatMap(([node, body]) => {
       const { opened } = openEntries(
         body.offers.map((record) => ({ record })),
         capabilities.context(),

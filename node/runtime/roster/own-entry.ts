@@ -16,34 +16,44 @@ import {
   isOfferRecord,
   isSourceRecord,
   type ListedSource,
+  overflowBytesMax,
   type RosterEntry,
 } from './roster-entry.ts';
 
 export type OwnState = Omit<RosterEntry, 'record' | 'mesh' | 'node' | 'seq' | 'at' | 'sig'>;
 
-/** Room for the name, the labels and the signature. */
-const headBytes = 6 * 1024;
+/** Room for the ids, the times, the flags and the signature. */
+const fixedBytes = 512;
 
 export function readOwnState(parts: RosterComponents, init: RosterInit, isRetired: boolean): OwnState {
-  const all = isRetired ? [] : listOwnSources(parts);
-  let byteCount = headBytes;
-  function fits(item: unknown): boolean {
-    byteCount += utf8(JSON.stringify(item)).length + 1;
-    return byteCount <= entryBytesMax;
-  }
-  const sources = all.filter(fits);
-  const offers = isRetired ? [] : listOwnOffers(parts).filter(fits);
-
-  return {
+  const whole = {
     name: init.nodeName.slice(0, limits.nameLengthMax).toWellFormed() || 'node',
     labels: [...new Set([...(init.labels ?? []), ...listPassLabels(parts)])].sort().slice(0, labelsMax),
-    sources,
-    offers,
+    sources: isRetired ? [] : listOwnSources(parts),
+    offers: isRetired ? [] : listOwnOffers(parts),
     isEphemeral: init.isEphemeral === true,
     isRetired,
-    isCut: byteCount > entryBytesMax,
     hasOlderNeighbour: !isRetired && hasOlderNeighbour(parts),
   };
+  return cutToFit(whole, entryBytesMax);
+}
+
+/** What a cut state leaves out. */
+export function readOwnOverflow(parts: RosterComponents, own: OwnState): OwnState {
+  const sources = listOwnSources(parts).slice(own.sources.length);
+  const offers = listOwnOffers(parts).slice(own.offers.length);
+  return cutToFit({ ...own, sources, offers }, overflowBytesMax);
+}
+
+function cutToFit(whole: Omit<OwnState, 'isCut'>, bytesMax: number): OwnState {
+  let byteCount = fixedBytes + utf8(JSON.stringify([whole.name, whole.labels])).length;
+  function fits(item: unknown): boolean {
+    byteCount += utf8(JSON.stringify(item)).length + 1;
+    return byteCount <= bytesMax;
+  }
+  const sources = whole.sources.filter(fits);
+  const offers = whole.offers.filter(fits);
+  return { ...whole, sources, offers, isCut: byteCount > bytesMax };
 }
 
 /** A renewed attachment alone is no reason to sign again, until the listed one is in the last quarter of its life. */

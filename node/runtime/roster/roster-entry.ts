@@ -2,14 +2,19 @@
 import * as z from 'zod';
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import type { RecordForm } from '../../../discovery/signed-record.ts';
+import { limits } from '../../../protocol/limits.ts';
 import { labelPattern, labelsMax } from '../../../protocol/machines/index.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { assistantTag, documentsCapability, modelsTag, toolsTag } from '../../../protocol/own-marks.ts';
 import { attachmentSchema } from '../../../protocol/records.ts';
 import { sourceSkill } from '../../../protocol/sources/index.ts';
 
-/** In base64, an entry then fits into one gossipsub message of 128 KiB. That is about 100 sources. */
-export const entryBytesMax = 90 * 1024;
+/** In base64, an entry is then the longest text that a packet may have. That is about 65 sources. */
+export const entryBytesMax = (limits.stringLengthMax / 4) * 3;
+/** Release 0.8.0 stored its own entry up to this size, although no other node could receive it. */
+const storedBytesMax = 90 * 1024;
+/** In base64, the rest then fits into one direct message of 1 MiB. That is about 900 more. */
+export const overflowBytesMax = 700 * 1024;
 
 const words = z.array(z.string().max(64)).max(32);
 const sourceSchema = z.strictObject({
@@ -36,7 +41,7 @@ const entrySchema = z.strictObject({
   offers: z.array(z.string()),
   isEphemeral: z.boolean(),
   isRetired: z.boolean(),
-  /** It has further sources or offers, which did not fit. */
+  /** It has further sources or offers, which did not fit. `roster-overflow.ts` has them. */
   isCut: z.boolean(),
   /** It relies on the DHT, and is connected to a node that keeps no roster. */
   hasOlderNeighbour: z.boolean(),
@@ -47,7 +52,7 @@ export type RosterEntry = z.infer<typeof entrySchema>;
 export const entryForm: RecordForm<RosterEntry> = {
   domain: 'amp/1/machine',
   schema: entrySchema,
-  bytesMax: entryBytesMax,
+  bytesMax: storedBytesMax,
 };
 
 export const isOwnerRecord = ({ tags = [] }: Pick<CapabilityRecord, 'tags'>) =>

@@ -13,15 +13,24 @@ import {
 } from '../../../protocol/machines/index.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
 import { hasRows } from '../core/index.ts';
-import { hasOlderNeighbour, isOutdated, listOwnOffers, type OwnState, readOwnState } from './own-entry.ts';
+import {
+  hasOlderNeighbour,
+  isOutdated,
+  listOwnOffers,
+  type OwnState,
+  readOwnOverflow,
+  readOwnState,
+} from './own-entry.ts';
 import type { RosterComponents, RosterInit } from './roster-components.ts';
 import { entryForm, isOfferRecord, isSourceRecord, type RosterEntry } from './roster-entry.ts';
+import { RosterOverflow } from './roster-overflow.ts';
 import { RosterSync } from './roster-sync.ts';
 import { type HeldEntry, RosterTable, rosterBucket } from './roster-table.ts';
 
 interface RosterState {
   readonly table: RosterTable;
   readonly sync: RosterSync;
+  readonly overflow: RosterOverflow;
   /** The machines whose entries came from the future, and by how much. */
   readonly aheadMs: Map<NodeId, number>;
   /** The entries whose attachments have been verified. */
@@ -51,7 +60,8 @@ export class RosterService {
     const { core, tokens } = this.#parts;
     const table = new RosterTable(core, tokens);
     const sync: RosterSync = new RosterSync(core, table, (text) => this.#admit(text) === 'new');
-    return { table, sync, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
+    const overflow = new RosterOverflow(this.#parts);
+    return { table, sync, overflow, aheadMs: new Map<NodeId, number>(), located: new WeakSet<RosterEntry>() };
   }
 
   get #state(): RosterState {
@@ -97,10 +107,12 @@ export class RosterService {
       listOwnOffers(this.#parts).length === 0
     )
       return;
-    const { table, sync } = this.#state;
+    const { table, sync, overflow } = this.#state;
     table.sweep();
     if (!this.#isGathering) this.#publish();
     sync.offerToSome();
+    overflow.sweep();
+    this.#parts.capabilities.dht?.placeSources(this.#isSearchedFor());
 
     if (this.#parts.capabilities.isDhtNeeded) return;
     const up = this.listWatched();
@@ -132,7 +144,7 @@ export class RosterService {
     const isDue =
       last === undefined
         ? own.sources.length + own.offers.length > 0 || own.hasOlderNeighbour
-        : isOutdated(last, own, at);
+        : isOutdated(last, own, at) || this.#isOverflowOutdated(last, own);
     if (!isDue && !isForced) return;
 
     const seq = Math.max(at, (last?.seq ?? 0) + 1);
@@ -140,16 +152,35 @@ export class RosterService {
     const entry = toBase64Url(sealRecord(entryForm, body, keys, node).bytes);
     this.#state.table.add(entry);
     publications.publish(topics.presence, { packet: 'machine', machine: 'roster', body: { entry } });
+    if (own.isCut) this.#state.overflow.publish({ ...body, ...readOwnOverflow(this.#parts, own) });
+  }
+
+  #isOverflowOutdated(last: RosterEntry, own: OwnState): boolean {
+    if (!own.isCut) return false;
+    const rest = this.#state.overflow.of(last);
+    if (rest?.seq !== last.seq) return true;
+    return isOutdated(rest, readOwnOverflow(this.#parts, own), this.#parts.core.clock.nowMs());
+  }
+
+  /** Whether some node can find this machine's sources only in the DHT. */
+  #isSearchedFor(): boolean {
+    return this.#hasNodeWithoutRoster() || this.#state.table.isFull;
+  }
+
+  #hasNodeWithoutRoster(): boolean {
+    return hasOlderNeighbour(this.#parts) || this.entries.values().some(({ body }) => body.hasOlderNeighbour);
   }
 
   // Other machines.
 
   greet(node: NodeId): void {
     this.#made?.sync.offer(node);
+    this.#made?.overflow.greet(node);
   }
 
   onPacket(from: NodeId, body: JsonObject): void {
-    this.#state.sync.receive(from, body);
+    if (body.overflow === undefined) this.#state.sync.receive(from, body);
+    else this.#state.overflow.sync.receive(from, Object(body.overflow));
   }
 
   /** It never rejects, because that would penalise an older node, which forwards entries unchecked. */
@@ -188,6 +219,15 @@ export class RosterService {
 
   get entries(): ReadonlyMap<NodeId, HeldEntry> {
     return this.#made?.table.entries ?? noEntries;
+  }
+
+  /** Every entry, each followed by its overflow if it has one. */
+  *listWithOverflow(): Generator<[NodeId, RosterEntry]> {
+    for (const [node, { body }] of this.entries) {
+      yield [node, body];
+      const rest = this.#state.overflow.of(body);
+      if (rest !== undefined) yield [node, rest];
+    }
   }
 
   /** A machine's name for messages, or else the end of its id. */
@@ -244,14 +284,19 @@ export class RosterService {
     if (entry.at <= core.clock.nowMs()) located.add(entry);
   }
 
+  /** Verifies where an agent runs, if it is a listed source. */
+  locateSource(agent: Did): void {
+    for (const [, entry] of this.listWithOverflow())
+      if (entry.sources.some(({ attachment }) => attachment.agent === agent)) this.locateSources(entry);
+  }
+
   /** Why a list of sources may be incomplete. */
   findGap(): string | undefined {
     if (!this.#parts.capabilities.isDhtNeeded) return undefined;
 
-    const entries = [...this.entries.values()].map(({ body }) => body);
-    if (hasOlderNeighbour(this.#parts) || entries.some((entry) => entry.hasOlderNeighbour))
-      return 'some nodes of this large mesh run a release before 0.8.0';
-    if (entries.some(({ isCut }) => isCut)) return 'a machine has more sources than its roster entry holds';
+    if (this.#hasNodeWithoutRoster()) return 'some nodes of this large mesh run a release before 0.8.0';
+    if (this.entries.values().some(({ body }) => !this.#state.overflow.completes(body)))
+      return 'a machine has more sources than its roster entry holds';
     return this.#made?.table.isFull ? 'the roster is full' : undefined;
   }
 

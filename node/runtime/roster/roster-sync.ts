@@ -7,6 +7,7 @@ import { syncBucketCount } from '../../../discovery/index-messages.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
+import { limits } from '../../../protocol/limits.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 import type { RosterTable } from './roster-table.ts';
 
@@ -25,6 +26,8 @@ const messageSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('versions'), versions: z.array(z.tuple([short, z.int()])).max(nodesPerPacket) }),
   z.object({ kind: z.literal('want'), nodes: z.array(short).max(nodesPerPacket) }),
   z.object({ kind: z.literal('entries'), entries: z.array(z.string()).max(nodesPerPacket) }),
+  /** One record that is longer than a packet's texts may be. */
+  z.object({ kind: z.literal('long-entry'), pieces: z.array(z.string()) }),
 ]);
 type Message = z.infer<typeof messageSchema>;
 
@@ -32,6 +35,7 @@ export class RosterSync {
   readonly #core: PeerCore;
   readonly #table: RosterTable;
   readonly #admit: (text: string) => boolean;
+  readonly #isOverflow: boolean;
   /** The digests of the neighbours whose rosters differ. */
   readonly #waiting = new Map<string, NodeId>();
   #root: { readonly buckets: readonly string[]; readonly digest: string } | undefined;
@@ -39,10 +43,11 @@ export class RosterSync {
   #turn = 0;
 
   /** @param admit stores an entry, and returns whether it was new */
-  constructor(core: PeerCore, table: RosterTable, admit: (text: string) => boolean) {
+  constructor(core: PeerCore, table: RosterTable, admit: (text: string) => boolean, isOverflow = false) {
     this.#core = core;
     this.#table = table;
     this.#admit = admit;
+    this.#isOverflow = isOverflow;
   }
 
   offer(node: NodeId, wantsReply = false): void {
@@ -59,12 +64,20 @@ export class RosterSync {
     }
   }
 
+  spread(): void {
+    this.offerToSome(fanOut);
+  }
+
   sendEntries(to: NodeId, nodes: readonly string[]): void {
     let entries: string[] = [];
     let charCount = 0;
     for (const { text } of [...new Set(nodes)].flatMap(
       (node) => this.#table.entries.get(node as NodeId) ?? [],
     )) {
+      if (text.length > limits.stringLengthMax) {
+        this.#send(to, { kind: 'long-entry', pieces: splitText(text) });
+        continue;
+      }
       if (charCount + text.length > packetCharsMax) {
         this.#send(to, { kind: 'entries', entries });
         entries = [];
@@ -94,8 +107,10 @@ export class RosterSync {
       case 'want':
         return this.sendEntries(from, message.nodes);
       case 'entries':
-        if (message.entries.filter(this.#admit).length > 0)
-          this.#later('spread', () => this.offerToSome(fanOut));
+        if (message.entries.filter(this.#admit).length > 0) this.#later('spread', () => this.spread());
+        return;
+      case 'long-entry':
+        if (this.#admit(message.pieces.join(''))) this.#later('spread', () => this.spread());
         return;
       default:
         this.#core.countIgnored('roster', 'malformed');
@@ -128,13 +143,22 @@ export class RosterSync {
       this.#send(to, { kind: 'versions', versions: versions.slice(at, at + nodesPerPacket) });
   }
 
-  #later(timer: string, action: () => void): void {
+  #later(name: string, action: () => void): void {
+    const timer = this.#isOverflow ? `overflow ${name}` : name;
     const dueAtMs = this.#core.clock.nowMs() + pullGapMs;
     this.#core.timers.apply('roster', { type: 'set-timer', timer, dueAtMs }, action);
   }
 
-  #send(to: NodeId, body: Message): void {
+  #send(to: NodeId, message: Message): void {
+    const body = this.#isOverflow ? { overflow: message } : message;
     const bytes = encodePacket({ packet: 'machine', machine: 'roster', body });
     this.#core.turn.afterCommit(() => this.#core.transport.send(to, bytes));
   }
+}
+
+function splitText(text: string): string[] {
+  const size = limits.stringLengthMax;
+  return Array.from({ length: Math.ceil(text.length / size) }, (_, at) =>
+    text.slice(at * size, (at + 1) * size),
+  );
 }

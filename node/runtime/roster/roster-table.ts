@@ -1,6 +1,6 @@
 /** The newest valid entry of each machine, in memory and on disk. */
 import { BucketDigests } from '../../../discovery/gossip/bucket-digests.ts';
-import { isSignedBy, readRecordText } from '../../../discovery/signed-record.ts';
+import { isSignedBy, type RecordForm, readRecordText } from '../../../discovery/signed-record.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -21,12 +21,16 @@ export class RosterTable {
   readonly #core: PeerCore;
   readonly #tokens: TokenService;
   readonly #entries = new Map<NodeId, HeldEntry>();
+  readonly #bucket: string;
+  readonly #form: RecordForm<RosterEntry>;
   #charCount = 0;
   readonly digests: BucketDigests<NodeId>;
   /** An entry was refused for lack of room. */
   isFull = false;
 
-  constructor(core: PeerCore, tokens: TokenService) {
+  constructor(core: PeerCore, tokens: TokenService, { bucket = rosterBucket, form = entryForm } = {}) {
+    this.#bucket = bucket;
+    this.#form = form;
     this.#core = core;
     this.#tokens = tokens;
     this.digests = new BucketDigests({
@@ -37,9 +41,9 @@ export class RosterTable {
       describe: (node) => `${node} ${this.seqOf(node)}`,
     });
 
-    for (const { key, value } of core.store.scan(rosterBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+    for (const { key, value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       const text = String(value);
-      const read = readRecordText(entryForm, text, { keys: core.keys });
+      const read = readRecordText(form, text, { keys: core.keys });
       if (read.ok) this.#set(key as NodeId, { body: read.value.body, text });
       else core.countIgnored('roster', 'bad-row');
     }
@@ -56,12 +60,12 @@ export class RosterTable {
   /** Returns the entry if it is valid and new. */
   add(text: string): RosterEntry | 'known' | 'refused' {
     const context = { keys: this.#core.keys, memo: this.#core.decoding.records };
-    const read = readRecordText(entryForm, text, context);
+    const read = readRecordText(this.#form, text, context);
     if (!read.ok) return this.#refuse(read.refusal.code);
 
     const { body } = read.value;
     const node = body.node as NodeId;
-    if (body.mesh !== this.#core.mesh || !isSignedBy(context, node, entryForm.domain, body))
+    if (body.mesh !== this.#core.mesh || !isSignedBy(context, node, this.#form.domain, body))
       return this.#refuse('bad-signature');
     if (!this.#isCurrent(body)) return this.#refuse('ended');
     if (body.seq <= this.seqOf(node)) return 'known';
@@ -73,7 +77,7 @@ export class RosterTable {
     }
 
     this.#set(node, { body, text });
-    this.#core.turn.persist(rosterBucket, node, text);
+    this.#core.turn.persist(this.#bucket, node, text);
     return body;
   }
 
@@ -82,7 +86,7 @@ export class RosterTable {
     for (const [node, { body }] of this.#entries) {
       if (this.#isCurrent(body)) continue;
       this.#set(node, undefined);
-      this.#core.turn.persist(rosterBucket, node, null);
+      this.#core.turn.persist(this.#bucket, node, null);
     }
   }
 

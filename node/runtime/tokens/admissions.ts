@@ -38,6 +38,7 @@ export class Admissions {
   readonly #core: PeerCore;
   readonly #operators: OperatorLog;
   readonly #byNode = new CompactMap<string, NodeAdmission>();
+  changeCount = 0;
 
   constructor(core: PeerCore, operators: OperatorLog) {
     this.#core = core;
@@ -104,6 +105,7 @@ export class Admissions {
   #keep(record: NodeAdmission): NodeAdmission {
     const { node, admitted, expiresAt, signer } = record;
     this.#byNode.set(node, record);
+    this.changeCount++;
     this.#core.turn.persist(bucket, node, JSON.stringify(record));
     const kind = node === this.#core.self && !admitted ? 'removed-from-mesh' : 'admission';
     this.#core.note({ kind, peer: node, admitted, expiresAt, signer });

@@ -72,6 +72,7 @@ export class People {
   readonly #byName = new CompactMap<string, NameRecord>();
   /** The person of each personal machine. It stays personal if the person or the signing operator is removed. */
   readonly #personal = new CompactMap<string, string>();
+  changeCount = 0;
 
   constructor(core: PeerCore, parts: PeopleComponents) {
     this.#core = core;
@@ -235,6 +236,7 @@ export class People {
 
   #keep(record: NameRecord): NameRecord {
     this.#hold(record);
+    this.changeCount++;
     this.#core.turn.persist(bucket, record.name, JSON.stringify(record));
     const { kind: is, members, signer } = record;
     this.#core.note({ kind: 'name', name: record.name, is, members, signer });

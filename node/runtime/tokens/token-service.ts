@@ -1,6 +1,6 @@
 /**
  * Replicates the access tokens that operators issue. Every node that trusts the signing operator stores a token and
- * forwards it to its neighbours. Tokens are few and rarely change, so a new neighbour simply receives all of them. Node
+ * forwards it to its neighbours. A new neighbour receives those that it lacks (`record-sync.ts`). Node
  * admissions, people, groups and changes of operators are replicated in the same way.
  */
 
@@ -28,6 +28,7 @@ import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 import { Identities } from './identities.ts';
 import { OperatorLog } from './operator-log.ts';
 import { isMachineRecord, type NameChange, type NameRecord, People } from './people.ts';
+import { RecordSync, type SignedRecord } from './record-sync.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */
@@ -81,6 +82,8 @@ export class TokenService {
   readonly #nodeName: string;
   /** Token records, keyed by the hash of their secret. */
   readonly #tokens = new CompactMap<string, TokenRecord>();
+  readonly #sync: RecordSync;
+  #changeCount = 0;
   #turn = 0;
 
   constructor(core: PeerCore, { operators = [], nodeName }: TokenServiceInit) {
@@ -95,6 +98,13 @@ export class TokenService {
     });
     this.identities = new Identities(core, this.people);
     this.#rollCall = new ConfirmedSender(core, 'tokens');
+    this.#sync = new RecordSync({
+      hash: core.keys.hash,
+      listRecords: () => [...this.#tokens.values(), ...this.people.records(), ...this.admissions.list()],
+      countChanges: () => this.#changeCount + this.people.changeCount + this.admissions.changeCount,
+      sendRecords: (node, isWanted) => this.#sendWanted(node, isWanted),
+      send: (node, body) => this.#rollCall.send(node, body),
+    });
     this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
       this.#tokens.set(key, JSON.parse(value as string) as TokenRecord);
@@ -168,6 +178,7 @@ export class TokenService {
 
   #keep(record: TokenRecord, from: NodeId | undefined): void {
     this.#tokens.set(record.hash, record);
+    this.#changeCount++;
     this.#core.turn.persist(tokenBucket, record.hash, JSON.stringify(record));
     const { name, may, revoked = false, expiresAt, signer } = record;
     this.#core.note({ kind: 'token', name, may, revoked, expiresAt, signer });
@@ -178,11 +189,15 @@ export class TokenService {
 
   greet(node: NodeId): void {
     this.#sendRecords(node, 'operators', this.operators.records);
-    this.#sendRecords(node, 'records', [...this.#tokens.values()]);
+    this.#sync.greet(node);
+  }
+
+  #sendWanted(node: NodeId, isWanted: (record: SignedRecord) => boolean): void {
+    this.#sendRecords(node, 'records', [...this.#tokens.values()].filter(isWanted));
     // A machine's limits go before its admission, so that it is not trusted in between.
-    const names = this.people.records();
+    const names = this.people.records().filter(isWanted);
     this.#sendRecords(node, 'names', names.filter(isMachineRecord));
-    this.#sendRecords(node, 'admissions', this.admissions.list());
+    this.#sendRecords(node, 'admissions', this.admissions.list().filter(isWanted));
     this.#sendRecords(
       node,
       'names',
@@ -279,6 +294,8 @@ export class TokenService {
   }
 
   onPacket(from: NodeId, body: JsonObject): void {
+    if (this.#sync.receive(from, body)) return;
+
     const listed = (said: unknown): unknown[] => (Array.isArray(said) ? said.slice(0, recordsPerPacket) : []);
     const operators = listed(body.operators).map((one) => this.operators.receive(one));
     this.#spread(
@@ -329,12 +346,13 @@ export class TokenService {
     return accept(undefined);
   }
 
-  /** Periodically deletes expired tokens and resends all records to the next neighbour, to repair packet loss. */
+  /** Periodically deletes expired tokens and greets the next neighbour again, to repair packet loss. */
   sweep(): void {
     const nowMs = this.#core.clock.nowMs();
     for (const { hash, expiresAt } of this.#tokens.values()) {
       if (expiresAt > nowMs) continue;
       this.#tokens.delete(hash);
+      this.#changeCount++;
       this.#core.turn.persist(tokenBucket, hash, null);
     }
     const peers = this.#core.transport.peers();
