@@ -286,6 +286,7 @@ export {
   type AgentDefinition,
   type ApprovalResult,
   type Ballot,
+  certifyReplicas,
   defineAgent,
   defineSkill,
   defineSource,

@@ -1,12 +1,11 @@
 /** Replicas in the test mesh, with the proofs that the hosts of a deployment would issue. */
-import { createAgentKey } from '../client/connection/index.ts';
 import {
   type AgentDefinition,
+  certifyReplicas,
   fail,
   type RunningAgent,
   type StartAgentsInit,
 } from '../client/define/index.ts';
-import { describeProof, digestIssuer, signGrant, signInstance } from '../protocol/instance-proof.ts';
 
 export interface TestDeployInit {
   /** A count, or the node of each replica. @default one on each running node */
@@ -37,12 +36,7 @@ export async function deployReplicas(
   first: AgentDefinition,
   nodes: readonly number[],
 ): Promise<TestDeployment> {
-  const owner = await createAgentKey();
-  const terms = { mesh: parts.mesh, environment: '', deployment: 'test', serial: 1 };
-  const grant = await signGrant(owner, { ...terms, issuers: [digestIssuer(owner.did)] });
-  const certify = async (name: string, did: string) => [
-    describeProof(await signInstance(owner, grant, name, did)),
-  ];
+  const certify = await certifyReplicas(parts.mesh);
   const nodeOf = new Map<RunningAgent, number>();
   const listReplicas = () => [...nodeOf.keys()].filter(({ signal }) => !signal.aborted);
   let current = first;

@@ -5,6 +5,7 @@
  * export const counter = defineAgent({ name: 'counter', skills: [count.handle(({ text }) => ({ words: 3 }))] });
  */
 export { callByMail } from './call-by-mail.ts';
+export { certifyReplicas } from './certify-replicas.ts';
 export { defineAgent } from './define-agent.ts';
 export { defineSkill, defineTopic } from './define-skill.ts';
 export { defineSource, type SourceInit } from './define-source.ts';

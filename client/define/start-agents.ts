@@ -43,7 +43,7 @@ export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'sources' | 'mea
   readonly beforeStart?: (agents: readonly RunningAgent[]) => Promise<unknown>;
   /** @internal While it holds, a failed call of an idempotent skill goes to another replica. */
   readonly isOnTrial?: () => boolean;
-  /** @internal Returns the capability that proves an agent to be an instance, if it is one. */
+  /** Returns the capability that proves an agent to be a replica. A deployment sets it; see `certifyReplicas`. */
   readonly certify?: (name: string, did: string) => Promise<readonly CapabilityAnnouncement[]>;
   /** Receives the lines of `self.log`. @default printed */
   readonly onLog?: (name: string, line: string) => void;

@@ -9,28 +9,22 @@ const blockedSessions = { sql: 'SELECT pid FROM blocked_sessions LIMIT 3' };
 const fullDisk = logged('no space left on device');
 const refusedConnections = logged('connection refused');
 
+const badRelease = { cause: 'A release went out shortly before', ...newRelease, remedy: 'roll-back' };
+const heldLock = { cause: 'Sessions wait for a lock', ...blockedSessions, remedy: 'end-blockers' };
+const noSpace = { cause: 'A disk is full', ...fullDisk, remedy: 'free-disk' };
+const stopped = { cause: 'The application refuses connections', ...refusedConnections, remedy: 'restart' };
+
 export const runbook: Runbook = {
   service: 'shop',
   on: 'role=web',
   watchers: { watcher: { path: 'access.log*', pattern: '" 5\\d\\d ' } },
 
+  // Each check is at two specialists, so one that lies cannot withhold a finding.
   specialists: {
-    releases: {
-      symptoms: /\b500\b/,
-      checks: [{ cause: 'A release went out shortly before', ...newRelease, remedy: 'roll-back' }],
-    },
-    databases: {
-      symptoms: /\b50[34]\b/,
-      checks: [{ cause: 'Sessions wait for a lock', ...blockedSessions, remedy: 'end-blockers' }],
-    },
-    resources: {
-      symptoms: /\b50[07]\b/,
-      checks: [{ cause: 'A disk is full', ...fullDisk, remedy: 'free-disk' }],
-    },
-    network: {
-      symptoms: /\b502\b/,
-      checks: [{ cause: 'The application refuses connections', ...refusedConnections, remedy: 'restart' }],
-    },
+    releases: { symptoms: /\b500\b/, checks: [badRelease, stopped] },
+    databases: { symptoms: /\b50[34]\b/, checks: [heldLock, noSpace] },
+    resources: { symptoms: /\b50[07]\b/, checks: [noSpace, heldLock] },
+    network: { symptoms: /\b502\b/, checks: [stopped, badRelease] },
   },
   voters: ['releases', 'databases', 'resources', 'network'],
 

@@ -41,8 +41,8 @@ export function defineSpecialist(name: string, runbook: Runbook) {
 }
 
 async function findCauses(self: Self, runbook: Runbook, checks: readonly Finding[], incident: Incident) {
-  const findings: Finding[] = [];
-  for (const check of checks) if (await hasRows(self, runbook, check)) findings.push(check);
+  const holds = await Promise.all(checks.map((check) => hasRows(self, runbook, check)));
+  const findings = checks.filter((_, at) => holds[at]);
   if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
   if (findings.length === 0) self.log('finds nothing');
 

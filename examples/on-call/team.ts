@@ -62,7 +62,7 @@ export async function* gatherHypotheses(incident: OpenIncident, recalled: Findin
   if (missing.length === 0) return;
 
   await report(incident, `runs the checks of ${missing.join(', ')}`);
-  const checks = missing.flatMap((name) => runbook.specialists[name]!.checks);
+  const checks = [...new Set(missing.flatMap((name) => runbook.specialists[name]!.checks))];
   const posted = await self.step('checks', async () => {
     const holds = await Promise.all(checks.map((check) => hasRows(self, runbook, check)));
     return Promise.all(checks.filter((_, at) => holds[at]).map((check) => postFinding(self, input, check)));

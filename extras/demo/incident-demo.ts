@@ -72,8 +72,10 @@ export async function runIncidentDemo(
       ['--json', '--out', resolve(out, 'incident')],
     );
     const summary: Summary = JSON.parse(asked);
-    show(['', showMarkdown(summary.answer, process.stdout), ...summary.open].join('\n'));
-    show(['', question, ...drawChain(summary.team?.facts ?? []), ''].join('\n'));
+    const chain = drawChain(summary.team?.facts ?? []);
+    // Without an LLM, the answer only lists the facts of the chain.
+    if (model !== undefined || chain.length === 0) show(`\n${showMarkdown(summary.answer, process.stdout)}`);
+    show(['', question, ...chain, ...summary.open, ''].join('\n'));
     if (model === undefined)
       show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
 

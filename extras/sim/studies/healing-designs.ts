@@ -1,5 +1,5 @@
 /** The agents of each design. A mechanism is switched off by replacing a method of `self`, so the example's code stays as it is. */
-import { type AgentDefinition, defineAgent, type Self } from 'ampmesh/client';
+import { type Agent, type AgentDefinition, defineAgent, type Self } from 'ampmesh/client';
 import { noRemedy, type Runbook, respond } from '../../../examples/on-call/contracts.ts';
 import { remedyOf } from '../../../examples/on-call/evidence.ts';
 import { defineLiar } from '../../../examples/on-call/liar.ts';
@@ -15,15 +15,19 @@ export interface Lie {
   readonly remedy: string;
 }
 
-/** The watcher and the responder run twice, as the supervisor does. */
-export function listAgents(design: string, runbook: Runbook, lie: Lie): AgentDefinition[] {
+/** The agents of one replica. `before` has the hosts that rank before its own. */
+export function listAgents(
+  design: string,
+  runbook: Runbook,
+  lie: Lie,
+  before: readonly Agent['did'][],
+): AgentDefinition[] {
   if (!designs.includes(design)) throw new Error(`The designs are ${designs.join(', ')}`);
-  if (design === 'supervisor')
-    return [defineSupervisor('supervisor', runbook), defineSupervisor('standby', runbook)];
+  if (design === 'supervisor') return [defineSupervisor(runbook, before)];
 
   return [
-    ...[1, 2].map(() => makeResponder(design, runbook)),
-    ...[1, 2].map(() => makeWatcher(design, runbook)),
+    makeResponder(design, runbook),
+    makeWatcher(design, runbook),
     ...runbook.voters.map((name) => makeSpecialist(design, runbook, lie, name)),
   ];
 }

@@ -13,12 +13,13 @@ export const fleet = {
   status: 500,
   /** A release that has nothing to do with the fault. */
   hasDecoy: false,
-  /** How long a query waits for a silent host. The example's real queries wait this long. */
+  /** The timeout of a query. It waits for a silent host only as long as its `silenceMs` says. */
   queryMs: 15_000,
   outages: [] as { from: number; until: number }[],
 };
 
-export const isBroken = () => fleet.outages.at(-1)?.until === Infinity;
+export const isBroken = () =>
+  fleet.outages.some(({ from, until }) => from <= Date.now() && until === Infinity);
 export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function countFailures(sinceMs: number): number {

@@ -1,33 +1,30 @@
-/** The baseline: one program with the same runbook, which runs all queries itself. A standby takes over when it is silent. */
-import { defineAgent, defineSkill, type Self } from 'ampmesh/client';
+/** The baseline: one program with the same runbook, which runs all queries itself. Its other replicas stand by. */
+import { type Agent, defineAgent, type Self } from 'ampmesh/client';
 import type { Runbook } from '../../../examples/on-call/contracts.ts';
 import { hasRows, readHealth } from '../../../examples/on-call/evidence.ts';
 
-const ping = defineSkill({ name: 'ping', description: 'Shows that the supervisor is alive' });
-const takeoverMs = 5_000;
+/** A standby judges silence as quickly as the agents do. */
+const ping = { skill: 'ping', value: '', timeoutMs: 5_000, silenceMs: 2_000 };
 
-export function defineSupervisor(name: 'supervisor' | 'standby', runbook: Runbook) {
-  let heardAt = Date.now();
-
-  async function probeSupervisor(self: Self) {
-    for (; ; await self.sleep(1_000)) {
-      const [reply] = await Promise.allSettled([self.call(ping, '', { timeoutMs: 1_000 })]);
-      if (reply.status === 'fulfilled') heardAt = Date.now();
-    }
-  }
-
-  async function watch(self: Self) {
-    for (;;) {
-      const pause = self.sleep(1_000);
-      const isActive = name === 'supervisor' || Date.now() > heardAt + takeoverMs;
-      await Promise.all([pause, isActive && repair(self, runbook)]);
-    }
+/** It acts while none of the hosts `before` its own answers. */
+export function defineSupervisor(runbook: Runbook, before: readonly Agent['did'][]) {
+  function isInCharge({ agent }: Self): Promise<boolean> {
+    const replies = before.map((did) => agent.calls.call(ping, { replicas: () => [{ did }] }));
+    return Promise.any(replies).then(
+      () => false,
+      () => true,
+    );
   }
 
   return defineAgent({
-    name,
-    skills: name === 'supervisor' ? [ping.handle(() => 'alive')] : [],
-    onStart: (self) => Promise.all([watch(self), name === 'standby' && probeSupervisor(self)]),
+    name: 'supervisor',
+    async onStart(self) {
+      for (;;) {
+        const pause = self.sleep(1_000);
+        if (await isInCharge(self)) await repair(self, runbook);
+        await pause;
+      }
+    },
   });
 }
 

@@ -1,0 +1,16 @@
+/** The agents of one machine in a process of their own, which the demo can kill. */
+import { once } from 'node:events';
+import { type MachineAgentsInit, startMachineAgents } from './on-call-agents.ts';
+
+export type AgentsMessage = 'started' | { readonly name: string; readonly line: string };
+
+const send = (message: AgentsMessage) => void process.send!(message);
+process.on('disconnect', () => process.exit());
+
+const [init] = await once(process, 'message');
+const agents = await startMachineAgents(init as MachineAgentsInit, (name, line) => send({ name, line }));
+send('started');
+
+const [drainMs] = await once(process, 'message');
+await Promise.all(agents.map((agent) => agent.stop(drainMs as number)));
+process.exit();
