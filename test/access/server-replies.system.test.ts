@@ -1,6 +1,6 @@
 /** Real nodes: `web1` and `web2` share real folders, and the test writes the replies of `bad`. All three are serve-only. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { serveDocuments } from '../../apps/documents/client/index.ts';
+import { searchDocuments, serveDocuments } from '../../apps/documents/client/index.ts';
 import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
@@ -101,6 +101,62 @@ test('a malformed reply is a gap under its machine’s name, and the others stil
   await expect(sources.query({ ...plain, merge: 'SELECT nope FROM parts' })).rejects.toMatchObject({
     code: 'AMP-1502',
   });
+});
+
+test('a server that claims the table of another machine is a gap, and the table counts once', async () => {
+  const { mesh, asker, limit } = await startServers(['bad', 'web1']);
+  limit();
+  for (const [at, { agentUrl: url, agentToken: token }] of mesh.nodes.entries()) {
+    const capabilities = [describeOwner({ hasRecords: true, audience: undefined }, '1', false)];
+    const owner = await connectAgent({ nodes: [{ url, token }], name: 'log', capabilities });
+    onTestFinished(() => void owner.close());
+    serveDocuments(owner, {
+      share: 'passages',
+      version: () => '1',
+      search: async () => [],
+      operate: async () => ({
+        result: toRows({ text: 'VARCHAR', n: 'BIGINT' }, [`row ${at}`, '1']),
+        identities: [{ table: 'lines', id: 'same' }],
+        coverage: toCoverage([{ name: 'app.log' }], []),
+      }),
+    });
+  }
+  await until(async () => (await listSources(asker, {})).sources.length === 3);
+
+  async function query(on: string) {
+    const { rows, coverage } = await connectSources(asker).query({ ...expanded, on });
+    return [rows.flat(), coverage.isComplete, coverage.gaps.map(({ machine }) => machine).sort()];
+  }
+  expect(await query('*')).toEqual([['row 0'], false, ['bad', 'web1']]);
+  expect(await query('!office')).toEqual([['row 1'], false, ['web1']]);
+  expect(await query('web1')).toEqual([['row 2'], true, []]);
+});
+
+test('the topics of open folders leave the index once there is a server, and searches still find them', async () => {
+  const { mesh, asker, host, folderOf, limit } = await startServers(['web1']);
+  const share = (name: string, text: string) =>
+    host(
+      createShareKind(name, { folder: writeFiles(folderOf(name), { 'note.md': text }), share: 'passages' }),
+      0,
+    );
+  const readIndex = () =>
+    JSON.stringify(
+      mesh.nodes[1]!.peer.capabilities.index.recordsOfNode(mesh.nodes[0]!.did).map(
+        ({ sealed }) => sealed.body,
+      ),
+    );
+
+  await share('early', 'The osprey nests on the tower. An osprey eats fish.');
+  await until(() => readIndex().includes('osprey'));
+  limit();
+  await share('late', 'The heron stands in the pond. A heron eats frogs.');
+  await until(() => !readIndex().includes('osprey'));
+
+  for (const word of ['osprey', 'heron'])
+    await until(async () =>
+      (await searchDocuments(asker, word)).passages.some(({ text }) => text.includes(word)),
+    );
+  expect(readIndex()).not.toMatch(/osprey|heron/);
 });
 
 test('a server that ignores its limits gets no broadcast, file or stream over libp2p', async () => {

@@ -17,6 +17,7 @@ import {
 import { answerAnyApproval, listCallApprovals } from '../../node/runtime/all-approvals.ts';
 import { createMeshPeer, type MeshPeerComponents, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { NodeId } from '../../protocol/brand.ts';
+import { documentsCapability, documentsTag } from '../../protocol/own-marks.ts';
 import { keeperBuckets } from '../../protocol/raft/index.ts';
 import { toCoverage } from '../../protocol/sources/index.ts';
 import type { PeerWorld } from '../../sim/peers/peer-world.ts';
@@ -58,7 +59,10 @@ export async function startOn(place: number, definition: AgentDefinition): Promi
 }
 
 export async function shareLine(place: number, text: string): Promise<void> {
-  const capabilities = [describeOwner({ hasRecords: true, audience: undefined }, '1', false)];
+  const capabilities = [
+    describeOwner({ hasRecords: true, audience: undefined }, '1', true),
+    { capability: `${documentsCapability.capability}-0`, text, tags: [documentsTag] },
+  ];
   serveDocuments(await connectAgent({ nodes: [addressOfPlace(place)], name: 'log', capabilities }), {
     share: 'passages',
     version: () => '1',
@@ -103,6 +107,8 @@ async function work(world: PeerWorld, { role, act }: ServerWorldInit) {
   const members = [0, 1, 2].map((place) => world.boot(place));
   const office = members[0]!;
   const { node } = world.places[fourth]!;
+  await shareLine(1, 'req-1 OSPREY line from before the server');
+  await pass(5_000);
   if (role === 'serve-only')
     office.tokens.changeNames([office.tokens.people.planServer(node, { name: 'n3', labels: [] })]);
   await pass(2_000);

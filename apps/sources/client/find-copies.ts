@@ -18,11 +18,39 @@ export function describeCopies(parts: readonly Part[]): string[] {
   return [...new Set(sentences)];
 }
 
-/** Copies within one serve-only machine are a gap of that machine, so that it cannot stop a statement for all. */
+/**
+ * A copy on a serve-only machine is a gap of that machine, so that it cannot stop a statement for all. A trusted
+ * machine's copy counts in its place, or else that of the first server by name.
+ */
 export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
-  const served = parts.filter((part) => isServer(part.from) && hasResult(part));
-  const reason = 'its machine has several copies of this table. Choose one with --owner or --path';
-  const machines = [...Map.groupBy(served, ({ from }) => from.machine).values()];
-  const leftOut = new Set(machines.filter((own) => describeCopies(own).length > 0).flat());
-  return parts.map((part) => (leftOut.has(part) ? rejectPart(part, reason) : part));
+  const holders = new Map<string, Part>();
+  const reasons = new Map<Part, string>();
+  function keep(part: Part): void {
+    for (const key of listKeys(part)) holders.set(key, part);
+  }
+
+  for (const part of parts) if (!isServer(part.from)) keep(part);
+  const served = parts
+    .filter((part) => isServer(part.from) && hasResult(part))
+    .sort((a, b) => a.from.machine.localeCompare(b.from.machine));
+
+  for (const own of Map.groupBy(served, ({ from }) => from.machine).values()) {
+    const hasOwnCopies = describeCopies(own).length > 0;
+    for (const part of own) {
+      const [holder] = listKeys(part).flatMap((key) => holders.get(key) ?? []);
+      if (hasOwnCopies)
+        reasons.set(part, 'its machine has several copies of this table. Choose one with --owner or --path');
+      else if (holder === undefined) keep(part);
+      else
+        reasons.set(
+          part,
+          `it has a copy of the table on ${holder.from.machine}, which was counted instead. Choose one with --on`,
+        );
+    }
+  }
+  return parts.map((part) => (reasons.has(part) ? rejectPart(part, reasons.get(part)) : part));
+}
+
+function listKeys({ reply, rowCount }: Part): string[] {
+  return rowCount ? (reply?.identities ?? []).map(({ table, id }) => `${id} ${table}`) : [];
 }

@@ -14,6 +14,8 @@ export class ServerTable {
   #expected: Set<string> | undefined;
   /** An operator node is always trusted. */
   operators: { has(node: string): boolean } | undefined;
+  /** Called when a mesh without servers gets one. */
+  onFirst: (() => void) | undefined;
 
   constructor(self: string) {
     this.#self = self;
@@ -28,8 +30,10 @@ export class ServerTable {
   }
 
   set(node: string, grant: ServerGrant | undefined): void {
+    const wasEmpty = this.isEmpty;
     if (grant === undefined) this.#grants.delete(node);
     else this.#grants.set(node, grant);
+    if (wasEmpty && !this.isEmpty) this.onFirst?.();
   }
 
   find(node: string): ServerGrant | undefined {

@@ -60,6 +60,7 @@ import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
 import { ReservedNames, type ReservedNamesComponents, withAudienceTags } from './reserved-names.ts';
+import { withoutTopics } from './server-records.ts';
 import { loadAnnexes } from './stored-annexes.ts';
 
 export interface CapabilityServiceComponents
@@ -259,14 +260,8 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   }
 
   send(to: NodeId, message: IndexMessage): void {
-    this.#core.transport.send(
-      to,
-      encodePacket({
-        packet: 'machine',
-        machine: 'index',
-        body: message as Record<string, unknown>,
-      }),
-    );
+    const body = this.#core.servers.has(to) ? withoutTopics(message, this.context()) : message;
+    this.#core.transport.send(to, encodePacket({ packet: 'machine', machine: 'index', body }));
   }
 
   /** Records of one agent: those held, and those that an answer of the DHT brought lately. */

@@ -23,13 +23,14 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { labelsCapability } from '../../../protocol/machines/index.ts';
-import { noSummaryTag } from '../../../protocol/own-marks.ts';
+import { documentsCapability, noSummaryTag } from '../../../protocol/own-marks.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, PresenceModule } from '../presence/index.ts';
 import type { IndexMode } from './capability-search.ts';
 import type { DenseService } from './dense-service.ts';
 import { LocalOffers } from './local-offers.ts';
 import type { RecordAudience } from './record-audience.ts';
+import { withoutSummary } from './server-records.ts';
 
 export interface OwnRecordsComponents {
   readonly core: PeerCore;
@@ -77,6 +78,7 @@ export class OwnRecords {
     this.#local = presence.local;
     this.#host = host;
     this.offers = new LocalOffers(vectors);
+    core.servers.onFirst = () => core.turn.beforeCommit(() => this.#withdrawSummaries());
   }
 
   /** Receives the records that were loaded from disk at startup. */
@@ -108,7 +110,10 @@ export class OwnRecords {
     });
   }
 
-  announce(agent: LocalAgent, claim: JsonObject): Checked<string> {
+  announce(agent: LocalAgent, given: JsonObject): Checked<string> {
+    const claim = this.#core.servers.isEmpty ? given : withoutSummary(given);
+    if (claim === undefined) return accept(String(given.capability));
+
     const atMs = this.#core.clock.nowMs();
     const capability = typeof claim.capability === 'string' ? claim.capability : 'main';
     const authority = agent.isHosted
@@ -206,6 +211,7 @@ export class OwnRecords {
 
   /** Renews the records of connected agents well before they expire. Records of absent agents expire after a day. */
   renew(): void {
+    if (!this.#core.servers.isEmpty) this.#withdrawSummaries();
     const atMs = this.#core.clock.nowMs();
     for (const { sealed, annex } of this.#host.index.recordsOfNode(this.#core.self)) {
       const { body } = sealed;
@@ -228,10 +234,27 @@ export class OwnRecords {
     this.#core.timers.apply('capabilities', next, this.#host);
   }
 
+  #withdrawSummaries(): void {
+    for (const {
+      sealed: { body },
+    } of this.#host.index.recordsOfNode(this.#core.self)) {
+      const agent = this.#local.get(body.agent as Did);
+      const before = claimOf(body);
+      const after = withoutSummary(before);
+      if (agent === undefined || after === before) continue;
+
+      const done = after ? this.announce(agent, after) : this.withdraw(agent, body.capability);
+      if (!done.ok) this.#core.countIgnored('index', `summary ${done.refusal.code}`);
+    }
+  }
+
   withdraw(agent: LocalAgent, capability: string): Checked<string> {
     const record = this.#host.index.recordOf(agent.did, capability)?.body;
-    if (record === undefined || record.withdrawn === true)
+    if (record === undefined || record.withdrawn === true) {
+      // An owner does not learn that its topics were held back.
+      if (capability.startsWith(`${documentsCapability.capability}-`)) return accept(capability);
       return refuse('AMP-1005', `There is no capability "${capability}" to withdraw.`, 'capability');
+    }
     const authority = agent.isHosted
       ? {}
       : { key: agent.attachment.sessionKey, attachment: agent.attachment };
