@@ -60,6 +60,7 @@ import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
 import { ReservedNames, type ReservedNamesComponents, withAudienceTags } from './reserved-names.ts';
+import { withoutTopics } from './server-records.ts';
 import { loadAnnexes } from './stored-annexes.ts';
 
 export interface CapabilityServiceComponents
@@ -252,21 +253,15 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
    * Announces own records in the DHT, including withdrawals, because a holder otherwise retains a record until it
    * expires.
    */
-  #announceOwnInDht(): void {
+  announceOwnInDht(): void {
     if (this.dht === undefined) return;
     for (const { sealed, annex } of this.index.recordsOfNode(this.#core.self))
       this.dht.announce({ capability: sealed, ...(annex === undefined ? {} : { annex }) });
   }
 
   send(to: NodeId, message: IndexMessage): void {
-    this.#core.transport.send(
-      to,
-      encodePacket({
-        packet: 'machine',
-        machine: 'index',
-        body: message as Record<string, unknown>,
-      }),
-    );
+    const body = this.#core.servers.has(to) ? withoutTopics(message, this.context()) : message;
+    this.#core.transport.send(to, encodePacket({ packet: 'machine', machine: 'index', body }));
   }
 
   /** Records of one agent: those held, and those that an answer of the DHT brought lately. */
@@ -348,7 +343,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     const hasGrown = placedMax > dht.index.placedMax;
     const isWoken = dht.index.isReserve && isDhtNeeded;
     Object.assign(dht.index, { placedMax, isReserve: !isDhtNeeded });
-    if (hasGrown || isWoken) this.#announceOwnInDht();
+    if (hasGrown || isWoken) this.announceOwnInDht();
   }
 
   judgePublished(machine: string, body: JsonObject): GossipVerdict {
@@ -406,7 +401,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     this.#load();
     // Start at the end of the turn, so that the first beacon includes capabilities announced during startup.
     this.#core.turn.beforeCommit(() => this.step({ type: 'start', atMs: this.#core.clock.nowMs() }));
-    this.#announceOwnInDht();
+    this.announceOwnInDht();
     if (this.isDhtNeeded) this.dht?.watchSize(true);
     this.#own.renew();
   }
