@@ -11,7 +11,7 @@ const logs = ['events', 'trail', 'access-log-1'];
 const directories = [
   ...['agents', 'keys', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
   ...['discovery/capability', 'discovery/annex', 'discovery/sequence', 'discovery/beacon'],
-  ...['known-peers', 'seen-nodes', 'older-nodes-1', 'roster-1', 'copy-notices-1', 'unreachable-machines-1'],
+  ...['known-peers', 'seen-nodes', 'older-nodes-1', 'roster-1', 'roster-overflow-1', 'copy-notices-1', 'unreachable-machines-1'],
 ];
 /** If these deletions are lost, the rows expire again. */
 const expiring = [

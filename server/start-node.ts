@@ -19,7 +19,7 @@ export interface NodeListeners {
   readonly onEvent?: ((event: MeshEvent) => void) | undefined;
   /** Receives errors that the node recovers from. @default a process warning */
   readonly onProblem?: ((problem: string) => void) | undefined;
-  /** Called when a write to disk fails. The node must not continue. @default throws an uncaught exception */
+  /** Called when a write to disk fails, or another node runs with this one's key. The node must not continue. @default throws an uncaught exception */
   readonly onFatal?: ((error: unknown) => void) | undefined;
 }
 
@@ -66,12 +66,14 @@ interface ResolvedNodeInit extends NodeListeners {
 
 /** Like {@link startNode}, for a caller that needs the resolved settings before the node starts. */
 export async function startResolvedNode(
-  { values, origins, remember }: SettledNode,
+  { values: settled, origins, remember }: SettledNode,
   sources: SettingSources,
   { joined, onEvent, onProblem, onFatal = crash, onReloaded }: ResolvedNodeInit,
 ): Promise<CompleteNode> {
   const startedAtMs = Date.now();
-  if (joined !== undefined) await acceptInvitation(joined, values);
+  const accepted = joined && (await acceptInvitation(joined, settled));
+  const added = accepted?.bootstrap.filter((address) => !joined!.bootstrap.includes(address)) ?? [];
+  const values = { ...settled, bootstrap: [...settled.bootstrap, ...added] };
   const node = await startPeer({
     ...values,
     connectionsMax: origins.connectionsMax === 'default' ? undefined : values.connectionsMax,
@@ -80,12 +82,12 @@ export async function startResolvedNode(
     onEvent,
     onFatal,
     async onReload() {
-      const { values: next } = await settleNode({ ...sources, flags: { ...joined, ...sources.flags } });
+      const { values: next } = await settleNode({ ...sources, flags: { ...accepted, ...sources.flags } });
       onReloaded?.(next);
       return { ...next };
     },
   });
-  remember();
+  remember(accepted?.bootstrap);
   const stopRunner = runDetachedWork(node, values.name, onProblem);
   const link = joinLinkOf(node.transport.addresses(), values);
   const config = sources.file !== undefined && existsSync(sources.file) ? resolve(sources.file) : undefined;

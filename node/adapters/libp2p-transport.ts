@@ -4,6 +4,7 @@
  * Nothing happens before `start`. The node then listens in the background (await `listening()`), dials its bootstrap
  * nodes and previously known peers, and reports events.
  */
+
 import { type Message, TopicValidatorResult } from '@libp2p/gossipsub';
 import type { Connection, PeerId, Stream } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
@@ -13,6 +14,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, GossipVerdict, LinkPolicy, TransportEvent } from '../../protocol/ports.ts';
 import { serveOnlyReason, serveOnlyRefusal } from '../../protocol/privacy/index.ts';
 import { createDirectLanes, directBytesMax } from './direct-lanes.ts';
+import { createDuplicateCheck } from './duplicate-check.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
 import { planLags } from './lags.ts';
@@ -111,6 +113,7 @@ export async function createLibp2pTransport(
   let stopping: Promise<void> | undefined;
   let stopStun: (() => void) | undefined;
   const webRtc = new WebRtc(libp2p);
+  const duplicates = createDuplicateCheck(libp2p, { ...init, startedAtMs: clock.nowMs() });
 
   const emit = (event: TransportEvent) => {
     if (stopping === undefined) listener?.(event);
@@ -231,6 +234,7 @@ export async function createLibp2pTransport(
       runOnLimitedConnection: true,
     });
     await links.serve();
+    await duplicates.serve();
     for (const topic of topics) pubsub.topicValidators.set(topic, admitMessage);
     pubsubInside.addEventListener('gossipsub:message', judgeGossip);
     pubsub.addEventListener('subscription-change', ({ detail }) => {
@@ -259,6 +263,12 @@ export async function createLibp2pTransport(
   }
 
   function acceptDirect(stream: Stream, connection: Connection): void {
+    const hold = duplicates.findHold(connection);
+    if (hold !== undefined) {
+      void hold.then(() => connection.status === 'open' && acceptDirect(stream, connection));
+      return;
+    }
+
     const from = toNodeId(connection.remotePeer);
     if (from === undefined || stopping !== undefined) {
       stream.abort(new Error('refused'));

@@ -24,6 +24,7 @@ import { freeDiskBytes } from '../local/disk-space.ts';
 import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
+import { describeCopies } from '../runtime/roster/index.ts';
 import { countToleratedKeeperLosses, findKeeperProblems, findLoneKeeper } from './keeper-problems.ts';
 import { release } from './node-card.ts';
 import { watchProblems } from './problem-watch.ts';
@@ -124,6 +125,7 @@ export function createMaintenance(
       ...(peer.servers.hasSelf ? [] : findKeeperProblems(peer.keeping)),
       ...findLoneKeeper(peer, mesh.findIsolation() ?? links.findIsolation()),
       ...findAccessProblems(peer, transport),
+      ...findCopies(peer),
       ...findGraphLag(peer.commonsLag),
     ],
   );
@@ -292,7 +294,7 @@ export function createMaintenance(
     }
   }
 
-  /** Throws unless there is enough free disk space, because a full disk would stop the node. */
+  /** Throws unless there is enough free disk space, because a full node stores no work. */
   function requireDiskSpace(bytes: number): void {
     if ((freeDiskBytes(init.data) ?? 0) < 1.1 * bytes)
       throw new AmpError(
@@ -351,6 +353,18 @@ export function createMaintenance(
       return done;
     },
   };
+}
+
+function findCopies({ roster }: MeshPeer): readonly Problem[] {
+  const todo =
+    'On each copy, run "ampmesh up LINK" with a link from "ampmesh invite", or add it with "ampmesh cluster up".';
+  return describeCopies(roster).map(({ node, text }) => ({
+    kind: 'copy',
+    level: 'fault',
+    peer: node,
+    what: `${text}.`,
+    todo,
+  }));
 }
 
 function findGraphLag(frameCount: number): readonly Problem[] {

@@ -48,7 +48,7 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
   afterAll(() => fleet.stop());
 
   test('joins as serve-only, and little free space is only a warning', async () => {
-    expect(rollout).toMatch(/web01\s+connected[\s\S]*WARNING {2}web01: Only \d+ MB are free/);
+    expect(rollout).toMatch(/web01\W+connected[\s\S]*WARNING {2}web01: Only \d+ MB are free/);
     expect(await fleet.head.run('mesh', 'members')).toMatch(/web01.*member \(serve-only\)/);
     expect(await vi.waitFor(countOrder, patiently)).not.toContain('its disk is');
   });
@@ -90,8 +90,8 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
     const second = await fleet.addOperator('second');
     await second.run('up', (await fleet.head.run('invite')).trim(), '--detach');
     await fleet.head.run('mesh', 'operators', 'add', 'second');
-    await second.untilOutput(/web01\s+connected/, 'cluster', 'status');
+    await second.untilOutput(/web01\W+connected/, 'cluster', 'status');
     await fleet.head.killAll();
-    expect(await second.run('cluster', 'status')).toMatch(/web01\s+connected/);
+    expect(await second.run('cluster', 'status')).toMatch(/web01\W+connected/);
   });
 });

@@ -1,4 +1,5 @@
 /** Answers the query `machines`. The gossip index adds what the roster lacks: older nodes, and records for certain agents. */
+
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
@@ -11,6 +12,7 @@ import {
   nameMachines,
 } from '../../../protocol/machines/index.ts';
 import { sourceSkill } from '../../../protocol/sources/index.ts';
+import { describeCopies } from './describe-copies.ts';
 import type { RosterComponents } from './roster-components.ts';
 import { isOwnerRecord, isSourceRecord } from './roster-entry.ts';
 import type { RosterService } from './roster-service.ts';
@@ -33,6 +35,7 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
   const { core, roster, capabilities } = parts;
   // Whoever lists the machines is about to ask them, and should not have to dial them again next time.
   core.transport.reserveConnections(roster.entries.size);
+  roster.isAsked = true;
   const watched = roster.listWatched();
   const known = [...listIndexed(parts, viewer), ...listRostered(parts)].filter(
     ({ node }) => !roster.hasEnded(node, watched.has(node)) && (node === core.self || !core.servers.hasSelf),
@@ -72,11 +75,20 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
 
   const complete = sourceCount < sourcesPerPage;
   const explain: MachinesExplain = {
-    gap: roster.findGap(),
+    ...explainGap(parts, viewer),
     next: complete ? undefined : items.at(-1)!.node,
     ...(core.servers.hasSelf && { isServeOnly: true }),
   };
   return { items, complete, explain };
+}
+
+function explainGap({ core, roster }: Parts, { isGuest }: MachineViewer): MachinesExplain {
+  const gap = roster.findGap();
+  const copyCount = core.servers.hasSelf ? 0 : roster.copies.list().length;
+  if (copyCount === 0) return { gap };
+
+  const copies = isGuest ? ['a machine has a copied key'] : describeCopies(roster).map(({ text }) => text);
+  return { gap: copies.concat(gap ?? []).join('; '), copyCount, lacksOnlyCopies: gap === undefined };
 }
 
 function* listIndexed({ core, presence, capabilities }: Parts, viewer: Seeker): Generator<KnownSource> {

@@ -1,4 +1,5 @@
 /** Publishes this machine's entry, takes in those of the others, and knows which machines are out of reach. */
+
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { sealRecord } from '../../../discovery/signed-record.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -13,6 +14,8 @@ import {
 } from '../../../protocol/machines/index.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
 import { hasRows } from '../core/index.ts';
+import { CopyNotices } from './copy-notices.ts';
+import { EphemeralWatch } from './ephemeral-watch.ts';
 import {
   hasOlderNeighbour,
   isOutdated,
@@ -48,6 +51,10 @@ export class RosterService {
   readonly #init: RosterInit;
   /** Created with the first entry, because a simulation has thousands of nodes without sources. */
   #made: RosterState | undefined;
+  #copies: CopyNotices | undefined;
+  #ephemeral: EphemeralWatch | undefined;
+  /** An agent of this node has asked for the machines. */
+  isAsked = false;
   #isRetired = false;
   #isGathering = false;
 
@@ -67,6 +74,11 @@ export class RosterService {
   get #state(): RosterState {
     this.#made ??= this.#make();
     return this.#made;
+  }
+
+  get copies(): CopyNotices {
+    this.#copies ??= new CopyNotices(this.#parts);
+    return this.#copies;
   }
 
   // This machine's entry.
@@ -100,6 +112,7 @@ export class RosterService {
   /** Call it once a minute. */
   sweep(): void {
     const { liveness } = this.#parts.presence;
+    this.#copies?.sweep();
     liveness.sweep((node) => this.#isSharing(node));
     if (
       this.#made === undefined &&
@@ -113,11 +126,23 @@ export class RosterService {
     sync.offerToSome();
     overflow.sweep();
     this.#parts.capabilities.dht?.placeSources(this.#isSearchedFor());
+    this.#watchEphemeral();
+  }
 
-    if (this.#parts.capabilities.isDhtNeeded) return;
+  #watchEphemeral(): void {
+    const { core, tokens, presence, capabilities } = this.#parts;
     const up = this.listWatched();
-    for (const [node, { body }] of table.entries)
-      if (body.isEphemeral && this.#isSharing(node) && !up.has(node)) liveness.noteUnreachable(node);
+    const unwatched = [...this.entries].flatMap(([node, { body }]) =>
+      body.isEphemeral && this.#isSharing(node) && !up.has(node) ? node : [],
+    );
+    // If the hosts of a fleet probed each other, each would dial all.
+    const isManaging =
+      !this.#init.isEphemeral && (tokens.operators.has(core.self) || !this.#isSharing(core.self));
+
+    this.#ephemeral ??= new EphemeralWatch(this.#parts);
+    if (!capabilities.isDhtNeeded) for (const node of unwatched) presence.liveness.noteUnreachable(node);
+    else if (!core.servers.hasSelf && (this.isAsked || isManaging)) this.#ephemeral.probe(unwatched);
+    this.#ephemeral.save(unwatched);
   }
 
   get own(): OwnState {
@@ -174,17 +199,21 @@ export class RosterService {
   // Other machines.
 
   greet(node: NodeId): void {
+    this.#copies?.greet(node);
+    this.#ephemeral?.noteNeighbour();
     this.#made?.sync.offer(node);
     this.#made?.overflow.greet(node);
   }
 
   onPacket(from: NodeId, body: JsonObject): void {
+    if (Array.isArray(body.copies)) return void this.copies.receive(body.copies);
     if (body.overflow === undefined) this.#state.sync.receive(from, body);
     else this.#state.overflow.sync.receive(from, Object(body.overflow));
   }
 
   /** It never rejects, because that would penalise an older node, which forwards entries unchecked. */
-  judgePublished({ entry }: JsonObject): GossipVerdict {
+  judgePublished({ entry, copies }: JsonObject): GossipVerdict {
+    if (Array.isArray(copies)) return this.copies.receive(copies) ? 'accept' : 'ignore';
     return typeof entry === 'string' && this.#admit(entry) !== 'refused' ? 'accept' : 'ignore';
   }
 

@@ -318,6 +318,9 @@ export class TokenService {
       one.ok ? [] : one.refusal,
     );
     for (const { code } of refusals) this.#core.countIgnored('tokens', code);
+    // On a full disk, a change applies only until a restart, so the operator must not count on it.
+    if (this.#core.store.isFull && operators.length + tokens.length + admissions.length + names.length > 0)
+      return;
     this.#rollCall.onPacket(from, body, () => ({
       follows: refusals.length === 0 && isPurged,
       name: this.#nodeName,
