@@ -6,20 +6,27 @@ import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { nodeBucket } from './node-identity.ts';
 import type { NodeInit } from './node-init.ts';
 
-const logs = ['events', 'trail', 'access-log-1'];
+const logs = ['events', 'trail', 'access-log-1', 'job-heads', 'job-notes'];
 /** Agents and neighbours send these again after a restart. */
 const directories = [
+  ...['instance', 'instance-grant', 'discovery/outcome', 'discovery/playbook'],
   ...['agents', 'keys', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
   ...['discovery/capability', 'discovery/annex', 'discovery/sequence', 'discovery/beacon'],
-  ...['known-peers', 'seen-nodes', 'older-nodes-1', 'roster-1', 'roster-overflow-1', 'copy-notices-1', 'unreachable-machines-1'],
+  ...[
+    'known-peers',
+    'seen-nodes',
+    'older-nodes-1',
+    'roster-1',
+    'roster-overflow-1',
+    'copy-notices-1',
+    'unreachable-machines-1',
+  ],
 ];
 /** If these deletions are lost, the rows expire again. */
 const expiring = [
   'seen',
   'tokens',
   'mail',
-  'discovery/outcome',
-  'discovery/playbook',
   'blob-senders',
   'model-usage-1',
 ];

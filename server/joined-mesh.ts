@@ -1,5 +1,4 @@
 /** A node that joined by a link remembers its mesh, its port for other nodes and its flags, in `mesh.json` of its data folder. */
-
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';

@@ -1,5 +1,4 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
-
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,5 +1,4 @@
 /** `ampmesh node`: runs one node until it is stopped. */
-
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';

@@ -1,5 +1,4 @@
 /** Decides which node `ampmesh up` runs: the service's own, one that ran without it, or one in a new or joined mesh. */
-
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

@@ -3,7 +3,6 @@
  * encryption protocol, because a node that is not a member yet must get no connection on which it could open streams.
  * Each side sends one JSON frame. The frames hold no secret, and the swarm key encrypts them.
  */
-
 import { createHash, createHmac, createPublicKey, sign, timingSafeEqual, verify } from 'node:crypto';
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface';
 import * as z from 'zod';

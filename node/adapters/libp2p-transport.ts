@@ -4,7 +4,6 @@
  * Nothing happens before `start`. The node then listens in the background (await `listening()`), dials its bootstrap
  * nodes and previously known peers, and reports events.
  */
-
 import { type Message, TopicValidatorResult } from '@libp2p/gossipsub';
 import type { Connection, PeerId, Stream } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';

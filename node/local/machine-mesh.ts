@@ -1,5 +1,4 @@
 /** Remembers the mesh that this machine belongs to, so that no command starts a node in another one by accident. */
-
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,5 +1,4 @@
 /** Keeps machines apart that share one home folder, as the hosts of a cluster do. */
-
 import { existsSync, globSync, lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';

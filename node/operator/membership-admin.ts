@@ -2,7 +2,6 @@
  * Administers which nodes belong to the mesh. It remembers the nodes it has seen, so that an offline node stays a
  * member when the mesh becomes invite-only, and can be named if it misses a revocation.
  */
-
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
 import { isDid } from '../../protocol/did.ts';

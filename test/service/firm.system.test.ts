@@ -153,10 +153,10 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
       .toMatch(/State:\s+Z[\s\S]*Threads:\s+1\n/);
     laptopHost.sh(`mkdir -p ${laptop.home}/notes; cat /dev/zero > ${laptop.home}/film 2>/dev/null || true`);
     process.kill(pid, 'SIGCONT');
-    await laptop.until(({ service }) => (service?.node.restartCount ?? 0) > 1);
+    await laptop.until(({ service }) => service?.node.restartCount && service.node.httpUrl);
     for (const words of [['status'], ['doctor'], notice, ['add', 'notes'], ['up', '--detach']]) {
       const { said } = await laptop.try(...words);
-      expect(said, words[0]).toMatch(/The disk that holds \S+ is full/);
+      expect(said, words[0]).toMatch(/The disk that holds .+ is full/);
       expect(said, words[0]).not.toMatch(/ampmesh demo|It keeps crashing/);
     }
     laptopHost.sh(`rm ${laptop.home}/film`);

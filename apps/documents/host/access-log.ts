@@ -1,5 +1,4 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
-
 import { appendFileSync, existsSync, globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDiskFullError } from '../../../node/internal.ts';

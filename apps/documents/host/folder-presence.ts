@@ -1,5 +1,4 @@
 /** Tells a folder that was emptied from one whose drive is not mounted, and recognises one that has moved. */
-
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { unlessDiskFull, writePrivateFile } from '../../../node/internal.ts';

@@ -2,7 +2,6 @@
  * A source's masked records as Parquet files, so that a repeated query reads only what is new. Each segment belongs to
  * a group, such as one log. The cache is deleted when its source stops, so its format may change freely.
  */
-
 import { hash } from 'node:crypto';
 import {
   existsSync,

@@ -2,7 +2,6 @@
  * Runs SQL in a process of its own, so that no query can block its host or exhaust its memory. All sources of this process
  * share it. It starts on demand, runs one order at a time, and ends when it is idle. A second one runs beside a long order.
  */
-
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,5 +1,4 @@
 /** The releases that `cluster up --install` has put on a host. Hosts may share their home folder, so each has its own links. */
-
 import {
   existsSync,
   globSync,

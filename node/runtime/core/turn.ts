@@ -30,6 +30,8 @@ export class Turn {
   #gathers: (() => void)[] = [];
   #isScheduled = false;
   #isRidingAlong = false;
+  /** A disk may have space again, but the peer's memory is then ahead of it. */
+  #hasFailed = false;
 
   constructor({ clock, store }: TurnComponents, init: TurnInit) {
     this.#clock = clock;
@@ -70,12 +72,14 @@ export class Turn {
   }
 
   #commit(toCommit: readonly Write[]): boolean {
+    if (this.#hasFailed) return false;
     try {
       const startMs = this.#clock.nowMs();
       this.#store.commit(toCommit);
       this.#noteCommit(this.#clock.nowMs() - startMs);
       return true;
     } catch (error) {
+      this.#hasFailed = true;
       this.#onStoreFailed(error);
       return false;
     }

@@ -61,13 +61,9 @@ export class NodeLiveness {
     return this.#watches?.get(node)?.silentMs ?? 0;
   }
 
-  unreachableSinceMsOf(node: NodeId): number | undefined {
-    return this.#watches?.get(node)?.unreachableSinceMs;
-  }
-
   /** For how long packets to the node have failed. */
   unreachableMsOf(node: NodeId): number | undefined {
-    const sinceMs = this.unreachableSinceMsOf(node);
+    const sinceMs = this.#watches?.get(node)?.unreachableSinceMs;
     return sinceMs === undefined ? undefined : this.#core.clock.nowMs() - sinceMs;
   }
 

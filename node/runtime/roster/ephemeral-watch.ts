@@ -1,6 +1,9 @@
-/** Notices that an ephemeral machine has gone before anybody asks it, and remembers since when across restarts. */
+/** Notices that an ephemeral machine has gone before anybody asks it, and remembers for how long across restarts. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { RosterComponents } from './roster-components.ts';
+
+/** An ephemeral machine is missed for this long, so that a short partition hides nothing. */
+export const ephemeralMissedMs = 600_000;
 
 const bucket = 'unreachable-machines-1';
 /** Each probe of a machine that is not a neighbour is a dial. */
@@ -16,7 +19,8 @@ export class EphemeralWatch {
     this.#parts = parts;
     for (const { key, value } of parts.core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       this.#stored.set(key as NodeId, Number(value));
-      parts.presence.liveness.noteUnreachable(key as NodeId, Number(value));
+      // The time in which this node was off says nothing about the machine.
+      parts.presence.liveness.noteUnreachable(key as NodeId, parts.core.clock.nowMs() - Number(value));
     }
   }
 
@@ -44,17 +48,18 @@ export class EphemeralWatch {
     }
   }
 
-  /** Stores since when each of these machines has been out of reach, and forgets all others. */
+  /** Stores for how long each of these machines has been out of reach, and forgets all others. */
   save(unwatched: readonly NodeId[]): void {
     const { core, presence } = this.#parts;
     const missed = new Set<NodeId>();
 
     for (const node of unwatched) {
-      const sinceMs = presence.liveness.unreachableSinceMsOf(node);
-      if (sinceMs === undefined) continue;
+      const unreachableMs = presence.liveness.unreachableMsOf(node);
+      if (!unreachableMs) continue;
       missed.add(node);
-      if (this.#stored.get(node) !== sinceMs) core.turn.persist(bucket, node, String(sinceMs));
-      this.#stored.set(node, sinceMs);
+      const storedMs = Math.min(unreachableMs, ephemeralMissedMs + 1);
+      if (this.#stored.get(node) !== storedMs) core.turn.persist(bucket, node, String(storedMs));
+      this.#stored.set(node, storedMs);
     }
 
     for (const node of this.#stored.keys()) {

@@ -1,5 +1,4 @@
 /** Publishes this machine's entry, takes in those of the others, and knows which machines are out of reach. */
-
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { sealRecord } from '../../../discovery/signed-record.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -15,7 +14,7 @@ import {
 import type { GossipVerdict } from '../../../protocol/ports.ts';
 import { hasRows } from '../core/index.ts';
 import { CopyNotices } from './copy-notices.ts';
-import { EphemeralWatch } from './ephemeral-watch.ts';
+import { EphemeralWatch, ephemeralMissedMs } from './ephemeral-watch.ts';
 import {
   hasOlderNeighbour,
   isOutdated,
@@ -42,8 +41,6 @@ interface RosterState {
 
 /** The sources of a service start one after the other, and should share an entry. A large mesh waits longer. */
 const gatherMs = { gossip: 200, dht: 2_000 } as const;
-/** An ephemeral machine is missed for this long, so that a short partition hides nothing. */
-const ephemeralMissedMs = 600_000;
 const noEntries: ReadonlyMap<NodeId, HeldEntry> = new Map();
 
 export class RosterService {
