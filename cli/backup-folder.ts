@@ -54,6 +54,9 @@ const listSchema = z.object({
 });
 export type BackupList = z.infer<typeof listSchema>;
 
+/** A backup may be restored on any machine, and holds no keys of the machine that this one was copied from. */
+const ofThisHost = /^(host\.json$|copied-|new-key)/;
+
 export interface BackupSource {
   readonly name: string;
   readonly data: string;
@@ -95,7 +98,7 @@ export async function writeBackup(
     }
     // Complete files never change, so every file that the snapshot refers to is among these.
     for (const path of listFiles(data))
-      if (!Object.hasOwn(snapshots, path)) await add(path, join(data, path));
+      if (!Object.hasOwn(snapshots, path) && !ofThisHost.test(path)) await add(path, join(data, path));
     if (config !== undefined) await add(savedConfigFile, config);
     if (service !== undefined) await add(savedServiceFile, service);
     writeFileSync(join(draft, listFile), JSON.stringify(list, null, 2), { mode: 0o600, flush: true });

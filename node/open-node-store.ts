@@ -23,13 +23,7 @@ const directories = [
   ],
 ];
 /** If these deletions are lost, the rows expire again. */
-const expiring = [
-  'seen',
-  'tokens',
-  'mail',
-  'blob-senders',
-  'model-usage-1',
-];
+const expiring = ['seen', 'tokens', 'mail', 'blob-senders', 'model-usage-1'];
 /** Another operator's revocation must apply at once. The node does not confirm it. */
 const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];
 

@@ -29,12 +29,12 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
   }
 
   async function compare(): Promise<void> {
-    const { rows, coverage } = await fleet.query('SELECT machine, text FROM lines ORDER BY ALL');
+    const { rows, coverage } = await fleet.query('SELECT machine, text FROM lines');
     const list = (wanted: string) =>
       [...truth].flatMap(([{ name }, state]) => (state === wanted ? name : []));
     const gaps = JSON.stringify(coverage.gaps);
 
-    expect({ ...coverage, rows }, `seed ${seed}: ${history.join(', ')}: ${gaps}`).toMatchObject({
+    expect({ ...coverage, rows: rows.map((row) => row.slice(-2)).sort() }, `seed ${seed}: ${history.join(', ')}: ${gaps}`).toMatchObject({
       rows: list('answers').map((name) => [name, `written on ${name}`]),
       machines: { answered: list('answers').length, total: truth.size },
       isComplete: list('named').length === 0,

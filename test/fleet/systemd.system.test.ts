@@ -25,7 +25,7 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
     );
     const notices = coverage.gaps.map(({ source, text }) => `${source}: ${text}`).join('\n');
     expect(coverage, notices).toMatchObject({ isComplete: true, machines: { answered: 1, total: 1 } });
-    expect(rows.map(String)).toEqual(['web01,1']);
+    expect(rows.map(String)).toEqual(['ops/logs,web01,1']);
     return notices;
   }
 

@@ -27,6 +27,8 @@ test('a restore brings back what the service ran, and replaces no state file', a
 
   rmSync(home, { recursive: true });
   expect(await machine.run('restore', 'monday')).toContain('ampmesh up');
+  // With this file, the node would be a copy on any other machine.
+  expect(() => readFileSync(join(home, 'node/host.json'))).toThrow('ENOENT');
   await machine.run('up', '--detach');
   expect(await machine.status()).toMatchObject({ did, mesh });
   expect(await machine.run('queue', 'add', 'shout', 'hello', '--wait')).toContain('HELLO');
