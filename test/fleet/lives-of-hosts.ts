@@ -34,7 +34,10 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
       [...truth].flatMap(([{ name }, state]) => (state === wanted ? name : []));
     const gaps = JSON.stringify(coverage.gaps);
 
-    expect({ ...coverage, rows: rows.map((row) => row.slice(-2)).sort() }, `seed ${seed}: ${history.join(', ')}: ${gaps}`).toMatchObject({
+    expect(
+      { ...coverage, rows: rows.map((row) => row.slice(-2)).sort() },
+      `seed ${seed}: ${history.join(', ')}: ${gaps}`,
+    ).toMatchObject({
       rows: list('answers').map((name) => [name, `written on ${name}`]),
       machines: { answered: list('answers').length, total: truth.size },
       isComplete: list('named').length === 0,
