@@ -5,11 +5,12 @@ import { teamSkillsMax } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeSilence } from '../../protocol/liveness.ts';
 import { describeMissing } from '../connection/index.ts';
-import { type Coalition, type CoalitionEvent, formCoalition } from '../work/index.ts';
+import { type Coalition, type CoalitionEvent, findStandIns, formCoalition } from '../work/index.ts';
 import { toContent } from './call-by-mail.ts';
 import { type Caller, readOutput, timeoutMsDefault } from './call-skills.ts';
 import { isIdempotent, tagOf } from './define-skill.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
+import { readSurely } from './reconnect.ts';
 import type { Recording } from './recorded-methods.ts';
 import { parse } from './schema.ts';
 import type { Part } from './types.ts';
@@ -91,6 +92,8 @@ export async function runParts(
       );
   const able = byPart.flat();
   const names = new Map(able.map(({ did, name }) => [did, name]));
+  const standIns = await readSurely(agent, signal, () => findStandIns(agent, able));
+  for (const [did, first] of standIns) names.set(did, names.get(first)!);
   const reasons = new Set<string>();
   /** By member: a clause that names its silent machine. */
   const silent = new Map<Did, string>();
@@ -119,6 +122,7 @@ export async function runParts(
     goal,
     skills: parts.map(({ label }, at) => ({ skill: label, content: contents[at]! })),
     to: [...names.keys()],
+    standIns,
     // Leaves seats for substitutes.
     sizeMax: Math.min(teamSizeMax, names.size),
     isSpread: true,

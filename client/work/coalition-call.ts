@@ -247,10 +247,13 @@ const seatBonus = 1e-3;
 export function spreadItems(
   candidates: readonly AskerCandidate[],
   skills: readonly string[],
+  reserves?: ReadonlySet<Did>,
 ): readonly AskerCandidate[] {
   const held = candidates.map(() => 0);
   for (const skill of skills) {
-    const shares = candidates.map(({ qualities }, at) => (qualities[skill] ?? 0) / (1 + held[at]!));
+    const shares = candidates.map(({ agent, qualities }, at) =>
+      reserves?.has(agent) ? 0 : (qualities[skill] ?? 0) / (1 + held[at]!),
+    );
     const best = Math.max(...shares);
     if (best > 0) held[shares.indexOf(best)]! += 1;
   }

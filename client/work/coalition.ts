@@ -56,6 +56,7 @@ import type {
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
+import { holdBackStandIns, listMissingAgents } from './stand-ins.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { watchMembers } from './watch-members.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
@@ -94,15 +95,19 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     endsAt: call.endsAt,
     bonusOf: init.bonusOf,
   };
-  const { bids, missing } = await gatherBids(agent, asked, ratings, ({ from }) =>
+  const { bids, missing: silent } = await gatherBids(agent, asked, ratings, ({ from }) =>
     init.onEvent?.({ kind: 'bid', from }),
   );
+  const missing = listMissingAgents(silent, init.standIns);
   const bidders = bids.map(({ from }) => from);
   const [experience, health] = await Promise.all([
     TeamExperience.ask(agent, call.goal, bidders),
     readHealth(agent, skills.map(kindOfSkill)),
   ]);
-  const offered = bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
+  const { candidates: offered, reserves } = holdBackStandIns(
+    bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []),
+    init.standIns,
+  );
   const { weighed: all, excused } = weighHealth(offered, health, {
     isJudged: init.judge !== undefined,
     isPriced: call.budget.moneyMicros !== undefined,
@@ -122,7 +127,7 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     ]),
   );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
-  const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
+  const candidates = init.isSpread === true ? spreadItems(able, skills, reserves) : able;
   const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };

@@ -58,6 +58,7 @@ export {
   type WorkService,
 } from './serve-work.ts';
 export { type AwardedTask, askWithRequester } from './shared-approvals.ts';
+export { findStandIns } from './stand-ins.ts';
 export {
   type RequestTaskInit,
   requestTask,

@@ -76,7 +76,7 @@ async function awaitReviews({ self, id }: OpenIncident, posted: readonly string[
     const claims = await self.graph.query({ subject: id });
     const reviewed = claims.filter(({ support, dispute }) => support + dispute > 0).map((claim) => claim.id);
     if (count === reviewPollsMax || posted.every((one) => reviewed.includes(one))) return claims;
-    await self.sleep(500);
+    await self.sleep(100 * count);
   }
 }
 
@@ -111,6 +111,8 @@ async function askVoters(incident: OpenIncident, options: readonly string[]) {
     const vote = await self
       .decide({ question, options, voters: runbook.voters, rule: 'byzantine', machinesMin })
       .catch(async (error) => void (await report(incident, `could not hold the vote: ${error}`)));
+    // A machine was lost during the vote, so the minimum is counted again at once.
+    if (vote?.reason === 'too-few-machines' && count === 0) continue;
     if (vote && (vote.outcome !== 'undecided' || vote.silentMachines === undefined)) return vote;
     await self.sleep(voteAgain.afterMs);
   }

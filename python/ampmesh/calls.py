@@ -5,11 +5,12 @@ import time
 from collections import Counter
 from collections.abc import Mapping
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .connection import Connection
-from .directory import Peer, discover_all, find_by_skill
+from .directory import Peer, discover_all, find_by_skill, list_agents
+from .instances import list_serving
 from .limiter import freeing_place
 from .mail import request_task
 from .recording import recorded
@@ -97,6 +98,7 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
         if len(peers) > 1 and key in (one.name for one in peers):
             todo = "Rename it, or use `call` with `to`."
             raise misuse(f'The part "{key}" has the name of an agent, but any bidder may get it. {todo}')
+    able = {key: [*peers, *await _find_stand_ins(connection, peers)] for key, peers in able.items()}
     held: Counter[str] = Counter()
 
     async def run(key: str, skill: Skill[Any, Any]) -> None:
@@ -104,8 +106,8 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
         reasons: list[str] = []
         bids = await _collect_bids(connection, goal, label, able[key])
         # As in TypeScript, a bid's quality is its confidence squared.
-        for worker in sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.did])):
-            held[worker.did] += 1
+        for worker in sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.identity or one.did])):
+            held[worker.identity or worker.did] += 1
             try:
                 output = await request_task(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
                 parse(f"The output of {skill.name} from {worker.name}", skill.output, deepcopy(output), True)
@@ -122,6 +124,20 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
         if ended is not None:
             raise ended
     return Coalition({key: results[key] for key in parts}, {key: workers[key] for key in parts})
+
+
+async def _find_stand_ins(connection: Connection, bidders: list[Peer]) -> list[Peer]:
+    """A replicated agent also bids through an instance on another machine, which gets the work if the first is lost."""
+    replicated = {one.identity: one for one in bidders if one.identity is not None}
+    listed = await list_agents(connection, list(replicated)) if replicated else []
+    stand_ins: list[Peer] = []
+
+    for identity, first in replicated.items():
+        instances = [one for one in listed if one.get("identity") == identity]
+        home = next((one["node"] for one in instances if one["did"] == first.did), None)
+        others = [one["did"] for one in list_serving(instances) if one["node"] != home and "verdict" not in one]
+        stand_ins += [replace(first, did=did) for did in others if did != connection.did][:1]
+    return stand_ins
 
 
 async def _collect_bids(connection: Connection, goal: str, label: str, called: list[Peer]) -> dict[Peer, float]:

@@ -286,6 +286,28 @@ async def test_replicas_own_their_claims_and_cast_a_lost_ballot(mesh: Mesh) -> N
 
 
 @pytest.mark.mesh(nodes=2)
+async def test_another_replica_finishes_the_part_of_a_lost_one(mesh: Mesh) -> None:
+    weigh = Skill("weigh", "Weighs a parcel")
+    workers: list[Agent] = []
+
+    def make() -> Agent:
+        agent = Agent("scale")
+
+        @agent.skill(weigh)
+        async def work(text: str) -> str:
+            workers.append(agent)
+            return await asyncio.sleep(600 if len(workers) == 1 else 0, "2 kg")
+
+        return agent
+
+    scale = await mesh.deploy(make, replicas=2)
+    forming = asyncio.ensure_future(mesh.user.form_coalition("Weigh", {"a": weigh.with_input("box")}))
+    await mesh.until(lambda: len(workers) == 1)
+    await scale.crash(workers[0])
+    assert (await forming).results == {"a": "2 kg"}
+
+
+@pytest.mark.mesh(nodes=2)
 async def test_a_vote_is_spread_over_machines_and_says_what_one_can_do(mesh: Mesh) -> None:
     def make(name: str) -> Agent:
         agent = Agent(name)

@@ -110,6 +110,12 @@ const rowsByMethod = {
       run: (scene) => form(scene, skills.part, ['a', 'b', 'c', 'd', 'e', 'f']),
     },
     {
+      operation: 'Coalition of idempotent parts',
+      victim: 'A replica of the only bidder',
+      result: 'equal',
+      run: (scene) => form(scene, skills.read, ['a']),
+    },
+    {
       operation: 'Other coalition',
       victim: 'One of several members',
       result: 'equal',

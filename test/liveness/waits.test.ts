@@ -190,3 +190,48 @@ test.each([
     expect(Date.now() - faultAt).toBeLessThan(limitMs);
   }),
 );
+
+test.for([
+  ['crash', 'bid'],
+  ['crash', 'part'],
+  ['freeze', 'bid'],
+  ['freeze', 'part'],
+] as const)('a replicated winner keeps its part after a %s during its %s', ([fault, moment]) =>
+  testMesh({ nodes: 4 }, async (mesh) => {
+    const reached = { bid: [] as string[], part: [] as string[] };
+    const scale = defineAgent({
+      name: 'scale',
+      onBid(_, self) {
+        reached.bid.push(self.did);
+        return pause(400).then(() => 0.9);
+      },
+      skills: [
+        skills.part.handle((_, self) => {
+          reached.part.push(self.did);
+          return pause(1_000).then(() => 'exact');
+        }),
+      ],
+    });
+    const { replicas } = await mesh.deploy(scale, { replicas: [1, 2] });
+    await mesh.startOn(
+      3,
+      defineAgent({ name: 'guess', onBid: () => 0.3, skills: [skills.part.handle(() => 'rough')] }),
+    );
+    const form = () =>
+      mesh.user.formCoalition({ goal: 'Weigh', parts: { a: skills.part.with(''), b: skills.part.with('') } });
+
+    const healthy = await time(form());
+    // Both parts run once, and the stand-in gets none.
+    expect(reached.part).toEqual([reached.part[0], reached.part[0]]);
+
+    reached[moment] = [];
+    const forming = time(form());
+    const victim = await mesh.until(() => reached[moment][0]);
+    await mesh[fault](1 + replicas.findIndex(({ did }) => did === victim));
+    const { value, ms } = await forming;
+    await mesh.heal();
+
+    expect(value?.results).toEqual({ a: 'exact', b: 'exact' });
+    expect(ms - healthy.ms).toBeLessThan(8_000);
+  }),
+);
