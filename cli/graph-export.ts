@@ -1,4 +1,4 @@
-/** A knowledge graph as GraphML (for yEd, Gephi) and as Turtle (RDF 1.1). */
+/** A knowledge graph as GraphML (for yEd, Gephi), as Turtle (RDF 1.1) and as a Yjs update. */
 
 export interface ExportedEntity {
   readonly id: string;
@@ -106,6 +106,20 @@ export function toTurtle({ entities, relations }: ExportedGraph): string {
   for (const { kind, from, to } of relations)
     lines.push(`${turtleName(from)} amp:${kind} ${turtleName(to)} .`);
   return `${lines.join('\n')}\n`;
+}
+
+/**
+ * Writes a new document with the map `entities` and the array `relations`. The stored updates would not do: each author
+ * has a document of its own, which lacks the statuses and the erasable texts.
+ */
+export async function toYjsUpdate({ entities, relations }: ExportedGraph): Promise<Uint8Array> {
+  const Y = await import('yjs');
+  const document = new Y.Doc();
+  document.transact(() => {
+    for (const entity of entities) document.getMap('entities').set(entity.id, entity);
+    document.getArray('relations').push([...relations]);
+  });
+  return Y.encodeStateAsUpdate(document);
 }
 
 function turtleName(id: string): string {

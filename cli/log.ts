@@ -23,6 +23,10 @@ const quietKinds = new Set([
   'members',
   'model-call',
   'outcome',
+  'work',
+  'claim',
+  'claims-omitted',
+  'ballot-received',
   'blob-fetched',
   // These duplicate `peer-up` and `peer-down`, based on beacons.
   'node-up',

@@ -25,6 +25,9 @@ export async function main(args: readonly string[]): Promise<void> {
       ? createOverview()
       : await createProgram(args[0] === 'help' ? args[1] : args[0]);
     if (args[1] === '--all' && helpWords.includes(args[0]!)) return program.outputHelp();
+    // Commander's `help` reads only one name.
+    const described = args[0] === 'help' && args.length > 2 ? findCommand(program, args.slice(1)) : undefined;
+    if (described !== undefined) return described.outputHelp();
     await program.parseAsync([...args], { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -34,6 +37,12 @@ export async function main(args: readonly string[]): Promise<void> {
     reportError(error, args.includes('--json'));
     process.exitCode = exitCodeOf(error);
   }
+}
+
+function findCommand(parent: Command, [name, ...rest]: readonly string[]): Command | undefined {
+  if (name === undefined) return parent;
+  const command = parent.commands.find((one) => one.name() === name || one.aliases().includes(name));
+  return command && findCommand(command, rest);
 }
 
 /** Exits with success if the reader closed the pipe, as `| head` does, and with a failure on any other error. */

@@ -171,3 +171,8 @@ export function noteService(): void {
   if (process.stderr.isTTY)
     noteOnce('This runs until Ctrl-C. "ampmesh add" keeps it running, also after a reboot.');
 }
+
+/** Writes a binary file to stdout. The caller must check that this is no terminal. */
+export function printBytes(bytes: Uint8Array): void {
+  process.stdout.write(bytes);
+}

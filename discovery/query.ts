@@ -1,8 +1,10 @@
 /** The discovery query and its result types. */
+
 import * as z from 'zod';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import * as f from '../protocol/message-fields.ts';
+import type { LookupHop } from '../protocol/ports.ts';
 import { type CapabilityRecord, examplesOf, resourceTagOf } from './capability-record.ts';
 import { multilingualSpace, sentenceSpace } from './embed/index.ts';
 import { discoveryLimits } from './limits.ts';
@@ -108,11 +110,19 @@ export interface SkillAnswer {
   readonly hits: readonly Hit[];
 }
 
+/** The way to the nodes that hold one bucket of the DHT index. */
+export interface BucketLookup {
+  readonly bucket: string;
+  readonly hops: readonly LookupHop[];
+  readonly holders: readonly NodeId[];
+}
+
 /** Describes which index produced a search result. */
 export interface Provenance {
   readonly via: 'gossip' | 'dht' | 'broadcast';
   /** The embedding space in which similarity was taken. */
   readonly space: string;
+  readonly lookups?: readonly BucketLookup[];
   readonly nodesAskedCount: number;
   readonly nodesAnsweredCount: number;
   readonly messageCount: number;

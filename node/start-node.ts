@@ -1,4 +1,5 @@
 /** One running node: the mesh peer on the real adapters, with its agents' socket, HTTP side and files. */
+
 import { mkdirSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
@@ -56,6 +57,7 @@ import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { withRecordedMessages } from './runtime/messaging/index.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
+import { presentEvent } from './runtime/present-event.ts';
 import type { Isolation } from './runtime/replication/index.ts';
 import { type NodeParts, stopAll, stopParts } from './stop-node.ts';
 
@@ -397,6 +399,7 @@ async function startOn(
       },
       maintenance,
       events: peer.events,
+      presentEvent: (event, access) => presentEvent(peer, event, access),
       trail: { about: (ids) => withRecordedMessages(peer, peer.trail.about(ids)) },
       findMessage: (id) => peer.findMessage(id),
       askMemory: ({ what, filter, text, limit }) =>

@@ -9,6 +9,8 @@ export interface ProgramContext<Settings = BehaviourSettings>
   /** For `connectAgent`: its own node first, then the next two. */
   readonly nodes: readonly { readonly url: string; readonly token: string }[];
   readonly settings: Settings;
+  /** Adds a line to the run's timeline. */
+  readonly log?: (name: string, text: string, isWarning?: boolean) => void;
   /**
    * Returns one of the scenario's LLMs in the form that `createModelExpert` takes. Responses are cached and replayed.
    */

@@ -2,13 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { readView } from '../../node/local/node-client.ts';
-import type { DecisionOutcome } from '../../node/runtime/decisions/index.ts';
+import type { DecisionOutcome, VoterChoice } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
-import { json, print, table } from '../screen.ts';
+import { json, note, print, table } from '../screen.ts';
 import { addDecideAskCommand } from './decide-ask.ts';
 
 interface DecisionFlags extends NodeChoice {
@@ -23,6 +23,7 @@ export function addDecideCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh decisions
+  ampmesh decisions 01890a5d        who voted how
   ampmesh decisions 01890a5d --certificate diagnosis.json
   ampmesh certificate verify diagnosis.json
   ampmesh decisions ask "Deploy on Friday?" --option yes --option no --who "releases software" --tier tactical
@@ -33,7 +34,11 @@ export function addDecideCommand(program: Command): void {
   addDecideAskCommand(addNodeFlags(decisions));
 }
 
-type Listed = Partial<DecisionOutcome> & Pick<DecisionOutcome, 'decision' | 'outcome'>;
+type Listed = Partial<DecisionOutcome> &
+  Pick<DecisionOutcome, 'decision' | 'outcome'> & {
+    /** Absent up to 0.8.0. */
+    readonly ballots?: readonly VoterChoice[];
+  };
 
 async function runCommand(id: string | undefined, flags: DecisionFlags): Promise<void> {
   const all = await readView<readonly Listed[]>(findNodes(flags, 'operator')[0]!, '/decisions');
@@ -47,6 +52,22 @@ async function runCommand(id: string | undefined, flags: DecisionFlags): Promise
     level === undefined ? outcome : `${outcome} (${level})`,
   ]);
   print(table(['decision', 'rule', 'question', 'outcome'], rows));
+  if (id !== undefined && shown.length === 1) printBallots(shown[0]!);
+  else if (id !== undefined)
+    note(`${shown.length} decisions on this node have an id that begins with ${id}.`);
+}
+
+function printBallots({ ballots, outcome, reason }: Listed): void {
+  if (ballots === undefined)
+    return note('This node is too old to list the ballots. The certificate has them.');
+
+  const rows = ballots.map(({ voter, name, choice, isCounted }) => [
+    name ?? voter,
+    choice === undefined ? '(no ballot)' : choice.join(', ') || '(abstains)',
+    isCounted ? 'yes' : outcome === 'open' ? 'not yet' : 'no',
+  ]);
+  print('', table(['voter', 'choice', 'counted'], rows.sort()));
+  if (reason !== undefined) print('', `Reason: ${reason}`);
 }
 
 function writeCertificate(shown: readonly Listed[], file: string): void {

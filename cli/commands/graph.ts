@@ -7,8 +7,14 @@ import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { exitCodes } from '../exit.ts';
-import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
-import { file, json, print, table } from '../screen.ts';
+import {
+  type ExportedEntity,
+  type ExportedGraph,
+  toGraphml,
+  toTurtle,
+  toYjsUpdate,
+} from '../graph-export.ts';
+import { file, json, print, printBytes, table } from '../screen.ts';
 import { addGraphEditing } from './graph-edit.ts';
 import { addGraphLinks } from './graph-links.ts';
 import { addGraphWriting } from './graph-write.ts';
@@ -24,7 +30,7 @@ import {
 const exportMax = 100_000;
 /** An export reads this many at a time, so that the node stays responsive. */
 const pageItems = 5_000;
-const formats = ['json', 'graphml', 'turtle'] as const;
+const formats = ['json', 'graphml', 'turtle', 'yjs'] as const;
 
 interface QueryFlags extends MemoryFlags {
   readonly type?: string;
@@ -198,9 +204,13 @@ async function history(entity: string | undefined, flags: MemoryFlags): Promise<
 async function exportGraph(flags: MemoryFlags & { readonly format: string }): Promise<void> {
   if (!(formats as readonly string[]).includes(flags.format))
     throw new AmpError('AMP-1502', `"${flags.format}" is not a known format. Use ${formats.join(', ')}.`);
+  if (flags.format === 'yjs' && process.stdout.isTTY)
+    throw new AmpError('AMP-1502', 'The format yjs is binary. Add "> graph.yjs" to the command.');
+
   const graph = await readGraph(flags);
   if (flags.format === 'graphml') print(file(toGraphml(graph), 'xml'));
   else if (flags.format === 'turtle') print(file(toTurtle(graph), 'json'));
+  else if (flags.format === 'yjs') printBytes(await toYjsUpdate(graph));
   else print(json(graph));
 }
 

@@ -3,18 +3,22 @@
 import type { Command } from 'commander';
 import { AmpError, connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
 import type { TrackRecord } from '../../discovery/learning/index.ts';
+import type { BucketLookup } from '../../discovery/query.ts';
 import type { CommandSpeaker, NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { OutcomeEvidence } from '../../node/runtime/reputation/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { multilingualAdvice } from '../../protocol/errors.ts';
+import { timelineFeature } from '../../protocol/timeline/index.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
+import { describeLookups } from '../describe-lookups.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { followEvents } from '../follow-events.ts';
 import { readFullTexts } from '../full-texts.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { readEvents } from '../read-events.ts';
 import { json, note, print, table } from '../screen.ts';
 import { createTimeline } from '../timeline.ts';
 import { describeTrackRecords } from '../track-records.ts';
@@ -156,7 +160,7 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'events',
-    'print a timeline of events',
+    'print the timeline: goals, bids, awards, claims, votes and failed machines',
     '  ampmesh events\n  ampmesh events -f\n  ampmesh events --job <id> --shares',
   )
     .option('-f, --follow', 'keep printing new events')
@@ -173,7 +177,7 @@ export function addLookCommands(program: Command): void {
     'find agents by semantic search',
     '  ampmesh discover "book travel to NYC"\n  ampmesh discover "tune a slow query" --explain',
   )
-    .option('--explain', "show the factors that determine each agent's rank")
+    .option('--explain', "show the factors that determine each agent's rank, and the hops of DHT lookups")
     .option('--limit <count>', 'maximum number of results', '10')
     .option(
       '--via <index>',
@@ -195,11 +199,8 @@ interface EventsFlags extends NodeChoice {
 }
 
 async function showEvents(flags: EventsFlags): Promise<void> {
-  const nodes = flags.node === undefined ? findNodes(flags, 'operator') : [firstNode(flags)];
-  const all = (
-    await Promise.all(nodes.map((node) => readView<MeshEvent[]>(node, '/events?since=-1&limit=20000')))
-  ).flat();
-  const ordered = all.sort((a, b) => a.atMs - b.atMs || a.seq - b.seq);
+  const chosen = flags.node === undefined ? findNodes(flags, 'operator') : [firstNode(flags)];
+  const { nodes, events: ordered } = await readEvents(chosen);
   const isAboutJob = flags.job === undefined ? undefined : aboutJob(ordered, flags.job);
   if (flags.shares === true) return showShares(ordered, isAboutJob ?? (() => true), flags.json === true);
   const texts = new Map<string, string>();
@@ -236,7 +237,7 @@ async function showEvents(flags: EventsFlags): Promise<void> {
   await Promise.all(
     nodes.map((node) =>
       followEvents(node, {
-        since: Math.max(-1, ...all.filter((event) => event.node === node.name).map((event) => event.seq)),
+        since: Math.max(-1, ...ordered.filter((event) => event.node === node.name).map((event) => event.seq)),
         signal: stop.signal,
         onEvent(event) {
           if (flags.full !== true) return show(event);
@@ -321,7 +322,12 @@ async function discover(
   });
   try {
     const wanted = { limit: Number(flags.limit), ...(flags.via === undefined ? {} : { via: flags.via }) };
-    const found = await agent.query('discover', text, { ...wanted, filter: parseNeeds(flags.needs) });
+    const hops = flags.explain === true && agent.nodeFeatures?.includes(timelineFeature) && { hops: true };
+    const found = await agent.query('discover', text, {
+      ...wanted,
+      ...hops,
+      filter: parseNeeds(flags.needs),
+    });
     if (flags.json === true) return print(json({ skills: found.items, ...found.explain }));
     const { evidence = [] } = (found.explain ?? {}) as { evidence?: readonly OutcomeEvidence[] };
     for (const part of found.items as {
@@ -353,6 +359,9 @@ async function discover(
           `No agent fits well: similarities this low are often accidental. Try other words. ${multilingualAdvice}`,
         );
     }
+    const { lookups } = found.explain as { lookups?: readonly BucketLookup[] };
+    if (lookups !== undefined) print(...describeLookups(lookups, await readNodeNames(flags)));
+
     const { via, nodesAskedCount, isMaybeIncomplete, reasons } = found.explain as {
       via: string;
       nodesAskedCount: number;
@@ -365,6 +374,16 @@ async function discover(
   } finally {
     agent.close();
   }
+}
+
+async function readNodeNames(flags: NodeChoice): Promise<(node: string) => string> {
+  // A token that may search need not be allowed to see the nodes.
+  const [own, peers = []] = await Promise.all([
+    readView<{ did: string; name: string }>(firstNode(flags), '/status'),
+    readView<{ node: string; name?: string }[]>(firstNode(flags), '/peers'),
+  ]).catch(() => []);
+  return (node) =>
+    (node === own?.did ? own.name : peers.find((one) => one.node === node)?.name) ?? shortDid(node);
 }
 
 interface DiscoverHit {

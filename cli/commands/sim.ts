@@ -30,6 +30,7 @@ import { addCalibrate } from '../sim/calibrate.ts';
 import { createModelCaller } from '../sim/call-model.ts';
 import { conclude, describeUnfinished, nameFailed, short } from '../sim/conclude.ts';
 import { collect, onePoint, parseGrid } from '../sim/grid-flags.ts';
+import { printTimeline } from '../sim/print-timeline.ts';
 import { addResults } from '../sim/results.ts';
 import { refuseWithLive, runLive } from '../sim/run-live.ts';
 import { prepareRecordings } from '../sim/watch/serve-film.ts';
@@ -44,6 +45,7 @@ interface RunFlags extends AblateFlags {
   readonly json?: boolean;
   readonly shard?: string;
   readonly live?: boolean;
+  readonly timeline?: boolean;
   readonly estimate?: boolean;
 }
 
@@ -172,6 +174,12 @@ function addRuns(sim: Command): void {
     if (name === 'run')
       command
         .option('--rules <module>', 'a module that replaces rules of the nodes', collect, [])
+        .addOption(
+          new Option(
+            '--timeline',
+            "print each run's timeline, with its faults and the agents' logs",
+          ).conflicts(['json', 'live', 'estimate']),
+        )
         .option(
           '--live',
           'also run the scenario on real nodes on this machine, and compare the results. The scenario must simulate gossipsub or have a behaviour or a team without LLMs',
@@ -248,6 +256,7 @@ async function runScenario(
   process.off('SIGINT', stop);
   note('');
   for (const line of describeReplay(results.runs, newCallIds)) note(line);
+  if (flags.timeline === true) for (const { task } of results.runs) printTimeline(folder, task);
   if (summary === undefined) {
     note(describeUnfinished(results, folder, flags.shard !== undefined));
     nameFailed(results);

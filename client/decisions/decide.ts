@@ -5,6 +5,7 @@ import {
   type BallotTopic,
   ballotTopicFeature,
   type DecisionRecord,
+  findCount,
   generalTopic,
   tally,
 } from '../../protocol/decisions/index.ts';
@@ -14,7 +15,6 @@ import type { Agent, Delivered } from '../connection/index.ts';
 import { listSilentMachines, makeId, waitFor } from '../connection/index.ts';
 import { listUnanswered } from '../space/index.ts';
 import { acceptInvitations, answerInvitation, isPlainInvitation } from './invitations.ts';
-import { findCount } from './list-ballots.ts';
 import { hasTopicHandler, isSameTopic, registerTopic, topicOf } from './topic-handlers.ts';
 
 /**

@@ -1,5 +1,6 @@
 /** Votes, and questions for a person. */
 
+export { findCount } from '../../protocol/decisions/index.ts';
 export {
   type ApprovalReply,
   isOperatorOf,
@@ -20,4 +21,4 @@ export {
   type Question,
 } from './decide.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
-export { findCount, listBallots } from './list-ballots.ts';
+export { listBallots } from './list-ballots.ts';

@@ -1,6 +1,5 @@
 /** Reads the voters' choices from a certificate. */
 import type { Did } from '../../protocol/brand.ts';
-import type { BallotCertificate } from '../../protocol/decisions/index.ts';
 import type { PollVerdict } from '../../protocol/job/messages.ts';
 
 /** A certificate of BFT consensus holds the ballots inside the value that was agreed. */
@@ -9,11 +8,4 @@ export function listBallots(value: unknown): PollVerdict['ballots'] {
   const { voter, choice, equivocations: _, ...rest } = value as Record<string, unknown>;
   if (typeof voter === 'string' && Array.isArray(choice)) return [{ voter: voter as Did, choice: choice[0] }];
   return Object.values(rest).flatMap(listBallots);
-}
-
-/** The count inside any certificate, or `undefined` if BFT consensus agreed on none. */
-export function findCount(value: unknown): BallotCertificate | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  if ('decision' in value && 'ballots' in value) return value as BallotCertificate;
-  return Object.values(value).map(findCount).find(Boolean);
 }

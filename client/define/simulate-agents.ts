@@ -15,23 +15,21 @@ export async function simulateAgents(
   all: readonly AgentDefinition[],
   context: ProgramContext,
 ): Promise<void> {
-  const { index, agentCount, nodes, measure, model } = context;
+  const { index, agentCount, nodes, measure, model, log } = context;
   if (all.some(hasState)) stateKey ??= createAgentKey();
-  await startAgents(
-    all.filter((_, at) => at % agentCount === index),
-    {
-      nodes,
-      stateKey: stateKey && (await stateKey),
-      measure,
-      sources: {},
-      llm: async ({ model: name = 'default', ...request }) => (await model(name)(request)).text,
-      beforeStart: () => new Promise((resolve) => setTimeout(resolve, warmUpMs)),
-      onLog: () => undefined,
-      onWarning: () => undefined,
-      onError: (_, error) =>
-        setTimeout(() => {
-          throw error;
-        }),
-    },
-  );
+  const own = all.filter((_, at) => at % agentCount === index);
+  await startAgents(own, {
+    nodes,
+    stateKey: stateKey && (await stateKey),
+    measure,
+    sources: {},
+    llm: async ({ model: name = 'default', ...request }) => (await model(name)(request)).text,
+    beforeStart: () => new Promise((resolve) => setTimeout(resolve, warmUpMs)),
+    onLog: (name, text) => log?.(name, text),
+    onWarning: (text) => log?.(own.length === 1 ? own[0]!.name : `an agent on n${index}`, text, true),
+    onError: (_, error) =>
+      setTimeout(() => {
+        throw error;
+      }),
+  });
 }

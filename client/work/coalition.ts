@@ -6,6 +6,7 @@
  * survives a restart: state is written before the messages that depend on it, so nothing is accepted twice.
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
+
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../protocol/budget/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
@@ -24,6 +25,7 @@ import {
 } from '../../protocol/coalition/index.ts';
 import type { Result } from '../../protocol/contract-net/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readPrivateOwners } from '../../protocol/privacy/index.ts';
 import type { IncomingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import {
@@ -59,6 +61,7 @@ import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { watchMembers } from './watch-members.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
+import { WorkReporter } from './work-reporter.ts';
 
 /** How long to wait for the space to close: several event loop turns of a busy node. */
 const closingMsMax = 2_000;
@@ -94,6 +97,8 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     endsAt: call.endsAt,
     bonusOf: init.bonusOf,
   };
+  const reporter = createReporter(agent, call);
+  reporter.open(call.goal);
   const { bids, missing } = await gatherBids(agent, asked, ratings, ({ from }) =>
     init.onEvent?.({ kind: 'bid', from }),
   );
@@ -107,6 +112,17 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     isJudged: init.judge !== undefined,
     isPriced: call.budget.moneyMicros !== undefined,
   });
+  const confidences = new Map(bids.map(({ from, offer }) => [from, offer.confidence]));
+  reporter.closeBidding(
+    all.map(({ agent: did, qualities, reputation }) => ({
+      agent: did,
+      confidence: confidences.get(did)!,
+      reputation,
+      scores: qualities,
+      handicap: excused.has(did) ? undefined : health.get(did)?.reason,
+    })),
+    missing.map((one) => one.agent),
+  );
   const plainBidders = new Set(bids.flatMap(({ from, isPlain }) => (isPlain ? from : [])));
   const plain = hirePlain(
     agent.did,
@@ -123,7 +139,7 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
   const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
-  const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings);
+  const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings, reporter);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };
 }
@@ -145,11 +161,15 @@ export async function resumeCoalitions(agent: Agent, init: ResumeInit): Promise<
       agent,
       call.items.map((item) => item.skill),
     );
-    const running = runCoalition(agent, call, init, ratings, saved);
+    const running = runCoalition(agent, call, init, ratings, createReporter(agent, call), saved);
     running.step({ type: 'recovered', atMs: Date.now() });
     resumed.push(running.coalition);
   }
   return resumed;
+}
+
+function createReporter(agent: Agent, { coalition, policy }: SavedCall): WorkReporter {
+  return new WorkReporter(agent, coalition, readPrivateOwners(policy).length > 0);
 }
 
 interface RunningCoalition {
@@ -162,6 +182,7 @@ function runCoalition(
   call: SavedCall,
   init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'onLiveness' | 'store'>,
   ratings: Ratings,
+  reporter: WorkReporter,
   saved?: string,
 ): RunningCoalition {
   const { coalition } = call;
@@ -206,7 +227,9 @@ function runCoalition(
   const account = openLedger(store, coalition, granted).step;
   const shell = runMachine({ step: stepAndNote }, perform, store);
   const { step } = shell;
+  const verdicts = new Map<Did, string>();
   const watched = watchMembers(agent, (event) => {
+    verdicts.set(event.agent, event.verdict);
     init.onLiveness?.(event);
     if (call.replaceWhen !== undefined && (event.verdict === call.replaceWhen || event.verdict === 'lost'))
       step({ type: 'member-silent', atMs: Date.now(), agent: event.agent });
@@ -215,6 +238,7 @@ function runCoalition(
   function perform(effect: OwnEffect<AskerEffect>, cause: AskerInput): void {
     switch (effect.type) {
       case 'open-grant': {
+        for (const worker of workersOf(effect.grant)) reporter.invite(worker);
         note({ kind: 'invited', agent: effect.grant, grant: effect.amount });
         return void account({
           type: 'open-grant',
@@ -264,7 +288,13 @@ function runCoalition(
     const result = results.get(`${of}/${fencing}`);
     if (result === undefined) return;
     const facts = { skill: result.skill, agent: result.from, fencing };
+    reporter.review(result.skill, result.from, verdict === 'accept');
     note({ kind: verdict === 'accept' ? 'accepted' : 'returned', ...facts });
+  }
+
+  /** The requester's own seat stands for the plain workers. */
+  function workersOf(member: Did): readonly Did[] {
+    return member === agent.did ? Object.values(call.hired?.workers ?? {}).flat() : [member];
   }
 
   function workerOf(task: MessageId, holder: Did): Did {
@@ -274,6 +304,7 @@ function runCoalition(
   function openOwnSeat(hired: Hired): Seat {
     const { itemMs, leaseMs, replaceWhen } = call;
     const onDone = (task: MessageId, worker: Did) => void doneBy.set(task, worker);
+    const onStart = (skill: string, worker: Did) => reporter.award(skill, worker);
     const saved = store.load(memberBucket, coalition);
     const seat = serveSeat({
       agent,
@@ -281,7 +312,9 @@ function runCoalition(
       coalition,
       asker: agent.did,
       saved,
-      handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }) },
+      handler: {
+        work: giveToWorkers(agent, hired, { itemMs, leaseMs, replaceWhen, promisedMsOf, onStart, onDone }),
+      },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
       onOwn: receive,
@@ -316,6 +349,7 @@ function runCoalition(
 
   /** Signs and sends the outcome, updates reputation, and deletes the stored state. */
   async function dissolve(effect: AskerEffect & { type: 'dissolve-team' }): Promise<void> {
+    reporter.end(effect.outcome.reason);
     note({ kind: 'ended', outcome: effect.outcome });
     const outcome = await signOutcome(agent, effect.outcome);
     account({ type: 'close-ledger', atMs: Date.now() });
@@ -393,8 +427,17 @@ function runCoalition(
     if (input.type === 'award-received' && effects.every((effect) => effect.type !== 'ignored')) {
       const { task, winner, fencing } = input.body;
       note({ kind: 'awarded', task, skill: skillOf(task), agent: winner, fencing });
+      if (winner !== agent.did) reporter.award(skillOf(task), winner);
     }
+    reportDropped(input, effects);
     return effects;
+  }
+
+  /** A grant is settled when its member leaves the team, and at the end. */
+  function reportDropped(input: AskerInput, effects: readonly AskerEffect[]): void {
+    if (effects.some(({ type }) => type === 'dissolve-team')) return;
+    const cause = input.type === 'member-silent' ? verdicts.get(input.agent)! : 'left';
+    for (const effect of effects) if (effect.type === 'settle-grant') reporter.drop(effect.grant, cause);
   }
 
   return {

@@ -39,6 +39,7 @@ import {
 import { type AnnouncedSkills, findAnnouncedSkills } from './announced-skills.ts';
 import { readPromisedMs } from './bidder-health.ts';
 import { createPlainWorkers } from './plain-workers.ts';
+import { reportContract } from './report-contract.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
 
 export interface CallInit {
@@ -185,6 +186,7 @@ async function runCall(
   let endWork: ReturnType<typeof trackWork> | undefined;
   let awarded = 0;
   const note = init.onEvent ?? (() => undefined);
+  const report = reportContract(agent, call, saved !== undefined);
   const voice = createMessenger(agent, { called: cfp.skills, announced: call.announced });
   const plain = createPlainWorkers(agent, { cfp, known: call.plain ?? [], onSign: standIn });
   const machine = createInitiator(
@@ -199,6 +201,7 @@ async function runCall(
         return voice.say(call.to, { type: 'cfp', body: effect.body });
       case 'send-award':
         trackAward(effect.body.winner, effect.body.fencing, cause);
+        report.award(effect.body.winner);
         note({ kind: 'awarded', to: effect.body.winner, fencing: effect.body.fencing });
         return voice.say(plain.award(effect.to, effect.body), { type: 'award', body: effect.body });
       case 'send-cancel':
@@ -215,6 +218,7 @@ async function runCall(
         return note({ kind: 'partial', from: effect.from, body: effect.body });
       case 'end-contract':
         endWork?.(endsByCause[cause.type] ?? 'abandoned');
+        report.end(effect.outcome);
         return ended.resolve(effect.outcome);
       case 'ignored':
         if (effect.reason === 'call-full') unreadBidCount++;
@@ -258,6 +262,7 @@ async function runCall(
     const input = word && toInput(word, answers);
     if (input === undefined || input.body.task !== cfp.task) return;
     const { from } = input;
+    report.reply(from, input.type === 'bid-received' ? input.body.offer : undefined);
     if (input.type === 'bid-received') {
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));

@@ -49,6 +49,7 @@ export interface WorkersInit {
   readonly leaseMs: number;
   readonly replaceWhen?: 'suspect' | 'lost' | undefined;
   promisedMsOf(worker: Did): number | undefined;
+  readonly onStart: (skill: string, worker: Did) => void;
   readonly onDone: (task: MessageId, worker: Did) => void;
 }
 
@@ -59,7 +60,7 @@ export interface WorkersInit {
 export function giveToWorkers(
   agent: Agent,
   { workers }: Hired,
-  { itemMs, leaseMs, replaceWhen, promisedMsOf, onDone }: WorkersInit,
+  { itemMs, leaseMs, replaceWhen, promisedMsOf, onStart, onDone }: WorkersInit,
 ) {
   async function give(worker: Did, item: ItemWork): Promise<TeamContent> {
     const away = new AbortController();
@@ -70,6 +71,7 @@ export function giveToWorkers(
       (reason) =>
         away.abort(new AmpError('AMP-1408', `The worker disconnected: ${reason}.`, { agent: worker })),
     );
+    onStart(item.skill, worker);
     const task = makeId();
     const end = trackWork(agent, {
       kind: kindOfSkill(item.skill),

@@ -36,6 +36,7 @@ export function composeFound(found: DhtFound, context: ComposeContext): SearchAn
   return composeSearchAnswer(parts, {
     via: 'dht',
     space: context.space,
+    lookups: found.lookups,
     nodesAskedCount: found.nodesAskedCount,
     nodesAnsweredCount: found.nodesAnsweredCount,
     messageCount: found.messageCount,

@@ -76,6 +76,7 @@ export function concludeQuery(ask: DhtQuery, here: OwnLoads): DhtFound {
     request: ask.request,
     query: ask.query,
     skills,
+    lookups: ask.lookups,
     nodesAskedCount: ask.asked.size,
     nodesAnsweredCount: ask.answered.size,
     messageCount: ask.messageCount,

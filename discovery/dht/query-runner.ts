@@ -6,6 +6,7 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
+import type { LookupHop } from '../../protocol/ports.ts';
 import { capabilityKey } from '../capability-record.ts';
 import { compareQuantized } from '../embed/index.ts';
 import {
@@ -105,6 +106,7 @@ export class QueryRunner {
       query,
       limit: query.limit ?? queryDefaults.limit,
       skills,
+      lookups: [],
       asked: new Set(),
       answered: new Set(),
       loads: new Map(),
@@ -136,6 +138,7 @@ export class QueryRunner {
     nodes: readonly NodeId[],
     cost: { readonly messageCount: number; readonly byteCount: number },
     nowMs: number,
+    hops: readonly LookupHop[] = [],
   ): readonly QueryRunnerEffect[] {
     const found = this.#searches.get(request);
     if (found === undefined || found.search.state !== 'looking') return [];
@@ -146,6 +149,7 @@ export class QueryRunner {
     search.state = 'asking';
     const { self } = this.#components;
     const ring = nodes.slice(search.ring * ringSize, (search.ring + 1) * ringSize);
+    ask.lookups.push({ bucket: search.bucket, hops, holders: ring });
     search.next = ring.filter((node) => node !== self);
     if (ring.includes(self)) {
       // This node's own records were added when the search began.

@@ -1,7 +1,7 @@
 /** The state of one running DHT query, and its result. */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { SealedCapability } from '../capability-record.ts';
-import { queryDefaults, type SearchQuery } from '../query.ts';
+import { type BucketLookup, queryDefaults, type SearchQuery } from '../query.ts';
 
 /** A verified record that came back for a skill. */
 export interface DhtCandidate {
@@ -23,6 +23,7 @@ export interface DhtFound {
   readonly request: string;
   readonly query: SearchQuery;
   readonly skills: readonly SkillCandidates[];
+  readonly lookups: readonly BucketLookup[];
   readonly nodesAskedCount: number;
   readonly nodesAnsweredCount: number;
   readonly messageCount: number;
@@ -61,6 +62,7 @@ export interface DhtQuery {
   readonly query: SearchQuery;
   readonly limit: number;
   readonly skills: Skill[];
+  readonly lookups: BucketLookup[];
   readonly asked: Set<NodeId>;
   readonly answered: Set<NodeId>;
   readonly loads: Map<string, number>;

@@ -32,11 +32,16 @@ export interface Lookup {
   readonly distances: readonly Uint8Array[];
   /** Number of requests plus replies. */
   readonly messageCount: number;
+  /** In the order of the requests. */
+  readonly asked: readonly Candidate[];
 }
 
 interface Candidate {
   readonly peer: PeerId;
   readonly distance: Uint8Array;
+  /** The peer that named it, unless it comes from the routing table. */
+  readonly from: PeerId | undefined;
+  readonly hop: number;
   state: 'new' | 'asked' | 'answered' | 'failed';
 }
 
@@ -59,15 +64,15 @@ export async function findClosest(
   const running = new Set<Promise<void>>();
   const stop = new AbortController();
   const together = AbortSignal.any([signal, stop.signal]);
-  let askedCount = 0;
+  const asked: Candidate[] = [];
   let answeredCount = 0;
 
-  function add(peers: readonly PeerId[]): void {
+  function add(peers: readonly PeerId[], source?: Candidate): void {
     for (const peer of peers.slice(0, namedMax)) {
       const name = peer.toString();
       if (candidates.has(name)) continue;
       const distance = placeOf(peer).map((byte, at) => byte ^ target[at]!);
-      candidates.set(name, { peer, distance, state: 'new' });
+      candidates.set(name, { peer, distance, from: source?.peer, hop: (source?.hop ?? 0) + 1, state: 'new' });
     }
   }
 
@@ -87,12 +92,12 @@ export async function findClosest(
 
   async function askOne(candidate: Candidate): Promise<void> {
     candidate.state = 'asked';
-    askedCount += 1;
+    asked.push(candidate);
     try {
       const closer = await ask(candidate.peer, together);
       candidate.state = 'answered';
       answeredCount += 1;
-      add(closer);
+      add(closer, candidate);
     } catch {
       // Dead nodes are expected. The next closest candidate takes this one's place.
       candidate.state = 'failed';
@@ -105,7 +110,7 @@ export async function findClosest(
     for (;;) {
       signal.throwIfAborted();
       const next = wanted().find(({ state }) => state === 'new');
-      if (next !== undefined && running.size < parallelMax && askedCount < askedMax) {
+      if (next !== undefined && running.size < parallelMax && asked.length < askedMax) {
         const one = askOne(next).finally(() => running.delete(one));
         running.add(one);
       } else if (running.size === 0 || wanted().every(({ state }) => state === 'answered')) break;
@@ -119,6 +124,8 @@ export async function findClosest(
   return {
     peers: found.map(({ peer }) => peer),
     distances: found.map(({ distance }) => distance),
-    messageCount: askedCount + answeredCount,
+    messageCount: asked.length + answeredCount,
+    // A copy, because the open requests are about to fail.
+    asked: asked.map((one) => ({ ...one })),
   };
 }

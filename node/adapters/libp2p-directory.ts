@@ -8,7 +8,7 @@ import type { PeerId, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareBytes, toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Clock, Directory, DirectoryEvent, RecordValidator } from '../../protocol/ports.ts';
+import type { Clock, Directory, DirectoryEvent, LookupHop, RecordValidator } from '../../protocol/ports.ts';
 import { planTravelMs } from '../../protocol/travel-time.ts';
 import { findClosest as lookUp } from './closest-lookup.ts';
 import { askForCloser, listClosestPeers, placeOf } from './libp2p-patches/kad-routing.ts';
@@ -181,7 +181,12 @@ export function createLibp2pDirectory(
       const node = toNodeId(peer);
       return node === undefined ? [] : [{ node, distance: toShare(found.distances[at]!) }];
     });
-    return { closest, messageCount: found.messageCount };
+    const hops = found.asked.flatMap(({ peer, from, hop, distance, state }) => {
+      const node = toNodeId(peer);
+      if (node === undefined || state === 'new') return [];
+      return { hop, node, from: from && toNodeId(from), distance: toShare(distance), state };
+    });
+    return { closest, hops, messageCount: found.messageCount };
   }
 
   async function findHolders(
@@ -258,13 +263,14 @@ export function createLibp2pDirectory(
     },
     closest(request, key, count, askedCount) {
       run(request, async (signal) => {
-        const { closest, messageCount } = await findClosest({ key, count, askedCount }, signal);
+        const { closest, hops, messageCount } = await findClosest({ key, count, askedCount }, signal);
         return {
           type: 'closest-found',
           request,
           nodes: closest.map(({ node }) => node),
           distances: closest.map(({ distance }) => distance),
           lookupMessageCount: messageCount,
+          hops,
         };
       });
     },
@@ -299,6 +305,7 @@ interface LookupRequest {
 }
 
 interface Lookup {
+  readonly hops: readonly LookupHop[];
   readonly closest: readonly { readonly node: NodeId; readonly distance: number }[];
   readonly messageCount: number;
 }

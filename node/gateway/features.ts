@@ -10,6 +10,7 @@ import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
+import { timelineFeature } from '../../protocol/timeline/index.ts';
 import { healthFeature } from '../../protocol/work/index.ts';
 
 const features = [
@@ -40,6 +41,7 @@ const features = [
   privacyFeature,
   rosterFeature,
   sharedModelsFeature,
+  timelineFeature,
 ] as const;
 
 export const listFeatures = (embedder = 'builtin') => [...features, `${embedderFeature}${embedder}`];

@@ -83,6 +83,7 @@ export interface HttpComponents {
     >
   >;
   readonly events: EventLog;
+  readonly presentEvent: (event: MeshEvent, access: Access) => MeshEvent;
   readonly audiences: BlobAudiences;
   readonly maintenance: Maintenance;
   /** Looks up the causal history of messages. */
@@ -123,7 +124,7 @@ export interface HttpInit {
 }
 
 export function createHttpApp(components: HttpComponents, init: HttpInit): Express {
-  const { guard, blobs, views, events, tokens, sessions } = components;
+  const { guard, blobs, views, tokens, sessions } = components;
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
@@ -160,7 +161,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   serve('GET /shared-models/usage', ({ query }, response) => {
     response.json(components.models.usage(String(query.since ?? '')));
   });
-  serve('GET /events', (request, response) => sendEvents(events, request, response));
+  serve('GET /events', (request, response) => sendEvents(components, request, response));
   serve(
     'GET /trail',
     (request, response) => void response.json(components.trail.about(readIds(request.query.about))),
@@ -410,17 +411,18 @@ function readIds(said: unknown): readonly string[] {
 }
 
 /** Sends events as a JSON list, or as a live stream with `accept: text/event-stream` or `?follow`. */
-function sendEvents(events: HttpComponents['events'], request: Request, response: Response): void {
+function sendEvents({ events, presentEvent }: HttpComponents, request: Request, response: Response): void {
   const access = response.locals.access as Access;
   // An HTTP caller is not an agent, so it sees only public events unless it is the operator.
   const isShown = (event: MeshEvent) => maySeeEvent({ access, isMember: () => false }, event);
+  const present = (event: MeshEvent) => presentEvent(event, access);
   const since = Number(request.query.since ?? -1);
   const limit = Math.min(Number(request.query.limit ?? 1_000) || 1_000, 20_000);
   const isStream = request.query.follow !== undefined || request.headers.accept === 'text/event-stream';
-  if (!isStream) return void response.json(events.since(since, limit).filter(isShown));
+  if (!isStream) return void response.json(events.since(since, limit).filter(isShown).map(present));
   response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   response.flushHeaders();
-  streamEvents(events, response, { since, limit, isShown });
+  streamEvents(events, response, { since, limit, isShown, present });
 }
 
 async function sendBlob(

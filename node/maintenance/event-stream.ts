@@ -9,6 +9,7 @@ export interface EventStreamInit {
   readonly since: number;
   readonly limit: number;
   readonly isShown: (event: MeshEvent) => boolean;
+  readonly present?: (event: MeshEvent) => MeshEvent;
 }
 
 export function streamEvents(
@@ -26,7 +27,7 @@ export function streamEvents(
     const { seq, atMs, node } = event;
     if (seq <= sent || !hasCapacity()) return;
     if (seq > sent + 1) write({ kind: 'events-missed', count: seq - sent - 1, seq: seq - 1, atMs, node });
-    if (init.isShown(event)) write(event);
+    if (init.isShown(event)) write(init.present?.(event) ?? event);
     sent = seq >= lastWanted ? Math.max(seq, lastOld) : seq;
   }
 

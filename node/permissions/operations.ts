@@ -120,6 +120,7 @@ const edge: Record<EdgeType, Rule> = {
   records: ask,
   judge: ask,
   track_work: ask,
+  report_work: ask,
   vote: ask,
   query: ask,
   subscribe: ask,

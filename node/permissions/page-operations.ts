@@ -24,6 +24,7 @@ export const pageFileRoutes = {
 
 export const pageRoutes = {
   'GET /page/now': look,
+  'GET /page/timeline': ask,
   'GET /page/chats': ask,
   'GET /page/chats/:id': ask,
   'POST /page/chats': ask,

@@ -3,11 +3,13 @@
  * node and the simulator execute the same code. Agents connect through {@link AgentLink}s, other nodes through the
  * transport, and observers read the event log.
  */
+
 import type { Independence } from '../../crdt/index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
+import type { LivenessVerdict } from '../../protocol/liveness.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { Directory, TransportEvent } from '../../protocol/ports.ts';
 import type { Attachment } from '../../protocol/records.ts';
@@ -431,6 +433,19 @@ export class MeshPeer implements TimerOwner {
 
   nameOfAgent(agent: Did): string | undefined {
     return this.#modules.presence.registry.locate(agent)?.name;
+  }
+
+  nameOfNode(node: string): string | undefined {
+    return this.#modules.core.nameOfNode(node);
+  }
+
+  verdictOf(node: NodeId): LivenessVerdict {
+    return this.#modules.presence.liveness.verdictOf(node);
+  }
+
+  /** Whether a space may hold text of a private folder. */
+  isPrivate(space: SpaceId): boolean {
+    return this.#modules.core.privateSpaces.covers({ space });
   }
 
   /** Returns the current attachment record of every known agent. */

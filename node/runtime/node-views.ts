@@ -1,4 +1,5 @@
 /** The status reports that a node serves over HTTP and to the CLI. Field names are stable. */
+import type { Did } from '../../protocol/brand.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
 export interface NodeViewInit {
@@ -47,6 +48,12 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
     agents: () => peer.agents.list(),
     mail: () => peer.delivery.machine.list(),
     approvals: () => peer.approvals.list(),
-    decisions: () => peer.decisions.list(),
+    decisions: () =>
+      peer.decisions.list().map((one) => ({
+        ...one,
+        ballots: peer.decisions
+          .listVoters(one.decision)
+          .map((ballot) => ({ ...ballot, name: ballot.name ?? peer.nameOfAgent(ballot.voter as Did) })),
+      })),
   };
 }

@@ -38,17 +38,20 @@ export function rankBids(cfp: Cfp, bids: readonly RankedBid[]): readonly RankedB
     .map((entry) => entry.bid);
 }
 
-function scoreBy(cfp: Cfp, fit: readonly RankedBid[]): (bid: RankedBid) => number {
+type RatedOffer = Pick<RankedBid, 'offer' | 'reputation'>;
+
+/** Returns the function that scores each of these eligible bids by the call's rule. */
+export function scoreBy(cfp: Cfp, fit: readonly RatedOffer[]): (bid: RatedOffer) => number {
   const maxima = new Map(
     amountKinds.map((kind) => [kind, Math.max(1, ...fit.map((b) => b.offer.cost[kind]))]),
   );
-  const thrift = (bid: RankedBid) =>
+  const thrift = (bid: RatedOffer) =>
     1 -
     (bid.offer.cost.tokens / maxima.get('tokens')! +
       bid.offer.cost.moneyMicros / maxima.get('moneyMicros')!) /
       2;
-  const speed = (bid: RankedBid) => 1 - bid.offer.cost.timeMs / maxima.get('timeMs')!;
-  const quality = (bid: RankedBid) => bid.offer.quality * bid.offer.confidence * bid.reputation;
+  const speed = (bid: RatedOffer) => 1 - bid.offer.cost.timeMs / maxima.get('timeMs')!;
+  const quality = (bid: RatedOffer) => bid.offer.quality * bid.offer.confidence * bid.reputation;
   const weights = cfp.criteria.weights ?? { cost: 1, time: 1, quality: 1 };
   switch (cfp.criteria.rule) {
     case 'cost':

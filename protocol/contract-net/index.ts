@@ -20,7 +20,7 @@ export {
   type Progress,
   type Result,
 } from './bodies.ts';
-export { rankBids } from './choose-winner.ts';
+export { findUnfitReason, rankBids, scoreBy } from './choose-winner.ts';
 export { createInitiator, initiatorBucket } from './initiator.ts';
 export type { ContractOutcome, Fault, InitiatorEffect, InitiatorInput } from './initiator-types.ts';
 export {

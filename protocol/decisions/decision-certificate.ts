@@ -153,3 +153,10 @@ function checkRecords(keys: Keys, certificate: BallotCertificate): Checked<Ballo
   }
   return undefined;
 }
+
+/** The count inside any certificate, or `undefined` if BFT consensus agreed on none. */
+export function findCount(value: unknown): BallotCertificate | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  if ('decision' in value && 'ballots' in value) return value as BallotCertificate;
+  return Object.values(value).map(findCount).find(Boolean);
+}

@@ -35,6 +35,7 @@ export {
   type BallotCertificate,
   checkBallot,
   closeDecision,
+  findCount,
   hashDecision,
   type Outcome,
   verifyBallotCertificate,

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { contractBodies } from '../contract-net/bodies.ts';
 import { handoffBodies } from '../handoff/bodies.ts';
 import * as f from '../message-fields.ts';
+import { workStepFields } from '../timeline/work-step.ts';
 import { workEnds } from '../work/worker-health.ts';
 import { betweenAgents, inFull, shown, withNode } from './define.ts';
 
@@ -147,7 +148,6 @@ export const taskTypes = {
     effect:
       'Performs an operation on a [queue](../queues.md), such as adding, taking or finishing a task. The node waits until a majority of the keepers (the nodes that store the queues) has stored the request. The node then replies with a `found` message.',
   }),
-  /** The requester's rating of a task, which its node signs as an outcome. */
   track_work: withNode({
     fields: {
       task: f.name,
@@ -160,6 +160,13 @@ export const taskTypes = {
     effect:
       'Tells your node that an agent has started a task of some `kind`, and later how the task ended. The query `health` with `filter.kinds` then lists the [workers to avoid](../guarantees.md#sick-workers). The node tracks calls by itself. Needs the feature `health`.',
   }),
+  report_work: withNode({
+    fields: { task: f.messageId, ...workStepFields },
+    example: { task, step: 'award', text: 'north', worker: did, because: 'only-bid' },
+    effect:
+      'Adds a step of your coalition or contract to the [timeline](timeline.md) of your node. The clients send it by themselves. Needs the feature `timeline`.',
+  }),
+  /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({
     fields: {
       task: f.messageId,

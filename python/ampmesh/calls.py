@@ -14,6 +14,7 @@ from .limiter import freeing_place
 from .mail import request_task
 from .recording import recorded
 from .replies import SMALL_GROUP_MAX, crowd_delay, identify_sender, read_replies
+from .timeline import WorkReporter
 from .typed import Part, Skill, dump, misuse, parse
 from .wire import AmpError, as_text, log, new_id, now_ms
 
@@ -98,19 +99,25 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
             todo = "Rename it, or use `call` with `to`."
             raise misuse(f'The part "{key}" has the name of an agent, but any bidder may get it. {todo}')
     held: Counter[str] = Counter()
+    reporter = WorkReporter(connection)
+    reporter.send("goal", goal)
 
     async def run(key: str, skill: Skill[Any, Any]) -> None:
         label = f"{skill.description} ({key}) [skill:{skill.name}]"
         reasons: list[str] = []
-        bids = await _collect_bids(connection, goal, label, able[key])
+        bids, silent = await _collect_bids(connection, goal, label, able[key])
+        reporter.close_bidding(key, bids, silent)
         # As in TypeScript, a bid's quality is its confidence squared.
-        for worker in sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.did])):
+        ranked = sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.did]))
+        for at, worker in enumerate(ranked):
+            reporter.award(key, worker, bids, ranked[:at])
             held[worker.did] += 1
             try:
                 output = await request_task(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
                 parse(f"The output of {skill.name} from {worker.name}", skill.output, deepcopy(output), True)
                 results[key] = output
                 workers[key] = worker.name
+                reporter.send("result", key, worker=worker.did)
                 for reason in reasons:
                     log.warning('A part of "%s" failed, and another bidder did it (%s).', goal, reason)
                 return
@@ -120,11 +127,16 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
 
     for ended in await asyncio.gather(*(run(key, one.skill) for key, one in parts.items()), return_exceptions=True):
         if ended is not None:
+            reporter.send("end", cause="nobody-left")
             raise ended
+    reporter.send("end", cause="done")
     return Coalition({key: results[key] for key in parts}, {key: workers[key] for key in parts})
 
 
-async def _collect_bids(connection: Connection, goal: str, label: str, called: list[Peer]) -> dict[Peer, float]:
+async def _collect_bids(
+    connection: Connection, goal: str, label: str, called: list[Peer]
+) -> tuple[dict[Peer, float], set[str]]:
+    """Returns each bid's confidence, and the DIDs of the agents that did not answer."""
     task = new_id()
     silent = {one.did for one in called}
     deadline_at = now_ms() + round(1000 * (BID_SECONDS + crowd_delay(len(called))))
@@ -140,4 +152,4 @@ async def _collect_bids(connection: Connection, goal: str, label: str, called: l
     bids = {one: confidences[one.did] for one in called if one.did in confidences}
     # The work goes out as a task of its own, which every kind of worker takes.
     await asyncio.gather(*(connection.send(type="cancel", to=one.did, task=task) for one in bids))
-    return bids
+    return bids, silent

@@ -1,8 +1,10 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
+
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { limits } from '../../protocol/limits.ts';
 import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
 import { loadOfAgent } from './nodes.ts';
@@ -25,7 +27,17 @@ export function showAgents(
   for (const head of journal.list().filter((one) => maySeeMessages(viewer, one)))
     for (const [agent, used] of Object.entries(head.spent))
       spent.set(agent, sumSpent([spent.get(agent), used]));
-  const agents = peer.attachments().map(({ agent: did, name = did.slice(-8), node }) => {
+  // A command such as `discover` joins under a new key each time.
+  const listed = peer.attachments().filter(({ agent, node, at, expiresAt }) => {
+    const isTransient = expiresAt - at === limits.transientAttachmentMs;
+    return (
+      !isTransient ||
+      skills.has(agent) ||
+      spent.has(agent) ||
+      (node === peer.self && loadOfAgent(peer, agent, node) !== undefined)
+    );
+  });
+  const agents = listed.map(({ agent: did, name = did.slice(-8), node }) => {
     const own = skills.get(did);
     const main = own?.find(({ capability }) => capability === 'main') ?? own?.[0];
     const load = loadOfAgent(peer, did, node);

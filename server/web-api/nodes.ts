@@ -2,7 +2,7 @@
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight, type Viewer } from '../../node/permissions/index.ts';
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
-import type { Did } from '../../protocol/brand.ts';
+import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { ShownNode } from './browser/api-types.ts';
 
 export function listNodes(observability: Observability, viewer: Viewer): readonly ShownNode[] {
@@ -15,7 +15,8 @@ export function listNodes(observability: Observability, viewer: Viewer): readonl
       did,
       name: nameOfNode(observability, viewer, did),
       isHere: did === peer.self,
-      isUp: up.has(did),
+      isUp: up.has(did) && peer.verdictOf(did as NodeId) !== 'lost',
+      ...(peer.verdictOf(did as NodeId) === 'suspect' && { isSuspect: true }),
     }))
     .sort((a, b) => Number(b.isHere) - Number(a.isHere) || a.name.localeCompare(b.name));
 }

@@ -1,4 +1,5 @@
 /** The state of the mesh in one answer, with what needs attention first. */
+
 import { QueueLink } from '../../client/queue/index.ts';
 import { mayApprove } from '../../node/access/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
@@ -6,8 +7,10 @@ import { authorize, hasRight, maySeeEvent, type Route, rightNames } from '../../
 import { listCallApprovals } from '../../node/runtime/all-approvals.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
+import { presentEvent } from '../../node/runtime/present-event.ts';
 import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
+import { createDescriber, formatEntry, type LoggedEvent } from '../../protocol/timeline/index.ts';
 import { type AvoidedWorker, describeAvoided } from '../../protocol/work/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from './browser/api-types.ts';
 import type { JobViews } from './jobs.ts';
@@ -133,7 +136,19 @@ export function openNow(
     }
   }
 
-  function describe(viewer: PageViewer, event: MeshEvent): string {
+  /** The entries of the timeline, among the node's administrative events. */
+  function listLatest(viewer: PageViewer, events: readonly MeshEvent[]): ShownNow['events'] {
+    const lines: ShownNow['events'][number][] = [];
+    const toEntries = createDescriber((other) =>
+      lines.push({ atMs: other.atMs, text: describe(viewer, other) }),
+    );
+    for (const event of events.slice(-2 * shownMax.events))
+      for (const entry of toEntries(presentEvent(peer, event, viewer.access)))
+        lines.push({ atMs: entry.atMs, text: formatEntry(entry) });
+    return lines.slice(-shownMax.events);
+  }
+
+  function describe(viewer: PageViewer, event: LoggedEvent): string {
     const who =
       event.by ??
       event.name ??
@@ -227,9 +242,7 @@ export function openNow(
         .slice(0, shownMax.answered)
         .map((one) => ({ ...one, text: one.text.slice(0, 200) })),
       runningCount: running.length,
-      events: events
-        .slice(-shownMax.events)
-        .map((event) => ({ atMs: event.atMs, text: describe(viewer, event) })),
+      events: listLatest(viewer, events),
       rates: may('GET /metrics') ? traffic.rates() : [],
     };
   };

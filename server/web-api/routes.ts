@@ -1,4 +1,5 @@
 /** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
+
 import { hash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -48,6 +49,7 @@ import {
 import { listFolders, listToolServers } from './shared.ts';
 import { operateAs, sourcesBodySchema } from './sources.ts';
 import { listSearches, showSwarm } from './swarms.ts';
+import { showTimeline } from './timeline.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
 
@@ -70,6 +72,7 @@ export function openPageIntegration(
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
+    'GET /page/timeline': (viewer) => showTimeline(observability, viewer),
     'GET /page/chats': ({ person }, { query }) =>
       person!.chats.list(typeof query.q === 'string' ? query.q : ''),
     'GET /page/chats/:id': (viewer, { params, res }) =>

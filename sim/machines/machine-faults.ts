@@ -23,6 +23,8 @@ interface Machine {
   /** Stands for all processes of its agents. */
   agents: PausableProcess;
   commitMs: number;
+  /** The number of cuts that have it among their senders. */
+  cutCount: number;
   /** Set while it is frozen. */
   endSilence?: (() => void) | undefined;
 }
@@ -43,6 +45,7 @@ export class MachineFaults {
       node: new PausableProcess(kernel),
       agents: new PausableProcess(kernel),
       commitMs: 0,
+      cutCount: 0,
     }));
   }
 
@@ -97,7 +100,14 @@ export class MachineFaults {
     const near = new Set(senders);
     const far = new Set(receivers);
     const outbound: Links = (from, to) => from !== to && near.has(from) && far.has(to);
-    return this.links.add(isOneWay ? outbound : (from, to) => outbound(from, to) || outbound(to, from));
+    const end = this.links.add(isOneWay ? outbound : (from, to) => outbound(from, to) || outbound(to, from));
+
+    const marked = senders.flatMap((index) => this.#machines[index] ?? []);
+    for (const machine of marked) machine.cutCount++;
+    return () => {
+      for (const machine of marked.splice(0)) machine.cutCount--;
+      end();
+    };
   }
 
   /** Makes each commit block the node for `commitMs`, as a synchronous write does. */
@@ -115,6 +125,13 @@ export class MachineFaults {
 
   onChange(listener: MachineListener): void {
     this.#listeners.push(listener);
+  }
+
+  faultOf(index: number): 'frozen' | 'cut off' | 'slow' | undefined {
+    const { endSilence, cutCount, commitMs } = this.#machines[index]!;
+    if (endSilence !== undefined) return 'frozen';
+    if (cutCount > 0) return 'cut off';
+    return commitMs > 0 ? 'slow' : undefined;
   }
 
   nodeOf(index: number): PausableProcess {

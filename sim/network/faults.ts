@@ -53,6 +53,14 @@ export class FaultRules {
     this.#isOver = true;
   }
 
+  /** Whether a rule makes this peer `silent` or `slow` now. */
+  faultOf(peer: number, nowTick: number): string | undefined {
+    if (this.#isOver) return undefined;
+    return this.#rules.find(
+      ({ fromTick, untilTick, faulty }) => faulty?.has(peer) && nowTick >= fromTick && nowTick < untilTick,
+    )?.kind;
+  }
+
   decide(from: number, to: number, nowTick: number): PacketFate {
     const fate = this.#fate;
     fate.copies = 1;
@@ -68,6 +76,8 @@ export class FaultRules {
 }
 
 interface CompiledRule {
+  readonly kind: FaultRule['kind'];
+  readonly faulty: ReadonlySet<number> | undefined;
   readonly fromTick: number;
   readonly untilTick: number;
   /** Applies the rule to a packet. Returns true if it changed `fate`. */
@@ -76,6 +86,8 @@ interface CompiledRule {
 
 function compileRule(rule: FaultRule, peerCount: number, random: RandomStream): CompiledRule {
   return {
+    kind: rule.kind,
+    faulty: rule.kind === 'silent' || rule.kind === 'slow' ? new Set(rule.peers) : undefined,
     fromTick: (rule.fromMs ?? 0) * ticksPerMs,
     untilTick: (rule.untilMs ?? Number.POSITIVE_INFINITY) * ticksPerMs,
     apply: compileEffect(rule, peerCount, random),

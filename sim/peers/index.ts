@@ -18,5 +18,6 @@ export { linkPeers, PeerWorld, type PeerWorldInit } from './peer-world.ts';
 export { peersModel, runInMode, runPeers } from './peers-model.ts';
 export type { PeersScenario } from './peers-scenario.ts';
 export { runLight } from './run-light.ts';
+export { findFault } from './run-timeline.ts';
 export type { SimAgent } from './sim-agent.ts';
 export { Workload } from './workload.ts';

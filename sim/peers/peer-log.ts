@@ -153,7 +153,9 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
     }
   }
 
-  result(): Required<Pick<RunResult, 'events' | 'conversations' | 'topology'>> {
+  result(
+    timeline: readonly RunEvent[] = [],
+  ): Required<Pick<RunResult, 'events' | 'conversations' | 'topology'>> {
     const kept = Math.ceil(this.#talks.length / this.#every);
     const header: RunEvent = {
       atMs: 0,
@@ -171,7 +173,8 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
       }))
       .sort((a, b) => b.durationMs - a.durationMs || a.startMs - b.startMs)
       .slice(0, conversationsMax);
-    return { events: [header, ...this.#lines], conversations: slowest, topology: this.#draw() };
+    const events = [header, ...this.#lines, ...timeline].sort((a, b) => a.atMs - b.atMs);
+    return { events, conversations: slowest, topology: this.#draw() };
   }
 
   #draw(): Topology {

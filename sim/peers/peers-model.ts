@@ -1,6 +1,7 @@
 /**
  * The `peers` scenario model: the production runtime with a workload or a user's behaviour, faults, churn and checkers.
  */
+
 import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourProgram, OutsideReader, readProgram } from '../behaviour/index.ts';
@@ -25,6 +26,7 @@ import { checkPeers, chooseIndex, derivePeers, type PeersScenario, peersKeys } f
 import { runPhases, scheduleChurn } from './phases.ts';
 import { runLight } from './run-light.ts';
 import { runStepped } from './run-stepped.ts';
+import { RunTimeline } from './run-timeline.ts';
 import { loadScenarioRules } from './scenario-rules.ts';
 import { joinWitnesses, type Witness } from './sim-agent.ts';
 import { createSpaceCheckers } from './space-checkers.ts';
@@ -175,12 +177,11 @@ function runInside(
   const log = init.withLog === false ? undefined : new PeerLog(world);
   if (init.log !== undefined) ledger.follow = (words) => init.log!.add(world.nowMs, words);
   const follower = init.follow?.(world, own?.figures);
-  witnesses.push(...[log, own?.witness, follower].filter((one) => one !== undefined));
+  const hasProgram = (scenario.program ?? scenario.agents) !== undefined;
+  const timeline = log && hasProgram ? new RunTimeline(world, follower ?? {}) : undefined;
+  witnesses.push(...[log, timeline, own?.witness, follower].filter((one) => one !== undefined));
   // The checkers assume that agents stay attached and read all messages, which a program's agents need not do.
-  const checkers =
-    (scenario.program ?? scenario.agents) === undefined
-      ? [...ledger.checkers(), ...createSpaceCheckers(world)]
-      : [];
+  const checkers = hasProgram ? [] : [...ledger.checkers(), ...createSpaceCheckers(world)];
   const checks = new InvariantChecks(checkers, { seed, eventCount: () => world.kernel.eventCount });
   world.kernel.watch(() => checks.run(world.nowMs));
   const workload = new Workload(world, settingsOf(scenario));
@@ -206,7 +207,10 @@ function runInside(
     startMs,
     own,
     isUp: (agent) => world.agents[agent]!.isUp,
-    look: (atMs, isLast) => follower?.look(atMs, isLast),
+    look(atMs, isLast) {
+      timeline?.look();
+      follower?.look(atMs, isLast);
+    },
     onRunOver() {
       cost = readCost?.(world.nowMs - (endMs - phases.runMs)) ?? {};
       if (world.nowMs < endMs) {
@@ -227,7 +231,7 @@ function runInside(
     ...summary,
     metrics: { ...summary.metrics, ...cost },
     ...(isCut && { notes: [...(summary.notes ?? []), cutNote] }),
-    ...log?.result(),
+    ...log?.result(timeline?.result()),
   };
   endFaults?.();
   for (const { index } of world.places) bootIfDown(world, index);

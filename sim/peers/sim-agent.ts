@@ -8,6 +8,7 @@ import { LongCompactMap } from '../../protocol/compact-map.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
+import type { TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { Thinker } from '../llm/index.ts';
@@ -23,6 +24,13 @@ export interface Witness {
   heard?(agent: SeenAgent, message: Heard, mailId: string | undefined): void;
   acknowledged?(agent: SeenAgent, mailId: string): void;
   crashed?(place: number): void;
+  /** Called just before a node starts. */
+  booted?(place: number, peer: MeshPeer): void;
+  /** These two concern only the agents of programs. */
+  joined?(agent: SeenAgent): void;
+  logged?(place: number, name: string, text: string, isWarning: boolean): void;
+  /** Called for each entry of the timeline, with the node that logged it. */
+  described?(entry: TimelineEntry, place: number): void;
   /** Called when a node sends a direct packet. */
   sent?(place: number, to: NodeId, bytes: Uint8Array): void;
 }
@@ -41,6 +49,15 @@ export function joinWitnesses(all: readonly Witness[]): Witness {
     },
     crashed(place) {
       for (const one of all) one.crashed?.(place);
+    },
+    booted(place, peer) {
+      for (const one of all) one.booted?.(place, peer);
+    },
+    joined(agent) {
+      for (const one of all) one.joined?.(agent);
+    },
+    logged(place, name, text, isWarning) {
+      for (const one of all) one.logged?.(place, name, text, isWarning);
     },
     sent(place, to, bytes) {
       for (const one of all) one.sent?.(place, to, bytes);

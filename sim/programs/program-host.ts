@@ -7,6 +7,7 @@ import { crowdsFeature } from '../../protocol/crowds.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { livenessFeature } from '../../protocol/liveness.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
+import { timelineFeature } from '../../protocol/timeline/index.ts';
 import { healthFeature } from '../../protocol/work/index.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -27,6 +28,7 @@ export class ProgramHost {
   readonly hasMoved: () => boolean;
   readonly #module: FreshModule;
   readonly #world: PeerWorld;
+  readonly #witness: Witness;
   readonly loop: EventLoop;
   readonly #main: (context: ProgramContext) => unknown;
   readonly #streams = new Map<number, RandomStream>();
@@ -36,13 +38,21 @@ export class ProgramHost {
     const loop = new EventLoop(module, world.kernel, world.machines);
     this.#module = module;
     this.#world = world;
+    this.#witness = witness;
     this.loop = loop;
     const network = createVirtualNetwork({
       world,
       witness,
       loop,
       module,
-      features: [callsFeature, crowdsFeature, directJobsFeature, healthFeature, livenessFeature],
+      features: [
+        callsFeature,
+        crowdsFeature,
+        directJobsFeature,
+        healthFeature,
+        livenessFeature,
+        timelineFeature,
+      ],
     });
     this.crashed = network.crashed;
     this.hasMoved = network.hasMoved;
@@ -92,6 +102,9 @@ export class ProgramHost {
       settings: this.#module.fit(settings),
       count: loop.adopt((figure: string, amount?: number) => world.countFor(index, figure, amount)),
       measure: loop.adopt((figure: string, value: number) => world.measureFor(index, figure, value)),
+      log: loop.adopt((name: string, text: string, isWarning?: boolean) =>
+        this.#witness.logged?.(index, String(name), String(text), isWarning === true),
+      ),
       model: (name) => {
         // Check the name now: later, an agent would treat an unknown model as a failed call and continue without it.
         world.thinker.checkModel(name);

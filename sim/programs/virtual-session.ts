@@ -115,6 +115,7 @@ export class VirtualSession {
     const { mesh, nowMs } = world;
     const seen = { index: program, name, did, home: place, attachedAtMs: nowMs, movedAtMs: nowMs };
     this.#joined = { agent, seen };
+    this.#init.witness.joined?.(seen);
     const { seq } = agent.attachment;
     send(
       JSON.stringify({

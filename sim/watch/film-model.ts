@@ -3,7 +3,7 @@
  * other models.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../peers/index.ts';
+import { findFault, type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../peers/index.ts';
 import type { RunEvent, RunResult, ScenarioModel } from '../scenario/model.ts';
 import { createCallCamera } from './call-camera.ts';
 import type { FilmEvent, FilmPart } from './film.ts';
@@ -73,6 +73,7 @@ export function filmModel(model: ScenarioModel, show: Show, size = watchSize): S
               const view = {
                 nowMs: () => world.nowMs,
                 isUp,
+                faultOf: (at: number) => findFault(world, at),
                 neighbours: world.neighbours,
                 figures: world.figures,
               };

@@ -25,6 +25,9 @@ export interface FilmEvent {
   readonly text: string;
   readonly from?: number | undefined;
   readonly to?: number | undefined;
+  /** It is an entry of the timeline, and no single message. */
+  readonly isTimeline?: boolean;
+  readonly isFault?: boolean | undefined;
 }
 
 export interface FilmField {
@@ -48,6 +51,10 @@ export interface FilmFrame {
   readonly values: Readonly<Record<string, readonly (number | null)[]>>;
   /** Agents whose node is down. */
   readonly down: readonly number[];
+  /** The fault of each machine that has one, such as `frozen`, by index. */
+  readonly faults?: Readonly<Record<number, string>>;
+  /** In a run of programs each dot is a machine. These are the names of its agents, when they have changed. */
+  readonly names?: readonly string[];
   /** Each agent's x and y as 16-bit big-endian shares of the space, in base64. */
   readonly positions?: string;
   /** Each agent's position among the head's kinds as one byte, in base64. */

@@ -1,5 +1,7 @@
 /** Records animation frames of a `peers` run. It is read-only and does not change the run. */
+
 import type { Heard } from '../../protocol/behaviour.ts';
+import { formatEntry, type TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { AgentFigures } from '../peers/agent-figures.ts';
 import type { Follower } from '../peers/peers-model.ts';
 import type { PeersScenario } from '../peers/peers-scenario.ts';
@@ -20,6 +22,7 @@ export interface PeersCameraInit {
   readonly world: {
     nowMs(): number;
     isUp(index: number): boolean;
+    faultOf?(index: number): string | undefined;
     readonly neighbours: readonly (readonly number[])[] | undefined;
     /** The model's counters, shown when the agents have no metrics of their own. */
     readonly figures?: ReadonlyMap<string, number>;
@@ -37,6 +40,9 @@ export class PeersCamera implements Follower {
   readonly #speakers = new Map<unknown, ShownAgent>();
   /** The last displayed agent values of each metric. */
   readonly #shownValues = new Map<string, string>();
+  /** The machine of each agent of a program, by name. */
+  readonly #places = new Map<string, number>();
+  #hasNewNames = false;
   #events: FilmEvent[] = [];
   #leftOutCount = 0;
   #shownAtMs = 0;
@@ -52,10 +58,11 @@ export class PeersCamera implements Follower {
     const edges = (init.world.neighbours ?? []).flatMap((others, agent) =>
       others.filter((other) => agent < other && other < count).map((other) => [agent, other] as const),
     );
+    const noun = (init.scenario.program ?? init.scenario.agents) === undefined ? 'agents' : 'machines';
     const about = [
       count < peers
-        ? `The first ${count} of ${peers} agents are shown. The curves cover all agents.`
-        : `${peers} agents.`,
+        ? `The first ${count} of ${peers} ${noun} are shown. The curves cover all agents.`
+        : `${peers} ${noun}.`,
       edges.length > edgesMax
         ? 'There are too many links between neighbours to draw.'
         : edges.length > 0 && 'Grey lines connect neighbours.',
@@ -86,6 +93,19 @@ export class PeersCamera implements Follower {
       this.#note(`${agent.name} receives ${describe(message)}`, agent.index);
   }
 
+  joined({ name, index }: ShownAgent): void {
+    this.#hasNewNames ||= this.#places.get(name) !== index;
+    this.#places.set(name, index);
+  }
+
+  /** The timeline has a share of each frame that messages cannot use up. */
+  described(entry: TimelineEntry, place: number): void {
+    const { atMs, who, isFault } = entry;
+    const from = this.#places.get(who) ?? place;
+    if (this.#events.length >= 2 * frameEventsMax) this.#leftOutCount++;
+    else this.#events.push({ atMs, text: formatEntry(entry), from, isTimeline: true, isFault });
+  }
+
   crashed(place: number): void {
     this.#note(`node n${place} crashes`, place);
   }
@@ -107,6 +127,8 @@ export class PeersCamera implements Follower {
       this.#shownValues.set(name, String(values));
       return [[name, values] as const];
     });
+    const indexes = Array.from({ length: this.#shownCount }, (_, index) => index);
+    const faults = indexes.map((index) => [index, world.faultOf?.(index)]).filter(([, fault]) => fault);
     this.#shownAtMs = world.nowMs() - this.#startMs;
     show({
       type: 'frame',
@@ -115,17 +137,26 @@ export class PeersCamera implements Follower {
       leftOutCount: this.#leftOutCount,
       totals,
       values: Object.fromEntries(changed),
-      down: Array.from({ length: this.#shownCount }, (_, index) => index).filter(
-        (index) => !world.isUp(index),
-      ),
+      down: indexes.filter((index) => !world.isUp(index)),
+      ...(faults.length > 0 && { faults: Object.fromEntries(faults) }),
+      ...(this.#hasNewNames && { names: this.#nameMachines(indexes) }),
     });
+    this.#hasNewNames = false;
     this.#events = [];
     this.#leftOutCount = 0;
   }
 
+  #nameMachines(indexes: readonly number[]): readonly string[] {
+    const byPlace = Map.groupBy(this.#places.keys(), (name) => this.#places.get(name));
+    return indexes.map((index) => {
+      const [first = '', ...others] = byPlace.get(index) ?? [];
+      return others.length === 0 ? first : `${first} +${others.length}`;
+    });
+  }
+
   #note(text: string, from: number, to?: number): void {
     if (Math.min(from, to ?? from) >= this.#shownCount) return;
-    if (this.#events.length === frameEventsMax) this.#leftOutCount++;
+    if (this.#events.length >= frameEventsMax) this.#leftOutCount++;
     else this.#events.push({ atMs: this.#init.world.nowMs() - this.#startMs, text, from, to });
   }
 }

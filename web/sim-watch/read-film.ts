@@ -37,6 +37,10 @@ export function readFilm(parts: readonly FilmPart[]) {
     curves: Map.groupBy(totals, ({ name }) => name),
     ranges,
     valuesAt,
+    /** Set if the dots are machines. */
+    agentNames: frames.findLast(({ names }) => names)?.names,
+    hasTimeline: frames.some(({ events }) => events.some(({ isTimeline }) => isTimeline)),
+    faultsAt: (atMs: number) => frames.findLast((frame) => frame.atMs <= atMs)?.faults ?? {},
     downAt: (atMs: number) => frames.findLast((frame) => frame.atMs <= atMs)?.down ?? [],
     /** Each agent's value from 0, the lowest of the film, to 1. */
     sharesAt(name: string, atMs: number): readonly (number | undefined)[] {

@@ -23,13 +23,19 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
   const { atMs } = player;
   const [chosen, choose] = useState<number | undefined>(undefined);
   const lengthMs = Math.max(film.end === undefined ? head.lengthMs : 1, film.knownMs);
-  const events = useMemo(
+  const [wantsMessages, showMessages] = useState(false);
+  const all = useMemo(
     () => film.events.filter(({ from, to }) => chosen === undefined || from === chosen || to === chosen),
     [film, chosen],
   );
+  const events = useMemo(
+    () => (wantsMessages || !film.hasTimeline ? all : all.filter(({ isTimeline }) => isTimeline)),
+    [all, wantsMessages],
+  );
   const pastCount = events.findLastIndex((event) => event.atMs <= atMs) + 1;
   const previous = events.findLastIndex((event) => event.atMs < atMs);
-  const passes = events.slice(previous + 1, previous + 1 + passesMax).flatMap(({ from, to, atMs: dueMs }) => {
+  const due = all.findLastIndex((event) => event.atMs < atMs) + 1;
+  const passes = all.slice(due, due + passesMax).flatMap(({ from, to, atMs: dueMs }) => {
     const share = 1 - (dueMs - atMs) / (passMs * Math.max(0.4, player.speed));
     return from === undefined || to === undefined || share < 0 ? [] : [{ from, to, share }];
   });
@@ -69,6 +75,7 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
       'small',
       null,
       head.about,
+      Object.keys(film.faultsAt(atMs)).length > 0 && ' A red ring marks a faulty machine.',
       film.leftOutCount > 0 && ` ${film.leftOutCount} events were omitted from busy frames.`,
     ),
   ];
@@ -82,10 +89,22 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
       null,
       h(Choice, {
         label: 'Events of',
-        options: ['all', ...head.names],
+        options: ['all', ...(film.agentNames?.map((name, at) => `n${at} ${name}`) ?? head.names)],
         at: (chosen ?? -1) + 1,
         onPick: (at) => choose(at === 0 ? undefined : at - 1),
       }),
+      film.hasTimeline &&
+        h(
+          'label',
+          null,
+          ' ',
+          h('input', {
+            type: 'checkbox',
+            checked: wantsMessages,
+            onChange: () => showMessages(!wantsMessages),
+          }),
+          ' Every message',
+        ),
       chosen !== undefined && figures.map((name) => describeValue(name, chosen)).join(','),
     ),
     h(CallList, { film, agent: chosen, atMs }),
@@ -108,10 +127,13 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
 function placeDots(film: Film, { names, columnCount }: FilmHead, figure: string, atMs: number) {
   const [xs, ys, shades] = [film.sharesAt('x', atMs), film.sharesAt('y', atMs), film.sharesAt(figure, atMs)];
   const down = film.downAt(atMs);
+  const faults = film.faultsAt(atMs);
   return layOutDots(names.length, columnCount).map((spot, i) => {
     const [x, y] = [xs[i], ys[i]];
     const at = x === undefined || y === undefined ? spot : { x, y: 1 - y };
-    return { ...at, name: names[i]!, shade: shades[i], isDown: down.includes(i) };
+    const label = film.agentNames?.[i];
+    const name = label === undefined ? names[i]! : `n${i}`;
+    return { ...at, name, label, fault: faults[i], shade: shades[i], isDown: down.includes(i) };
   });
 }
 

@@ -80,10 +80,11 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
       .map((node) => ({ ...node, own: byNode.get(node.did) ?? [] }));
     const height =
       headHeight + 6 + cell.height * Math.max(...row.map(({ own }) => Math.ceil(own.length / perRow)));
-    for (const [column, { did, name, isUp, isHere, own }] of row.entries()) {
+    for (const [column, { did, name, isUp, isSuspect, isHere, own }] of row.entries()) {
       const x = 1 + column * (boxWidth + gap);
       const note = [
         !isUp && 'unreachable',
+        isUp && isSuspect && 'suspected: it does not answer',
         isHere && 'this node',
         agents.length > 0 && counted(own.length, 'agent'),
       ]
@@ -96,7 +97,7 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
         height,
         name: shortly(printableLine(name), 20),
         note,
-        isDown: !isUp,
+        isDown: !isUp || isSuspect === true,
         href: `#/agents?node=${did}`,
       });
       for (const [place, agent] of own.entries()) {
@@ -123,12 +124,12 @@ function layOutNodes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
   const perRow = Math.floor(width / side);
   const byNode = Map.groupBy(agents, ({ node }) => node);
   const places = new Map(nodes.map(({ did }, at) => [did, at]));
-  const dots = nodes.map(({ did, name, isUp }, at) => ({
+  const dots = nodes.map(({ did, name, isUp, isSuspect }, at) => ({
     x: ((at % perRow) + 0.5) * side,
     y: (Math.floor(at / perRow) + 0.5) * side,
     name,
     shade: isUp ? Math.max(0, ...(byNode.get(did) ?? []).map(({ load = 0 }) => load)) : undefined,
-    isDown: !isUp,
+    isDown: !isUp || isSuspect === true,
     to: `agents?node=${did}`,
   }));
   const dotOf = new Map(

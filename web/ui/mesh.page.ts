@@ -1,4 +1,5 @@
 /** The web UI's entry point: sign-in, the layout around all views, and routing. */
+
 import inter from '@fontsource-variable/inter/files/inter-latin-wght-normal.woff2';
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -28,6 +29,7 @@ import { SharedView } from './shared-view.ts';
 import { applyTheme, pageRights, Sidebar } from './sidebar.ts';
 import { nodePageStyle } from './style.ts';
 import { SwarmPage } from './swarm/swarm-page.ts';
+import { TimelineView, timelineStyle } from './timeline-view.ts';
 
 /** Below this width the sidebar covers the page, and starts closed. */
 const narrow = matchMedia('(max-width: 54rem)');
@@ -93,6 +95,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if (section === 'search') return h(ExplorePage, { query, me: now.me.did });
   if (section === 'assistants') return h(AssistantsView, {});
   if (section === 'access') return h(AccessView, {});
+  if (section === 'timeline') return h(TimelineView, { now });
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
   if (section === 'agents')
@@ -176,7 +179,7 @@ async function followAddress(): Promise<void> {
 /*! Inter: Copyright 2016 The Inter Project Authors. SIL Open Font License 1.1, https://openfontlicense.org */
 document.fonts.add(new FontFace('Inter', inter, { weight: '100 900' }));
 document.head.appendChild(document.createElement('style')).textContent =
-  pageStyle + nodePageStyle + chatStyle + exploreStyle;
+  pageStyle + nodePageStyle + chatStyle + exploreStyle + timelineStyle;
 applyTheme();
 addEventListener('hashchange', followAddress);
 addEventListener('storage', draw);

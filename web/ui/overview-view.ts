@@ -69,6 +69,7 @@ export function NowView({ now }: { readonly now: ShownNow }) {
             events: now.events.map(({ atMs, text }) => ({ atMs, text: printableLine(text) })),
             formatTime: momentText,
           }),
+          mayAsk && para('', pageLink('timeline', 'Open the timeline')),
         ),
       ),
     ),

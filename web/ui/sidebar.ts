@@ -21,6 +21,7 @@ export const pageRights: Readonly<Record<string, Right>> = {
   ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
   ...{
     assistants: 'ask',
+    timeline: 'ask',
     boards: 'join',
     swarms: 'ask',
     flows: 'operate',
@@ -84,6 +85,7 @@ export function Sidebar({
       tag('nav')(
         { 'aria-label': 'Monitoring' },
         isMonitor && link('now', 'Now'),
+        link('timeline', 'Timeline'),
         link('jobs', 'Jobs'),
         link('memory', 'Memory'),
         link('agents', 'Agents'),

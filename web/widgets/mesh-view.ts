@@ -13,7 +13,9 @@ export interface Dot extends Spot {
   readonly shade: number | undefined;
   readonly isDown: boolean;
   readonly isSquare?: boolean;
-  /** Stands below it, in a picture with a `frame`. */
+  /** What is wrong with its machine, such as `frozen`. */
+  readonly fault?: string | undefined;
+  /** Stands below it, unless the dots are crowded. */
   readonly label?: string | undefined;
 }
 
@@ -41,7 +43,7 @@ interface MeshViewProps {
 }
 
 const size = 560;
-const margin = 20;
+const margin = 40;
 /** The most dots that fit on a circle, and the most that get name labels. */
 const circleMax = 150;
 const namedMax = 50;
@@ -59,15 +61,16 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
     const at = { cx: a.x + (b.x - a.x) * share, cy: a.y + (b.y - a.y) * share };
     return h('g', { class: 'pass' }, h('path', { d: way(from, to) }), h('circle', { ...at, r: 3.5 }));
   };
-  const drawDot = ({ name, shade, isDown, label, isSquare }: Dot, i: number) =>
+  const hasLabels = frame !== undefined || dots.length <= namedMax;
+  const drawDot = ({ name, shade, isDown, fault, label, isSquare }: Dot, i: number) =>
     h(
       'g',
       {
-        class: `dot${isDown ? ' down' : ''}${i === chosen ? ' chosen' : ''}`,
+        class: `dot${isDown ? ' down' : ''}${fault ? ' faulty' : ''}${i === chosen ? ' chosen' : ''}`,
         transform: `translate(${spots[i]!.x} ${spots[i]!.y})`,
         onClick: () => onChoose(i === chosen ? undefined : i),
       },
-      h('title', null, isDown ? `${name}, down` : name),
+      h('title', null, [name, !frame && label, fault ?? (isDown && 'down')].filter(Boolean).join(', ')),
       isSquare
         ? h('rect', {
             x: -radius,
@@ -81,7 +84,8 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
             r: radius,
             fill: colourOf(shade),
           }),
-      label !== undefined && h('text', { class: 'label', y: radius + 14 }, label),
+      hasLabels && label && h('text', { class: 'label', y: radius + 14 }, label),
+      hasLabels && fault && h('text', { class: 'label failed', y: -radius - 6 }, fault),
       !frame &&
         dots.length <= namedMax &&
         h('text', { y: 4, fill: (shade ?? 0) > 0.55 ? '#fff' : '#111' }, name),

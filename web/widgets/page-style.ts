@@ -30,6 +30,9 @@ input { accent-color: var(--brand) }
 .dot { cursor: pointer; font-size: 12px; text-anchor: middle }
 .dot circle, .dot rect { stroke: var(--quiet) }
 .dot.down { opacity: .3; stroke-dasharray: 3 }
+.dot.faulty { opacity: 1 }
+.dot.faulty circle { stroke: var(--bad); stroke-width: 4 }
+.label.failed { fill: var(--bad) }
 .dot.chosen circle { stroke: var(--accent); stroke-width: 4 }
 .label { fill: var(--ink); font-size: 11px; paint-order: stroke; stroke: var(--ground); stroke-width: 3; stroke-dasharray: none }
 .crowd { stroke-linecap: round; cursor: pointer }

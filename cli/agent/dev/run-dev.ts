@@ -16,12 +16,15 @@ import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
 import { describeEnvironment, findDeployedTwin, ownEnvironment } from './choose-environment.ts';
+import { followTimeline } from './follow-timeline.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
 export interface DevInit extends NodeChoice {
   readonly watch: boolean;
   readonly environment?: string;
   readonly quiet?: boolean;
+  /** Prints the timeline without the agents' single messages. */
+  readonly timeline?: boolean;
   /** Ends the run once the running handlers have finished. */
   readonly signal: AbortSignal;
   readonly force: AbortSignal;
@@ -78,12 +81,14 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
   for (const [name, value] of Object.entries(given)) if (value !== undefined) process.env[name] = value;
   const failed = new AbortController();
+  const finished = new AbortController();
   const nodeReady = (async () => {
     const stop =
       process.env.AMPMESH_NODE === undefined && listLocalNodes().length === 0
         ? await startOwnNode(signal, ownNodeFlags)
         : undefined;
     [access] = findNodes(init, 'agent');
+    if (!init.quiet && !isAdded) void followTimeline(findNodes(init, 'operator')[0]!, finished.signal);
     return stop;
   })();
   const watcher = watchFolders(
@@ -93,6 +98,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   const groups = languages.map((language) =>
     superviseAgents(language, paths, {
       ...init,
+      quiet: init.quiet === true || init.timeline === true,
       nodeReady,
       chooseEnvironment,
       watch: init.watch ? watcher.add : undefined,
@@ -112,6 +118,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   } finally {
     watcher.close();
     await Promise.all(groups.map((group) => group.stop()));
+    finished.abort();
     await (await nodeReady.catch(() => undefined))?.();
     if (failed.signal.aborted || groups.some((group) => group.hasFailed()))
       process.exitCode ||= exitCodes.failure;

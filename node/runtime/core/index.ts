@@ -25,6 +25,7 @@ export {
   readPacket,
 } from './packets.ts';
 export { PeerCore, type PeerCoreComponents, type PeerCoreInit } from './peer-core.ts';
+export { blankTexts } from './private-spaces.ts';
 export { judgeBundle } from './publication-service.ts';
 export { RoundRobin } from './round-robin.ts';
 export type { ServerTable } from './server-table.ts';

@@ -32,11 +32,17 @@ export class PrivateSpaces {
 
   /** Returns `facts` without its texts if `about` is private. */
   redact<Facts extends Placed>(facts: Facts, about: Placed = facts): Facts {
-    if (!this.covers(about)) return facts;
-    const hidden = textFields.filter((field) => facts[field] !== undefined);
-    const blank = (field: string) => (Array.isArray(facts[field]) ? [] : '(private)');
-    return { ...facts, ...Object.fromEntries(hidden.map((field) => [field, blank(field)])) };
+    return this.covers(about) ? blankTexts(facts, '(private)') : facts;
   }
+}
+
+/** Replaces the texts that agents wrote. `isRedacted` tells a hidden choice from an abstention. */
+export function blankTexts<Facts extends Placed>(facts: Facts, placeholder: string): Facts {
+  const hidden = textFields.filter((field) => facts[field] !== undefined);
+  if (hidden.length === 0) return facts;
+
+  const blank = (field: string) => (Array.isArray(facts[field]) ? [] : placeholder);
+  return { ...facts, ...Object.fromEntries(hidden.map((field) => [field, blank(field)])), isRedacted: true };
 }
 
 function sharesItem(a: ReadonlySet<unknown>, b: ReadonlySet<unknown>): boolean {

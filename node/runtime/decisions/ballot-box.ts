@@ -79,8 +79,6 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     });
     const checked = checkBallot(decision, hash, ballot);
     if (!checked.ok) return checked;
-    keep(known, ballot);
-    core.turn.afterCommit(() => spread(known, ballot));
     core.note({
       kind: 'ballot-cast',
       decision: decision.id,
@@ -89,6 +87,8 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
       name: agent.name,
       choice: vote.choice,
     });
+    keep(known, ballot);
+    core.turn.afterCommit(() => spread(known, ballot));
     return accept(vote.decision);
   }
 
@@ -132,8 +132,12 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     const isGood =
       checkBallot(decision, hash, ballot).ok &&
       checkSignature(core.keys, decisionSignature(ballot, keysOf(decision)));
-    if (isGood) keep(known, ballot);
-    else core.countIgnored('decision', 'bad-ballot');
+    if (!isGood) return core.countIgnored('decision', 'bad-ballot');
+
+    const { voter: agent, choice } = ballot;
+    if (!known.ballots.has(agent as Did) && local.get(decision.asker as Did) !== undefined)
+      core.note({ kind: 'ballot-received', decision: decision.id, space: decision.space, agent, choice });
+    keep(known, ballot);
   }
 
   function holdEarly({ kind, decision, ballot }: JsonObject): void {

@@ -20,6 +20,7 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
 import type { Attachment } from '../../../protocol/records.ts';
+import { listedMax } from '../../../protocol/timeline/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import { isVoteOnly } from '../delivery/index.ts';
@@ -39,6 +40,7 @@ import {
   writeOpening,
 } from './decision-opening.ts';
 import { createDecisionStore, type DecisionOutcome, type KnownDecision } from './decision-store.ts';
+import { listVoters, type VoterChoice } from './list-voters.ts';
 import { createSimpleTally } from './simple-tally.ts';
 
 export interface DecisionServiceComponents {
@@ -71,6 +73,7 @@ export interface DecisionService {
   /** Newest first. */
   list(): readonly (DecisionOutcome | { readonly decision: string; readonly outcome: 'open' })[];
   find(decision: string): DecisionOutcome | undefined;
+  listVoters(decision: string): readonly VoterChoice[];
   /** Deletes the decisions of a space. */
   erase(space: string): void;
   start(): void;
@@ -177,6 +180,7 @@ export function createDecisionService(
       kind: 'decision-opened',
       decision: decision.id,
       space: decision.space,
+      asker: decision.asker,
       question: decision.question.slice(0, 160),
       rule: opened.value.opening.rule,
       voters: decision.voters.length,
@@ -283,7 +287,17 @@ export function createDecisionService(
     const timer = resendTimer(known);
     core.timers.apply('decision', { type: 'cancel-timer', timer }, () => undefined);
     const { certificate: _, ...facts } = outcome;
-    core.note({ kind: 'decided', ...facts, question: outcome.question.slice(0, 160) });
+    const missing = isAskerHere(known.opened) ? listVoters(known).filter(({ choice }) => !choice) : [];
+    core.note({
+      kind: 'decided',
+      ...facts,
+      question: outcome.question.slice(0, 160),
+      asker: known.opened.decision.asker,
+      ...(missing.length > 0 && {
+        missing: missing.slice(0, listedMax).map(({ voter }) => voter),
+        missingCount: missing.length,
+      }),
+    });
     core.turn.afterCommit(() => {
       const { asker, voters, space } = known.opened.decision;
       for (const agent of audience(known)) {
@@ -362,6 +376,10 @@ export function createDecisionService(
         .list()
         .toReversed()
         .map(({ outcome, opened }) => outcome ?? { decision: opened.decision.id, outcome: 'open' as const }),
+    listVoters(decision) {
+      const known = store.get(decision);
+      return known === undefined ? [] : listVoters(known);
+    },
     erase: store.erase,
     find: (decision) => store.get(decision)?.outcome,
     /** Resumes open decisions after a restart, with their stored ballots and consensus votes. */

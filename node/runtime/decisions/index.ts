@@ -7,3 +7,4 @@ export type { DecisionService } from './decision-service.ts';
 export { type DecisionOutcome, decisionBucket } from './decision-store.ts';
 export { DecisionsModule } from './decisions-module.ts';
 export { answerBallotQuery } from './direct-ballots.ts';
+export type { VoterChoice } from './list-voters.ts';

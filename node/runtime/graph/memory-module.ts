@@ -31,6 +31,7 @@ const ofOthers = new Set<EdgeMessage['type']>([
   'announce',
   'withdraw',
   'judge',
+  'report_work',
   'decide',
   'vote',
   'records',

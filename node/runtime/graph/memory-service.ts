@@ -29,6 +29,7 @@ import type { PeerCore } from '../core/index.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
+import { createClaimLog } from './claim-log.ts';
 import { type CallHistories, EraseRequests } from './erasure/erase-requests.ts';
 import { Erasures } from './erasure/erasures.ts';
 import { StoredTexts } from './erasure/stored-texts.ts';
@@ -129,6 +130,8 @@ export function createMemoryService(
   });
   const erasures = new Erasures({ ...components, storedTexts, spaces, onErased: exchange.notifyErased });
   const eraseRequests = new EraseRequests({ ...components, storedTexts, spaces, openStored, write });
+  // Simulated nodes have no host. Their timeline merges all logs, so one event for each claim is enough.
+  const logClaims = createClaimLog(core, (author) => host !== undefined || agents.get(author) !== undefined);
   core.instances.onChange = updateOwner;
 
   // Spaces.
@@ -174,6 +177,7 @@ export function createMemoryService(
         onDocuments: (fresh) => watch.onDocuments(id, fresh),
         onChanged(changes) {
           if (id === 'commons') erasures.apply(changes);
+          logClaims(id, changes);
           exchange.notifyFollowers(space, changes);
           exchange.fetchTexts(space);
           moveToDiskIfLarge(space);

@@ -303,7 +303,7 @@ export function answerLater(
   query: Query,
   done: (found: Found) => void,
 ): Checked<undefined> {
-  const { via, ...filter } = query.filter ?? {};
+  const { via, hops, ...filter } = query.filter ?? {};
   if (via !== undefined && via !== 'gossip' && via !== 'dht')
     return refuse('AMP-1005', '`via` must be gossip or dht.', 'filter.via');
   const read = matchSchema(querySchema, {
@@ -330,6 +330,7 @@ export function answerLater(
             items: answer.skills,
             explain: {
               ...answer.provenance,
+              lookups: hops === true ? answer.provenance.lookups : undefined,
               uncoveredSkills: answer.uncoveredSkills,
               evidence: experience.outcomes.evidenceFor(answer),
             },

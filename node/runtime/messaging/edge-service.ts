@@ -15,6 +15,7 @@ import { answerLater, answerQuery, type Found } from './agent-queries.ts';
 import { BriefSearch } from './brief-search.ts';
 import type { CallService } from './call-service.ts';
 import type { CommonsService } from './commons-service.ts';
+import { logWork } from './log-work.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import { answerModeration } from './moderation-service.ts';
 import type { PermissionService } from './permission-service.ts';
@@ -78,6 +79,8 @@ export class EdgeService {
         return reportRefusal(agent, this.#parts.experience.outcomes.judge(agent, message), message.task);
       case 'track_work':
         return this.#trackWork(agent, message);
+      case 'report_work':
+        return logWork(this.#parts, agent, message);
       case 'receipt':
         if (message.level === 'delivered' || message.level === 'processed')
           this.acknowledge(agent, message.ids, message.level);

@@ -1,4 +1,5 @@
 /** The types of the web UI's API. The server and the browser code are always from the same release. */
+
 import type { JobHead, JobRecord, Spent } from '../../../node/observability/index.ts';
 import type { Right } from '../../../node/permissions/index.ts';
 import type { PendingApproval } from '../../../node/runtime/decisions/index.ts';
@@ -7,6 +8,7 @@ import type { Pooling } from '../../../protocol/job/pooling.ts';
 import type { Envelope, FileReference } from '../../../protocol/messages.ts';
 import type { VoteVerdict } from '../../../protocol/selection/index.ts';
 import type { RouterSavings } from '../../../protocol/shared-models.ts';
+import type { TimelineEntry } from '../../../protocol/timeline/index.ts';
 
 export interface ShownNow {
   readonly nowMs: number;
@@ -39,6 +41,12 @@ export interface ShownNow {
   readonly rates: readonly number[];
 }
 
+export interface ShownTimeline {
+  /** The oldest first. */
+  readonly entries: readonly TimelineEntry[];
+  readonly isCut: boolean;
+}
+
 export interface Attention {
   readonly level: 'fault' | 'warning';
   readonly what: string;
@@ -52,6 +60,8 @@ export interface ShownNode {
   readonly name: string;
   readonly isHere: boolean;
   readonly isUp: boolean;
+  /** It has been silent for a few seconds, and is not lost yet. */
+  readonly isSuspect?: boolean;
 }
 
 export interface ShownAgents {

@@ -1,0 +1,37 @@
+/** Prints the timeline of the agents' node while `ampmesh agent dev` runs. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeAccess } from '../../../node/local/local-nodes.ts';
+import { followEvents } from '../../follow-events.ts';
+import { note } from '../../screen.ts';
+import { createTimeline } from '../../timeline.ts';
+
+const reconnectMs = 2_000;
+
+/** Resolves when the signal aborts, or if the token may not read events. */
+export async function followTimeline(node: NodeAccess, signal: AbortSignal): Promise<void> {
+  const timeline = createTimeline({
+    startAtMs: Date.now(),
+    write: note,
+    isBrief: true,
+    isColoured: process.stderr.isTTY === true && process.env.NO_COLOR === undefined,
+  });
+  let since = Number.MAX_SAFE_INTEGER;
+  let isInterrupted = true;
+
+  while (isInterrupted && !signal.aborted) {
+    isInterrupted = false;
+    await followEvents(node, {
+      since,
+      signal,
+      onEvent(event) {
+        since = event.seq;
+        timeline.showEvent(event);
+      },
+      // The agents themselves report that their node is away.
+      onEnd() {
+        isInterrupted = true;
+      },
+    });
+    await sleep(reconnectMs, undefined, { ref: false });
+  }
+}

@@ -1,0 +1,45 @@
+/** Logs the step of a coalition or a contract that its requester reports. */
+import type { Did } from '../../../protocol/brand.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+
+export function logWork(
+  { core, presence }: MessagingComponents,
+  { did: agent, link }: LocalAgent,
+  report: EdgeMessageOf<'report_work'>,
+): void {
+  // The event would tell a guest the name of any agent.
+  if (link?.access?.limits !== undefined) return;
+
+  const { task, step, text, bids, bidCount, missing, missingCount } = report;
+  const { worker, because, rule, score, rival, rivalScore, replaces, cause } = report;
+  const locate = (did: string | undefined) => (did ? presence.registry.locate(did as Did) : undefined);
+  const mentioned = [agent, worker, rival, replaces, missing, bids?.map((bid) => bid.agent)].flat();
+  const attachments = mentioned.flatMap((did) => locate(did) ?? []);
+  const node = locate(worker)?.node;
+
+  const event = {
+    kind: 'work' as const,
+    space: task,
+    agent,
+    step,
+    text,
+    bids,
+    bidCount,
+    missing,
+    missingCount,
+    worker,
+    machine: node && core.nameOfNode(node),
+    because,
+    rule,
+    score,
+    rival,
+    rivalScore,
+    replaces,
+    cause,
+    names: Object.fromEntries(attachments.map((one) => [one.agent, one.name])),
+  };
+  // Any member of a private job may put its text into a goal.
+  core.events.noteUnhurried(core.privateSpaces.redact(event, { space: task, from: agent, to: agent }));
+}

@@ -1,0 +1,84 @@
+/** Describes the members and messages of a space, such as that of a job. */
+import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
+import { RecentMap } from './recent-map.ts';
+
+interface Space {
+  version: number;
+  /** The members that have not been shown. They wait for the first message, because a vote's space has none. */
+  readonly joined: string[];
+  hasMessages?: boolean;
+  /** The last known holder of the coordinator lease. */
+  coordinator?: string;
+}
+
+const verbs: Readonly<Record<string, string>> = {
+  broadcast: 'states the goal',
+  proposal: 'proposes',
+  build_on: 'builds on it',
+  concern: 'raises a concern',
+  question: 'asks',
+  answer: 'answers',
+  revise: 'revises',
+  review: 'reviews',
+  dissolve: 'ends the job',
+  leave: 'leaves',
+};
+const excerptMax = 90;
+
+export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentence[] {
+  const spaces = new RecentMap<Space>();
+  /** By message id. */
+  const authors = new RecentMap<string>();
+
+  function describeMembers(event: LoggedEvent, space: Space): readonly Sentence[] {
+    if (Number(event.version) <= space.version) return [];
+    space.version = Number(event.version);
+    space.joined.push(...(event.added as readonly string[]).map((did) => nameIn(event, did)));
+    return space.hasMessages ? takeJoined(space) : [];
+  }
+
+  function describeMessage(event: LoggedEvent, space: Space): readonly Sentence[] {
+    const type = String(event.type);
+    const isOfVote = type === 'ballot' || type === 'decided' || (type === 'dissolve' && !space.hasMessages);
+    if (isOfVote || authors.has(event.message)) return [];
+
+    const who = String(event.name ?? nameIn(event, event.from));
+    authors.set(event.message, who);
+    space.hasMessages = true;
+    if (type === 'progress') return [...takeJoined(space), ...describeNote(event, who, space)];
+
+    const causes = [event.references, event.parent].flat().flatMap((id) => authors.get(id) ?? []);
+    const others = [...new Set(causes)].filter((name) => name !== who);
+    const detail = `${others.length > 0 ? `on ${others.join(', ')}:` : ''} ${excerptOf(event)}`.trim();
+    return [...takeJoined(space), { kind: 'message', who, what: verbs[type] ?? type, detail }];
+  }
+
+  return (event) => {
+    const space = spaces.get(event.space) ?? { version: -1, joined: [] };
+    spaces.set(event.space, space);
+    return event.kind === 'members' ? describeMembers(event, space) : describeMessage(event, space);
+  };
+}
+
+function takeJoined({ joined }: Space): readonly Sentence[] {
+  if (joined.length === 0) return [];
+  return [{ kind: 'routine', who: 'team', what: 'grows', detail: joined.splice(0).join(', ') }];
+}
+
+/** Describes status notes about coordination: who holds the lease, and which requirements it closed. */
+function describeNote({ excerpt = '' }: LoggedEvent, who: string, space: Space): readonly Sentence[] {
+  const note = String(excerpt);
+  if (note.includes('"closing":'))
+    return [{ kind: 'message', who, what: 'drops unclaimed work', detail: note.slice(0, excerptMax) }];
+
+  const forMs = Number(/"about":\["coordinate"\].*?"forMs":(\d+)/.exec(note)?.[1] ?? 0);
+  if (forMs === 0 || space.coordinator === who) return [];
+  space.coordinator = who;
+  return [{ kind: 'message', who, what: 'coordinates', detail: 'it has the most context' }];
+}
+
+function excerptOf({ excerpt }: LoggedEvent): string {
+  if (typeof excerpt !== 'string') return '';
+  const title = /"title":"([^"]{1,80})/.exec(excerpt)?.[1];
+  return (title ?? excerpt).replaceAll(/\s+/g, ' ').slice(0, excerptMax);
+}

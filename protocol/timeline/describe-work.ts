@@ -1,0 +1,99 @@
+/** Describes the steps of coalitions and contracts. */
+import { countOf } from '../count-of.ts';
+import { type LoggedEvent, listMissing, nameIn, type Sentence } from './entry.ts';
+import type { AwardReason, ReportedBid, WorkStep } from './work-step.ts';
+
+type WorkEvent = LoggedEvent & WorkStep;
+
+const causes = new Map([
+  ['suspect', 'its machine does not answer'],
+  ['lost', 'its machine is lost'],
+  ['left', 'it declined, left or did not answer'],
+  ['no-team', 'no team could be formed from the bids'],
+  ['nobody-left', 'no worker is left'],
+  ['expired', 'the time is up'],
+]);
+
+export function describeWork(logged: LoggedEvent): readonly Sentence[] {
+  const event = logged as WorkEvent;
+  const requester = nameIn(event, event.agent);
+  const worker = nameIn(event, event.worker);
+  const part = event.text === undefined ? 'the task' : `"${event.text}"`;
+  const cause = event.cause && (causes.get(event.cause) ?? event.cause);
+
+  switch (event.step) {
+    case 'goal':
+      return [{ kind: 'goal', who: requester, what: `calls for bids: ${event.text ?? 'a task'}` }];
+    case 'bids':
+      return describeBids(event, requester);
+    case 'award': {
+      const award = { who: worker, detail: explainAward(event) };
+      if (event.replaces === undefined) return [{ ...award, kind: 'award', what: `wins ${part}` }];
+      const what = `takes over ${part} from ${nameIn(event, event.replaces)}`;
+      return [{ ...award, kind: 'replacement', what }];
+    }
+    case 'result':
+      return [{ kind: 'result', who: worker, what: `delivers ${part}` }];
+    case 'return':
+      return [{ kind: 'result', who: worker, what: `must revise ${part}` }];
+    case 'drop': {
+      const what = `drops ${worker}${event.machine === undefined ? '' : ` on ${event.machine}`}`;
+      return [{ kind: 'replacement', who: requester, what, detail: cause, isFault: true }];
+    }
+    case 'end':
+      return event.cause === 'done'
+        ? [{ kind: 'outcome', who: requester, what: 'has all results' }]
+        : [{ kind: 'outcome', who: requester, what: 'gives up', detail: cause, isFault: true }];
+    // A later release may log other steps.
+    default:
+      return [];
+  }
+}
+
+function describeBids(event: WorkEvent, requester: string): readonly Sentence[] {
+  const { bids = [], bidCount = 0, text } = event;
+  const forPart = text === undefined ? '' : ` for "${text}"`;
+  const sentences: Sentence[] = bids.map((bid) => ({
+    kind: 'bid',
+    who: nameIn(event, bid.agent),
+    what: `bids ${bid.confidence.toFixed(2)}${forPart}`,
+    detail: explainBid(bid),
+  }));
+
+  if (bidCount > bids.length) {
+    const what = `gets ${countOf(bidCount - bids.length, 'more bid')}${forPart}`;
+    sentences.push({ kind: 'bid', who: requester, what, detail: 'none with a higher score' });
+  }
+  const missing = listMissing(event);
+  if (missing !== '')
+    sentences.push({ kind: 'bid', who: requester, what: `gets no answer from ${missing}`, isFault: true });
+  return sentences;
+}
+
+function explainBid({ reputation, score, handicap }: ReportedBid): string {
+  return [
+    reputation !== undefined && `reputation ${reputation.toFixed(2)}`,
+    `score ${score.toFixed(2)}`,
+    handicap !== undefined && `goes last: ${handicap}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+function explainAward(event: WorkEvent): string | undefined {
+  const { because, rule, score = 0, rivalScore = 0 } = event;
+  const rival = nameIn(event, event.rival);
+  const digits = [2, 3, 4].find((count) => score.toFixed(count) !== rivalScore.toFixed(count)) ?? 2;
+  const scores = `${score.toFixed(digits)} against ${rivalScore.toFixed(digits)} for ${rival}`;
+  const reasons: Record<AwardReason, string> = {
+    'only-bid': 'the only eligible bid',
+    'best-score': `the best ${rule === undefined ? '' : `${rule} `}score, ${scores}`,
+    tie: `a tie with ${rival}`,
+    'next-best': event.rival === undefined ? 'the only bidder left' : `the best score left, ${scores}`,
+    'less-busy': `${rival} scores higher, but already has a part`,
+    reputation: `${rival} scores higher, but within a team the better reputation goes first`,
+    shared: `${rival} scores higher, but the members of a team share its parts`,
+    'team-fit': `${rival} scores higher, but the team's budget, size or history left it out`,
+  };
+  return because && reasons[because];
+}

@@ -1,0 +1,57 @@
+/** What a requester reports to its own node about a coalition or a contract. No message holds its scores and reasons. */
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+
+/** The node takes `report_work`, and `filter.hops` in the query `discover`. */
+export const timelineFeature = 'timeline';
+/** The bids or ballots that the timeline lists one by one. It counts the others. */
+export const listedMax = 8;
+/** As long as the excerpts of other events. */
+export const stepTextMax = 160;
+
+const awardReason = z.enum([
+  'only-bid',
+  'best-score',
+  'tie',
+  'next-best',
+  'less-busy',
+  'reputation',
+  'shared',
+  'team-fit',
+]);
+export type AwardReason = z.infer<typeof awardReason>;
+
+const reportedBid = z.object({
+  agent: f.did,
+  confidence: f.share,
+  score: z.number(),
+  reputation: f.share.optional(),
+  /** Why it goes last or cannot win, such as `slow` or `over-budget`. */
+  handicap: f.name.optional(),
+});
+export type ReportedBid = z.infer<typeof reportedBid>;
+
+export const workStepFields = {
+  step: z.enum(['goal', 'bids', 'award', 'result', 'return', 'drop', 'end']),
+  /** The goal in the step `goal`, and otherwise the name of a part. */
+  text: z.string().max(stepTextMax).optional(),
+  /** The best bids, the best first. */
+  bids: z.array(reportedBid).max(listedMax).optional(),
+  bidCount: f.count.optional(),
+  /** Called agents that neither bid nor refused. */
+  missing: z.array(f.did).max(listedMax).optional(),
+  missingCount: f.count.optional(),
+  worker: f.did.optional(),
+  because: awardReason.optional(),
+  /** What the scores measure, unless that is the expected quality. */
+  rule: f.name.optional(),
+  score: z.number().optional(),
+  /** The best other bidder that could have won. */
+  rival: f.did.optional(),
+  rivalScore: z.number().optional(),
+  /** The worker that had the part before. */
+  replaces: f.did.optional(),
+  /** Why a worker was dropped, or why the work ended. */
+  cause: f.name.optional(),
+};
+export type WorkStep = z.infer<z.ZodObject<typeof workStepFields>>;

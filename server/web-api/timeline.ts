@@ -1,0 +1,25 @@
+/** The node's recent timeline, as far as the viewer may see its events. */
+import type { Observability } from '../../node/observability/index.ts';
+import { maySeeEvent } from '../../node/permissions/index.ts';
+import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import { presentEvent } from '../../node/runtime/present-event.ts';
+import { createDescriber, isRoutine, type TimelineEntry } from '../../protocol/timeline/index.ts';
+import type { ShownTimeline } from './browser/api-types.ts';
+import type { PageViewer } from './person.ts';
+
+/** Each request describes these again, because a text may have been erased since. */
+const eventsMax = 2_000;
+const entriesMax = 400;
+
+export function showTimeline({ peer }: Observability, viewer: PageViewer): ShownTimeline {
+  const describe = createDescriber();
+  const toEntries = (event: MeshEvent): readonly TimelineEntry[] =>
+    maySeeEvent(viewer, event) ? describe(presentEvent(peer, event, viewer.access)) : [];
+
+  const events = peer.events.since(peer.events.lastSeq - eventsMax, eventsMax);
+  const entries = events.flatMap(toEntries).filter((entry) => !isRoutine(entry));
+  return {
+    entries: entries.slice(-entriesMax),
+    isCut: events.length === eventsMax || entries.length > entriesMax,
+  };
+}

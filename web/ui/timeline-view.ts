@@ -1,0 +1,122 @@
+/** The page Timeline: a card for each coalition, contract and vote, the latest first, beside the machines. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { TimelineEntry } from '../../protocol/timeline/index.ts';
+import type { ShownAgents, ShownNow, ShownTimeline } from '../../server/web-api/browser/api-types.ts';
+import { drawMesh } from './mesh-picture.ts';
+import { momentText } from './parts/format.ts';
+import { usePolled } from './parts/node-calls.ts';
+import {
+  badge,
+  button,
+  card,
+  checkable,
+  div,
+  h1,
+  li,
+  loading,
+  para,
+  small,
+  span,
+  strong,
+  type Tone,
+  tag,
+} from './parts/tags.ts';
+import { AtWidth } from './parts/widgets.ts';
+
+export const timelineStyle = `
+.timeline { list-style: none; margin: 0; padding: 0 }
+.timeline li { display: grid; grid-template-columns: auto 6.2rem minmax(0, 1fr); gap: .6rem; align-items: baseline; padding: .2rem 0 }
+.timeline .badge { justify-self: start }
+.timeline small { font-variant-numeric: tabular-nums }
+.timeline .reason { display: block }
+`;
+
+const machineEntriesMax = 8;
+const tones: { readonly [Kind in TimelineEntry['kind']]?: Tone } = {
+  goal: 'busy',
+  question: 'busy',
+  award: 'good',
+  outcome: 'good',
+  machine: 'good',
+  replacement: 'warning',
+};
+
+export function TimelineView({ now: { nodes, node, me } }: { readonly now: ShownNow }) {
+  const { value: live, error } = usePolled<ShownTimeline>('page/timeline', 2_000);
+  const { value: known = { agents: [], talk: [] } } = usePolled<ShownAgents>('page/agents', 3_000);
+  const [paused, pause] = useState<ShownTimeline>();
+  const [isFaultsOnly, setFaultsOnly] = useState(false);
+  const timeline = paused ?? live;
+  if (timeline === undefined) return loading(error);
+
+  const groups = groupEntries(timeline.entries).filter((group) => !isFaultsOnly || group.some(isTrouble));
+  const machines = timeline.entries.filter(({ kind }) => kind === 'machine').slice(-machineEntriesMax);
+  const onChange = () => setFaultsOnly(!isFaultsOnly);
+  return [
+    div(
+      'row',
+      h1('grow', 'Timeline'),
+      checkable('Only failures', { type: 'checkbox', checked: isFaultsOnly, onChange }),
+      button(paused ? 'Resume' : 'Pause', () => pause(paused ? undefined : live)),
+    ),
+    para(
+      'quiet',
+      `As seen by ${node}, the latest card first. A bid’s score weighs its confidence by the bidder’s reputation and past results.`,
+      !me.may.includes('operate') && ' Only an operator sees the work and votes of others.',
+    ),
+    div(
+      'split',
+      div(
+        'stack',
+        groups.length === 0 &&
+          para('', 'Nothing yet. Bids and awards appear on the node of the agent that calls for bids.'),
+        groups
+          .reverse()
+          .map((group) => div(group.some(isTrouble) ? 'card warning' : 'card', drawEntries(group))),
+        timeline.isCut && para('quiet', '“ampmesh events” prints the earlier entries.'),
+      ),
+      card(
+        'Machines',
+        h(AtWidth, { draw: (width) => drawMesh(nodes, { ...known, talk: [] }, width) }),
+        machines.reverse().map((entry) => para('', small(momentText(entry.atMs)), ' ', drawSentence(entry))),
+      ),
+    ),
+  ];
+}
+
+const isTrouble = ({ kind, isFault }: TimelineEntry) => isFault === true || kind === 'replacement';
+
+/** An entry without a topic, such as a machine's failure, joins the latest card if that is still open. */
+function groupEntries(entries: readonly TimelineEntry[]): TimelineEntry[][] {
+  const groups: TimelineEntry[][] = [];
+  const byTopic = new Map<string, TimelineEntry[]>();
+  let open: TimelineEntry[] | undefined;
+
+  for (const entry of entries) {
+    let group = entry.topic === undefined ? open : byTopic.get(entry.topic);
+    if (group === undefined) {
+      group = [];
+      groups.push(group);
+      open = group;
+    }
+    group.push(entry);
+    if (entry.topic !== undefined) byTopic.set(entry.topic, group);
+    if (entry.kind === 'outcome' && group === open) open = undefined;
+  }
+  return groups;
+}
+
+function drawEntries(entries: readonly TimelineEntry[]) {
+  const rows = entries.map((entry) => {
+    const tone = entry.isFault ? 'fault' : (tones[entry.kind] ?? 'plain');
+    return li('', small(momentText(entry.atMs)), badge(tone, entry.kind), drawSentence(entry));
+  });
+  return tag('ol')('timeline', rows);
+}
+
+function drawSentence({ kind, who, what, detail }: TimelineEntry) {
+  const hasReason = kind === 'award' || kind === 'replacement';
+  const more = hasReason ? span('reason', `Why: ${detail}`) : span('quiet', ` (${detail})`);
+  return span('', strong(tag('bdi')('', who)), ' ', tag('bdi')('', what), detail && more);
+}
