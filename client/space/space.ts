@@ -1,5 +1,6 @@
 /** A space as one of its members sees it: all entries so far, the members, and the job they make up. */
 
+import { voteOnlyMark } from '../../protocol/crowds.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
@@ -278,6 +279,8 @@ export async function connectSpace(
     type: 'broadcast',
     query: init.goal,
     job: true,
+    // The timeline shows a vote's question, and not the job around it.
+    ...(init.ext?.[voteOnlyMark] === true && { ext: { [voteOnlyMark]: true } }),
     // Ties the space to the broadcast that led to it: `events --job` follows this.
     ...(init.thread === undefined ? {} : { thread: init.thread }),
     ...(init.requirements === undefined ? {} : { requirements: [...init.requirements] }),

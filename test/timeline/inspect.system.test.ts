@@ -118,12 +118,14 @@ asyncio.run(main())`;
 test('discover --explain lists the hops of its DHT lookups', async () => {
   const dht = nodesInProcess({ index: 'dht' });
   onTestFinished(() => dht.stop());
-  await dht.startSome(3);
+  // A mesh of up to 16 nodes needs no lookups.
+  await dht.start();
+  for (let count = 1; count < 18; count++) await dht.start({ bootstrap: dht.nodes[0]!.transport.addresses() });
   await dht.attach(2, 'drone', [{ text: 'Measures soil moisture' }]);
 
   const flags = ['--explain', '--node', dht.nodes[0]!.agentUrl, '--token', dht.nodes[0]!.token];
-  const shown = await user.untilOutput(/Measures soil/, 'discover', 'soil moisture', ...flags);
-  expect(shown).toMatch(/ 1\W+n\d\W+own routing table\W+[\d.e-]+\W+yes/);
+  const shown = await user.untilOutput(/Measures soil.*Lookup/s, 'discover', 'soil moisture', ...flags);
+  expect(shown).toMatch(/ 1\W+n\d+\W+own routing table\W+[\d.e-]+\W+yes/);
 });
 
 test('help explains a subcommand', async () => {

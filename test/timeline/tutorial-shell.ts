@@ -39,8 +39,8 @@ export function listAbsentLines(shown: string, output: string, varying: RegExp):
 export function openShell() {
   const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'tutorial-')));
   const programs = {
-    // The build for tests lacks the unbundled client, which new projects and simulated agents need.
-    ampmesh: `case "$1 $2" in sim*|'agent new') exec node ${root}/cli/ampmesh.js "$@";; esac\nexec node ${bin} "$@"`,
+    // The build for tests lacks the unbundled client, which simulated agents need.
+    ampmesh: `case "$1" in sim) exec node ${root}/cli/ampmesh.js "$@";; esac\nexec node ${bin} "$@"`,
     // Stands for `npm install` without a registry, and for `npm root --global`.
     npm: `mkdir -p node_modules; ln -sfn ${root} node_modules/ampmesh; ln -sfn ${root}/node_modules/zod node_modules/zod; echo $PWD/node_modules`,
   };

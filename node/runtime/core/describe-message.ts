@@ -1,4 +1,5 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
+import { voteOnlyMark } from '../../../protocol/crowds.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -27,6 +28,7 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
     concern,
     of,
     task,
+    ...(envelope.ext?.[voteOnlyMark] === true && { isVoteOnly: true }),
     excerpt: excerpt?.slice(0, 160),
   };
 }
