@@ -1,4 +1,5 @@
 /** Turns the events of one or more nodes into the entries of a timeline. */
+import { createClaimDescriber } from './describe-claims.ts';
 import { countOf } from '../count-of.ts';
 import { createMachineDescriber } from './describe-machines.ts';
 import { createSpaceDescriber } from './describe-spaces.ts';
@@ -14,12 +15,12 @@ import { RecentMap } from './recent-map.ts';
 export function createDescriber(
   onOther?: (event: LoggedEvent) => void,
 ): (event: LoggedEvent) => readonly TimelineEntry[] {
+  const describeClaim = createClaimDescriber();
   const describeMachine = createMachineDescriber();
   const describeSpace = createSpaceDescriber();
   const describeVote = createVoteDescriber();
   /** The requester of each coalition. The id of a coalition is also that of its space. */
   const requesters = new RecentMap<unknown>();
-  const claimEdits = new RecentMap<true>();
   /** From earlier events, because a node forgets the agents that have left. */
   const names = new RecentMap<unknown>();
 
@@ -51,12 +52,8 @@ export function createDescriber(
       case 'ballot-received':
       case 'decided':
         return describeVote(withKnownNames(event));
-      case 'claim': {
-        const edit = `${event.agent} ${event.entity} ${event.stance} ${event.at}`;
-        if (claimEdits.has(edit)) return [];
-        claimEdits.set(edit, true);
-        return [describeClaim(withKnownNames(event))];
-      }
+      case 'claim':
+        return describeClaim(withKnownNames(event));
       case 'node-suspect':
       case 'node-lost':
       case 'node-back':
@@ -88,12 +85,6 @@ export function createDescriber(
     const topic = (event.kind === 'work' ? event.space : event.decision) as string | undefined;
     return describe(event).map((sentence) => ({ ...sentence, atMs: event.atMs, topic }));
   };
-}
-
-function describeClaim(event: LoggedEvent): Sentence {
-  const verb = event.stance === undefined ? 'claims' : `${event.stance}s the claim`;
-  const text = event.text ?? '(erased or unavailable)';
-  return { kind: 'claim', who: nameIn(event, event.agent), what: `${verb}: ${text}` };
 }
 
 function describeNotice(event: LoggedEvent): readonly Sentence[] {

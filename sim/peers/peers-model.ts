@@ -2,7 +2,7 @@
  * The `peers` scenario model: the production runtime with a workload or a user's behaviour, faults, churn and checkers.
  */
 
-import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourProgram, OutsideReader, readProgram } from '../behaviour/index.ts';
 import type { SimEventLog } from '../check/event-log.ts';
@@ -168,7 +168,11 @@ function runInside(
     wire: scenario.wire ?? false,
     index: chooseIndex(scenario),
     ...(scenario.readMs === undefined ? {} : { readMs: scenario.readMs }),
-    ...(init.createPeer === undefined ? {} : { createPeer: init.createPeer }),
+    createPeer(components, settings) {
+      const peer = (init.createPeer ?? createMeshPeer)(components, settings);
+      timeline?.watch(peer);
+      return peer;
+    },
   });
   const startMs = world.nowMs;
   const endFaults =

@@ -34,7 +34,9 @@ export class RunTimeline implements Witness {
     this.#startMs = world.nowMs;
   }
 
-  booted(place: number, peer: MeshPeer): void {
+  /** Call it for each life of a node. */
+  watch(peer: MeshPeer): void {
+    const place = this.#world.gossip.indexOf(peer.self);
     peer.events.watch((stored) => {
       // In a large mesh these are most events, and none is in the timeline.
       if (stored.kind === 'peer-up' || stored.kind === 'peer-down') return;

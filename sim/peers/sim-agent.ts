@@ -24,8 +24,6 @@ export interface Witness {
   heard?(agent: SeenAgent, message: Heard, mailId: string | undefined): void;
   acknowledged?(agent: SeenAgent, mailId: string): void;
   crashed?(place: number): void;
-  /** Called just before a node starts. */
-  booted?(place: number, peer: MeshPeer): void;
   /** These two concern only the agents of programs. */
   joined?(agent: SeenAgent): void;
   logged?(place: number, name: string, text: string, isWarning: boolean): void;
@@ -49,9 +47,6 @@ export function joinWitnesses(all: readonly Witness[]): Witness {
     },
     crashed(place) {
       for (const one of all) one.crashed?.(place);
-    },
-    booted(place, peer) {
-      for (const one of all) one.booted?.(place, peer);
     },
     joined(agent) {
       for (const one of all) one.joined?.(agent);
