@@ -7,7 +7,10 @@ export function describeLookups(
   nameOf: (node: string) => string,
 ): readonly Line[] {
   if (lookups.length === 0)
-    return ['', 'The search finished no DHT lookup. In a mesh of up to 16 nodes, it asks each node directly.'];
+    return [
+      '',
+      'The search finished no DHT lookup. In a mesh of up to 16 nodes, it asks each node directly.',
+    ];
 
   return lookups.flatMap(({ bucket, hops, holders }) => [
     '',

@@ -10,7 +10,10 @@ export const messageId = z.string().regex(messageIdPattern, 'is not a UUID versi
 export const documentName = z
   .string()
   .regex(/^[\w.:-]{1,128}$/, 'must have 1 to 128 characters: A-Z, a-z, 0-9, ".", ":", "_", "-"');
-export const spaceId = z.union([z.literal('commons'), messageId], 'must be the id of a space, or "commons" for the space of the whole mesh');
+export const spaceId = z.union(
+  [z.literal('commons'), messageId],
+  'must be the id of a space, or "commons" for the space of the whole mesh',
+);
 export const sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'is not a SHA-256 in lower-case hexadecimal');
 export const base64url = z.string().regex(/^[A-Za-z0-9_-]*$/, 'is not valid base64url');
 /** Integer Unix ms. */

@@ -151,6 +151,8 @@ export type DirectoryEvent =
       /** Each node's XOR distance from the key, as a fraction of the key space from 0 to 1. */
       readonly distances: readonly number[];
       readonly lookupMessageCount: number;
+      /** The simulator's model has none. */
+      readonly hops?: readonly LookupHop[];
     }
   | { readonly type: 'record-put'; readonly request: string; readonly nodeCount: number }
   | {
@@ -161,6 +163,18 @@ export type DirectoryEvent =
       readonly answeredCount: number;
     }
   | { readonly type: 'directory-failed'; readonly request: string; readonly reason: string };
+
+/** One request of a Kademlia lookup. */
+export interface LookupHop {
+  /** 1 for a node of the own routing table, 2 for a node that one of those named, and so on. */
+  readonly hop: number;
+  readonly node: NodeId;
+  /** The node that named it. */
+  readonly from?: NodeId | undefined;
+  /** Its XOR distance from the key, from 0 to 1. */
+  readonly distance: number;
+  readonly state: 'asked' | 'answered' | 'failed';
+}
 
 /** The metadata of a valid DHT record, read from its signed bytes. */
 export interface RecordFacts {

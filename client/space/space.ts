@@ -1,6 +1,5 @@
 /** A space as one of its members sees it: all entries so far, the members, and the job they make up. */
 
-import { voteOnlyMark } from '../../protocol/crowds.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
@@ -10,6 +9,7 @@ import {
   digestedTypes,
   referencesOf,
 } from '../../protocol/context/index.ts';
+import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import { compareEntries, type JobView, viewJob } from '../../protocol/job/job-view.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';

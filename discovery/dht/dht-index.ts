@@ -2,6 +2,7 @@
  * The DHT index. Capability records are stored on the nodes closest to their buckets' keys, and queries go to those
  * nodes. One state machine has all three roles: it publishes its own records, stores those of others, and runs queries.
  */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
   type Ignored,
@@ -10,7 +11,7 @@ import {
   type MachineInput,
   type SetTimer,
 } from '../../protocol/machine.ts';
-import type { Keys } from '../../protocol/ports.ts';
+import type { Keys, LookupHop } from '../../protocol/ports.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
 import { embedRecord } from '../layered-vector.ts';
@@ -77,6 +78,7 @@ export type DhtIndexInput =
       readonly nodes: readonly NodeId[];
       readonly lookupMessageCount: number;
       readonly byteCount?: number;
+      readonly hops?: readonly LookupHop[] | undefined;
     })
   | (MachineInput & { readonly type: 'directory-failed'; readonly request: string })
   /** A `put` whose records were opened by `openEntries`. */
@@ -237,6 +239,7 @@ export class DhtIndex
     readonly request: string;
     readonly nodes: readonly NodeId[];
     readonly lookupMessageCount: number;
+    readonly hops?: readonly LookupHop[] | undefined;
     readonly byteCount?: number;
     readonly atMs: number;
   }): readonly DhtIndexEffect[] {
@@ -245,7 +248,7 @@ export class DhtIndex
     const cost = { messageCount: input.lookupMessageCount, byteCount: input.byteCount ?? 0 };
     return [
       ...this.#announcer.closestFound(request, nodes, atMs),
-      ...this.#asker.closestFound(request, nodes, cost, atMs),
+      ...this.#asker.closestFound(request, nodes, cost, atMs, input.hops),
     ];
   }
 

@@ -61,7 +61,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'Asks the voters to vote. A node sends this message when one of its agents starts a vote with a `decide` message. The field `record` lists the voters. Each voter replies with a `vote` message. Agents never send a `ballot` message themselves.',
+      'Asks the voters to vote. A voter gets it only after [accepting the invitation](#a-bid-a-claim-and-a-vote) to its space. A node sends this message when one of its agents starts a vote with a `decide` message. The field `record` lists the voters. Each voter replies with a `vote` message. Agents never send a `ballot` message themselves.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({

@@ -1,6 +1,7 @@
 /** Turns the events of one or more nodes into the entries of a timeline. */
-import { createClaimDescriber } from './describe-claims.ts';
+
 import { countOf } from '../count-of.ts';
+import { createClaimDescriber } from './describe-claims.ts';
 import { createMachineDescriber } from './describe-machines.ts';
 import { createSpaceDescriber } from './describe-spaces.ts';
 import { createVoteDescriber } from './describe-votes.ts';

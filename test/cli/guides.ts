@@ -51,6 +51,8 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
+  tutorial: 'test/timeline/tutorials.system.test.ts',
+  'tutorial-data': 'test/timeline/tutorials.system.test.ts',
   memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
   'build#the-task-board': 'test/board/guide.system.test.ts',

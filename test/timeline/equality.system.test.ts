@@ -1,5 +1,5 @@
 /** A real and a simulated run of the same agents have the same timeline, and that is the one which their rules predict. */
-import { readFirstSeed } from '../tiers.ts';
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,6 +9,7 @@ import { createDescriber, formatEntry, isRoutine } from '../../protocol/timeline
 import { RandomStream } from '../../sim/clock/random.ts';
 import { runPeers } from '../../sim/peers/index.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
+import { readFirstSeed } from '../tiers.ts';
 import { defineFarm, type Scout } from './farm.ts';
 
 const nodeCount = 3;
@@ -40,7 +41,9 @@ function predict(scouts: readonly Scout[]): readonly (readonly string[])[] {
   return [
     [
       'grower calls for bids: Survey the farm',
-      ...scouts.map((one) => `${one.name} bids ${one.confidence.toFixed(2)} (reputation 0.50, score ${score(one)})`),
+      ...scouts.map(
+        (one) => `${one.name} bids ${one.confidence.toFixed(2)} (reputation 0.50, score ${score(one)})`,
+      ),
       `${first.name} wins "north" (the best score, ${compare(first, second)})`,
       ...(first.isBroken ? [takeover] : []),
       `${(first.isBroken ? second : first).name} delivers "north"`,
@@ -49,14 +52,21 @@ function predict(scouts: readonly Scout[]): readonly (readonly string[])[] {
       question,
     ],
     ...scouts.map(({ name, stance }) => [claim, `${name} ${stance}s the claim: The north field is dry`]),
-    ...scouts.map(({ name, choice }) => [question, `${name} votes ${choice}`, `grower gets the outcome: ${isYes ? 'yes' : 'no'}`]),
+    ...scouts.map(({ name, choice }) => [
+      question,
+      `${name} votes ${choice}`,
+      `grower gets the outcome: ${isYes ? 'yes' : 'no'}`,
+    ]),
   ];
 }
 
 function simulate(scouts: readonly Scout[], seed: number, folder: string): readonly string[] {
   const program = join(folder, 'program.ts');
   const farm = JSON.stringify(join(import.meta.dirname, 'farm.ts'));
-  writeFileSync(program, `import { defineFarm } from ${farm};\nexport const all = defineFarm(${JSON.stringify(scouts)});`);
+  writeFileSync(
+    program,
+    `import { defineFarm } from ${farm};\nexport const all = defineFarm(${JSON.stringify(scouts)});`,
+  );
 
   const network = { latency: { kind: 'uniform', minMs: 1, maxMs: 50 } } as const;
   const phases = { bootMs: 500, runMs: 30_000, settleMs: 0 };
@@ -67,43 +77,46 @@ function simulate(scouts: readonly Scout[], seed: number, folder: string): reado
     .map(({ who, text, detail }) => `${who} ${text}${detail ? ` (${detail})` : ''}`);
 }
 
-test.each([0, 1, 2, 3].map((at) => firstSeed + at))('real and simulated timelines agree, seed %i', async (seed) => {
-  const scouts = drawScouts(seed);
-  const chains = predict(scouts);
-  const expected = [...new Set(chains.flat())].sort();
-  const mesh = nodesInProcess();
-  onTestFinished(() => mesh.stop());
-  const simulated = simulate(scouts, seed, mesh.folder);
-  expect(simulated.toSorted()).toEqual(expected);
+test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
+  'real and simulated timelines agree, seed %i',
+  async (seed) => {
+    const scouts = drawScouts(seed);
+    const chains = predict(scouts);
+    const expected = [...new Set(chains.flat())].sort();
+    const mesh = nodesInProcess();
+    onTestFinished(() => mesh.stop());
+    const simulated = simulate(scouts, seed, mesh.folder);
+    expect(simulated.toSorted()).toEqual(expected);
 
-  await mesh.startSome(nodeCount);
-  const definitions = defineFarm(scouts);
-  const done = Promise.withResolvers<unknown>();
-  const agents = await startAgents(definitions, {
-    async connect(name) {
-      const node = mesh.nodes[definitions.findIndex((one) => one.name === name) % nodeCount]!;
-      return { key: await createAgentKey(), nodes: [{ url: node.agentUrl, token: node.agentToken }] };
-    },
-    onLog: done.resolve,
-    onWarning: () => undefined,
-    onError: (name, error) => name === 'grower' && done.reject(error),
-  });
-  onTestFinished(async () => void (await Promise.all(agents.map((agent) => agent.stop(0)))));
-  await done.promise;
+    await mesh.startSome(nodeCount);
+    const definitions = defineFarm(scouts);
+    const done = Promise.withResolvers<unknown>();
+    const agents = await startAgents(definitions, {
+      async connect(name) {
+        const node = mesh.nodes[definitions.findIndex((one) => one.name === name) % nodeCount]!;
+        return { key: await createAgentKey(), nodes: [{ url: node.agentUrl, token: node.agentToken }] };
+      },
+      onLog: done.resolve,
+      onWarning: () => undefined,
+      onError: (name, error) => name === 'grower' && done.reject(error),
+    });
+    onTestFinished(async () => void (await Promise.all(agents.map((agent) => agent.stop(0)))));
+    await done.promise;
 
-  // The requester's node alone has the whole timeline, and the other nodes repeat none of it.
-  for (const nodes of [mesh.nodes.slice(0, 1), mesh.nodes]) {
-    async function readReal(): Promise<readonly string[]> {
-      const { events } = await readEvents(nodes.map((node) => ({ ...node, name: 'node' })));
-      // A busy computer may cause a notice or a suspicion.
-      return events
-        .flatMap(createDescriber())
-        .filter((entry) => !isRoutine(entry) && entry.kind !== 'problem' && entry.kind !== 'machine')
-        .map(formatEntry);
+    // The requester's node alone has the whole timeline, and the other nodes repeat none of it.
+    for (const nodes of [mesh.nodes.slice(0, 1), mesh.nodes]) {
+      async function readReal(): Promise<readonly string[]> {
+        const { events } = await readEvents(nodes.map((node) => ({ ...node, name: 'node' })));
+        // A busy computer may cause a notice or a suspicion.
+        return events
+          .flatMap(createDescriber())
+          .filter((entry) => !isRoutine(entry) && entry.kind !== 'problem' && entry.kind !== 'machine')
+          .map(formatEntry);
+      }
+      await expect.poll(async () => (await readReal()).toSorted(), { timeout: 30_000 }).toEqual(expected);
+
+      for (const lines of [simulated, await readReal()])
+        for (const chain of chains) expect(lines.filter((line) => chain.includes(line))).toEqual(chain);
     }
-    await expect.poll(async () => (await readReal()).toSorted(), { timeout: 30_000 }).toEqual(expected);
-
-    for (const lines of [simulated, await readReal()])
-      for (const chain of chains) expect(lines.filter((line) => chain.includes(line))).toEqual(chain);
-  }
-});
+  },
+);

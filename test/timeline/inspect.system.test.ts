@@ -46,9 +46,16 @@ beforeAll(async () => {
   startRover(mesh.nodes[1]!);
 
   const probe = defineSkill({ name: 'probe', description: 'Measures soil moisture' });
-  const drone = defineAgent({ name: 'drone', skills: [probe.handle(() => 'dry')], onBid: () => 0.5, onBallot: () => 'yes' });
+  const drone = defineAgent({
+    name: 'drone',
+    skills: [probe.handle(() => 'dry')],
+    onBid: () => 0.5,
+    onBallot: () => 'yes',
+  });
   const connect = async () => ({ key: await createAgentKey(), nodes: [{ url, token }] });
-  const agents = await startAgents([defineAgent({ name: 'grower', onBallot: () => 'yes' }), drone], { connect });
+  const agents = await startAgents([defineAgent({ name: 'grower', onBallot: () => 'yes' }), drone], {
+    connect,
+  });
   const grower = agents[0]!;
 
   const scouts = await grower.find('measures soil moisture', { count: 2 });
@@ -64,7 +71,9 @@ afterAll(async () => {
 
 test('the timeline has the bid, the claim and the vote of a bare WebSocket agent, but not for an outsider', async () => {
   const timeline = await user.untilOutput(/rover +claims: The north field is dry/, 'events');
-  expect(timeline).toMatch(/rover +bids 0.80[\s\S]*rover +wins "north" \(the best score[\s\S]*rover +votes no/);
+  expect(timeline).toMatch(
+    /rover +bids 0.80[\s\S]*rover +wins "north" \(the best score[\s\S]*rover +votes no/,
+  );
 
   const outsider = await user.run('events', '--json', '--token', mesh.nodes[0]!.agentToken);
   expect(outsider).toContain('agent-joined');
@@ -74,7 +83,14 @@ test('the timeline has the bid, the claim and the vote of a bare WebSocket agent
 test('decisions ID lists each ballot, on the node of any voter', async () => {
   await until(() => mesh.nodes[1]!.peer.decisions.list()[0]?.outcome === 'yes');
   const { agentUrl, token, peer } = mesh.nodes[1]!;
-  const shown = await user.run('decisions', peer.decisions.list()[0]!.decision, '--node', agentUrl, '--token', token);
+  const shown = await user.run(
+    'decisions',
+    peer.decisions.list()[0]!.decision,
+    '--node',
+    agentUrl,
+    '--token',
+    token,
+  );
   expect(shown).toMatch(/drone\W+yes\W+yes\W+grower\W+yes\W+yes\W+rover\W+no\W+yes/);
 });
 
@@ -120,7 +136,8 @@ test('discover --explain lists the hops of its DHT lookups', async () => {
   onTestFinished(() => dht.stop());
   // A mesh of up to 16 nodes needs no lookups.
   await dht.start();
-  for (let count = 1; count < 18; count++) await dht.start({ bootstrap: dht.nodes[0]!.transport.addresses() });
+  for (let count = 1; count < 18; count++)
+    await dht.start({ bootstrap: dht.nodes[0]!.transport.addresses() });
   await dht.attach(2, 'drone', [{ text: 'Measures soil moisture' }]);
 
   const flags = ['--explain', '--node', dht.nodes[0]!.agentUrl, '--token', dht.nodes[0]!.token];

@@ -41,7 +41,11 @@ async function openFarm({ world, runOn, machines }: VirtualWorld, confidences: r
     scouts.push(await start(1 + (at % 2), scout));
   }
   const grower = await start(0, defineAgent({ name: 'grower' }));
-  const buyer = await connectAgent({ name: 'buyer', nodes: [addressOfPlace(0)], key: await createAgentKey() });
+  const buyer = await connectAgent({
+    name: 'buyer',
+    nodes: [addressOfPlace(0)],
+    key: await createAgentKey(),
+  });
   await grower.sleep(3_000);
 
   async function read(viewer = operator): Promise<readonly string[]> {
@@ -56,8 +60,13 @@ async function openFarm({ world, runOn, machines }: VirtualWorld, confidences: r
   return { grower, buyer, scouts, events, machines, read };
 }
 
-const onFarm = (confidences: readonly number[], play: (farm: Awaited<ReturnType<typeof openFarm>>) => Promise<void>) =>
-  runVirtually({ nodes: 3, seed: 1, timeLimitMs: 600_000 }, async (world) => play(await openFarm(world, confidences)));
+const onFarm = (
+  confidences: readonly number[],
+  play: (farm: Awaited<ReturnType<typeof openFarm>>) => Promise<void>,
+) =>
+  runVirtually({ nodes: 3, seed: 1, timeLimitMs: 600_000 }, async (world) =>
+    play(await openFarm(world, confidences)),
+  );
 
 test('a frozen winner is suspected, replaced, lost and back', () =>
   onFarm([0.8, 0.6], async ({ grower, machines, read }) => {
@@ -86,16 +95,19 @@ test('a lower bid that wins a part is not called the best', () =>
   }));
 
 test('the bids and ballots of a crowd are folded', () =>
-  onFarm(Array.from({ length: 12 }, (_, at) => 0.3 + at / 20), async ({ grower, scouts, read }) => {
-    await grower.formCoalition(survey);
-    await grower.decide({ ...vote, voters: scouts.map(({ name }) => name) });
+  onFarm(
+    Array.from({ length: 12 }, (_, at) => 0.3 + at / 20),
+    async ({ grower, scouts, read }) => {
+      await grower.formCoalition(survey);
+      await grower.decide({ ...vote, voters: scouts.map(({ name }) => name) });
 
-    const lines = await read();
-    expect(lines.flatMap((line) => /^s(\d+) bids/.exec(line)?.[1] ?? []).join()).toBe('11,10,9,8,7,6,5,4');
-    expect(lines.filter((line) => line.endsWith('votes yes'))).toHaveLength(8);
-    expect(lines).toContain('grower gets 4 more bids (none with a higher score)');
-    expect(lines).toContain('grower gets 4 more ballots (yes: 4)');
-  }));
+      const lines = await read();
+      expect(lines.flatMap((line) => /^s(\d+) bids/.exec(line)?.[1] ?? []).join()).toBe('11,10,9,8,7,6,5,4');
+      expect(lines.filter((line) => line.endsWith('votes yes'))).toHaveLength(8);
+      expect(lines).toContain('grower gets 4 more bids (none with a higher score)');
+      expect(lines).toContain('grower gets 4 more ballots (yes: 4)');
+    },
+  ));
 
 test('a contract shows its bids and its winner', () =>
   onFarm([0.6, 0.8], async ({ buyer, scouts, read }) => {
@@ -153,5 +165,8 @@ test('an erased claim or space leaves no text in the timeline', () =>
 test('a flood of claims is cut with a notice', () =>
   onFarm([], async ({ grower, read }) => {
     for (let count = 0; count < 110; count++) await grower.graph.claim(`Row ${count} is dry`);
-    expect((await read()).slice(99)).toEqual(['grower claims: Row 99 is dry', expect.stringContaining('omits')]);
+    expect((await read()).slice(99)).toEqual([
+      'grower claims: Row 99 is dry',
+      expect.stringContaining('omits'),
+    ]);
   }));

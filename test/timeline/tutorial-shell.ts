@@ -27,7 +27,11 @@ export function readTutorial(page: string): readonly TutorialStep[] {
 
 /** The shown lines that the output lacks. `…` stands for any text. @param varying what may differ between runs */
 export function listAbsentLines(shown: string, output: string, varying: RegExp): readonly string[] {
-  const normalize = (line: string) => line.replaceAll(varying, 'N').replaceAll(/[\s─]+/g, ' ').trim();
+  const normalize = (line: string) =>
+    line
+      .replaceAll(varying, 'N')
+      .replaceAll(/[\s─]+/g, ' ')
+      .trim();
   const lines = output.split('\n').map(normalize);
   return shown.split('\n').filter((line) => {
     const literal = normalize(line).replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');

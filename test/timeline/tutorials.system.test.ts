@@ -31,7 +31,9 @@ async function saveScreenshot(page: Page, name: string): Promise<void> {
 async function lookAtTimeline(page: Page): Promise<void> {
   await page.getByRole('link', { name: 'Timeline', exact: true }).click();
   const card = page.locator('.card', { hasText: 'Survey the south field' });
-  expect(await card.innerText()).toMatch(/drone wins "soil"\s+Why: the best score.*shed is suspected.*rover takes over/s);
+  expect(await card.innerText()).toMatch(
+    /drone wins "soil"\s+Why: the best score.*shed is suspected.*rover takes over/s,
+  );
   await page.locator('.dot', { hasText: 'drone' }).waitFor();
   expect(await page.locator('.group.down .name').allTextContents()).toEqual(['shed']);
   await saveScreenshot(page, 'web-ui-timeline');
@@ -78,7 +80,15 @@ test('sim watch names the agents, marks faulty machines and shows logs', { timeo
     { kind: 'freeze', peers: [2], fromMs: 8_000 },
   ];
   const phases = { bootMs: 500, runMs: 10_000, settleMs: 0 };
-  const scenario = { name: 'faults', question: 'Who fails?', model: 'peers', peers: 3, program, faults, phases };
+  const scenario = {
+    name: 'faults',
+    question: 'Who fails?',
+    model: 'peers',
+    peers: 3,
+    program,
+    faults,
+    phases,
+  };
   shell.machine.write('faults.yaml', JSON.stringify(scenario));
 
   await shell.type('ampmesh sim watch faults.yaml --out run.html');
@@ -94,6 +104,7 @@ test('the shop’s sample data gives the results that the page shows', { timeout
   for (const { commands, shown } of readTutorial('tutorial-data.md')) {
     const output = await shell.type(commands.replace(':4101', `:${port}`));
     expect.soft(listAbsentLines(shown, output, /[\d.]+ m?s\b/g), output).toEqual([]);
-    if (commands.includes('GROUP BY ALL"') && process.getuid?.() === 0) expect(output).toContain('laptop/web2');
+    if (commands.includes('GROUP BY ALL"') && process.getuid?.() === 0)
+      expect(output).toContain('laptop/web2');
   }
 });

@@ -8,7 +8,17 @@ interface Placed {
 }
 
 /** The fields of events that hold text which agents wrote. */
-const textFields = ['excerpt', 'question', 'options', 'outcome', 'choice', 'opinion', 'reason', 'text', 'taskKind'];
+const textFields = [
+  'excerpt',
+  'question',
+  'options',
+  'outcome',
+  'choice',
+  'opinion',
+  'reason',
+  'text',
+  'taskKind',
+];
 
 export class PrivateSpaces {
   /** The private spaces that each agent was ever in. Most nodes have none. */

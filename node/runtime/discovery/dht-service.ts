@@ -227,9 +227,9 @@ export class DhtService implements TimerOwner {
     const { request } = event;
     const atMs = this.#core.clock.nowMs();
     if (event.type === 'closest-found') {
-      const { nodes, lookupMessageCount } = event;
+      const { nodes, hops, lookupMessageCount } = event;
       const byteCount = lookupMessageCount * lookupMessageBytes;
-      this.#step({ type: 'closest-found', request, nodes, lookupMessageCount, byteCount, atMs });
+      this.#step({ type: 'closest-found', request, nodes, hops, lookupMessageCount, byteCount, atMs });
     } else this.#step({ type: 'directory-failed', request, atMs });
     return true;
   }
