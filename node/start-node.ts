@@ -57,7 +57,6 @@ import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { withRecordedMessages } from './runtime/messaging/index.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
-import { presentEvent } from './runtime/present-event.ts';
 import type { Isolation } from './runtime/replication/index.ts';
 import { type NodeParts, stopAll, stopParts } from './stop-node.ts';
 
@@ -398,8 +397,7 @@ async function startOn(
         }),
       },
       maintenance,
-      events: peer.events,
-      presentEvent: (event, access) => presentEvent(peer, event, access),
+      peer,
       trail: { about: (ids) => withRecordedMessages(peer, peer.trail.about(ids)) },
       findMessage: (id) => peer.findMessage(id),
       askMemory: ({ what, filter, text, limit }) =>

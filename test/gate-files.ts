@@ -56,6 +56,8 @@ export const gateFiles = [
   'test/sources/query.system.test.ts',
   'test/swarm/swarm.test.ts',
   'test/team-answers/exit-codes.system.test.ts',
+  'test/timeline/equality.system.test.ts',
+  'test/timeline/inspect.system.test.ts',
   'test/web-ui/explore.system.test.ts',
   'test/workflows/commands.system.test.ts',
 

@@ -15,6 +15,7 @@ import type { Agent, Delivered } from '../connection/index.ts';
 import { listSilentMachines, makeId, waitFor } from '../connection/index.ts';
 import { listUnanswered } from '../space/index.ts';
 import { acceptInvitations, answerInvitation, isPlainInvitation } from './invitations.ts';
+import { reportAbsent, reportUndecided } from './report-vote.ts';
 import { hasTopicHandler, isSameTopic, registerTopic, topicOf } from './topic-handlers.ts';
 
 /**
@@ -101,10 +102,12 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
   const { members, unanswered } = listUnanswered(agent, space);
   const absent = unanswered.filter((did) => init.voters?.includes(did) ?? true);
   if (absent.length === 0) return holdBallot(agent, space, init);
+  reportAbsent(agent, space, absent);
   const voters = (init.voters ?? members).filter((did) => !absent.includes(did));
   const weightOf = (did: Did) => init.weights?.[did] ?? 1;
   const sum = (dids: readonly Did[]) => dids.reduce((total, did) => total + weightOf(did), 0);
   if (sum(absent) >= sum(voters)) {
+    reportUndecided(agent, space, 'too-few-joined');
     const machines = await listSilentMachines(agent, absent);
     const where =
       machines.length === 0 ? '' : ` These machines are offline or do not answer: ${machines.join(', ')}.`;
@@ -122,6 +125,7 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
   // The node counted only the members. The outcome must also hold among all who were meant to vote.
   const all = [...count.decision.voters, ...absent.map((did) => ({ did, key: did, weight: weightOf(did) }))];
   const isUpheld = tally({ ...count.decision, voters: all }, count.ballots).type === 'decided';
+  if (!isUpheld) reportUndecided(agent, space, 'too-few-joined');
   return { ...decided, absent, ...(!isUpheld && { outcome: 'undecided', reason: 'too-few-joined' }) };
 }
 

@@ -22,3 +22,4 @@ export {
 } from './decide.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { listBallots } from './list-ballots.ts';
+export { reportUndecided } from './report-vote.ts';

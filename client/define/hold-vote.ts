@@ -7,7 +7,7 @@ import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { votersMax } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { identityOf, listSilentMachines, makeId } from '../connection/index.ts';
-import { decide, findCount } from '../decisions/index.ts';
+import { decide, findCount, reportUndecided } from '../decisions/index.ts';
 import { connectSpace } from '../space/index.ts';
 import type { Caller } from './call-skills.ts';
 import { awaitLostVoter, replaceVoters, voteMark } from './lost-voters.ts';
@@ -140,6 +140,7 @@ async function holdRound(
     const cast = voters.filter((voter) => choices.has(voter));
     const machines = await readSurely(agent, signal, () => judgeMachines(agent, cast, rule, roster));
     const hasTooFew = outcome !== 'undecided' && machines.machineCount < (init.machinesMin ?? 0);
+    if (hasTooFew) reportUndecided(agent, space.id, 'too-few-machines');
     const summary = {
       outcome: hasTooFew ? 'undecided' : outcome,
       reason: hasTooFew ? 'too-few-machines' : (decided.reason ?? (count?.tieBreak && 'tie-break')),

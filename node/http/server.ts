@@ -1,4 +1,5 @@
 /** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
+
 import { createServer, type Server } from 'node:http';
 import { finished, pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -33,8 +34,10 @@ import {
 } from '../permissions/index.ts';
 import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
-import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
+import type { MeshEvent } from '../runtime/core/index.ts';
 import type { PendingApproval } from '../runtime/decisions/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { presentEvent } from '../runtime/present-event.ts';
 import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
@@ -82,8 +85,7 @@ export interface HttpComponents {
       () => unknown
     >
   >;
-  readonly events: EventLog;
-  readonly presentEvent: (event: MeshEvent, access: Access) => MeshEvent;
+  readonly peer: MeshPeer;
   readonly audiences: BlobAudiences;
   readonly maintenance: Maintenance;
   /** Looks up the causal history of messages. */
@@ -161,7 +163,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   serve('GET /shared-models/usage', ({ query }, response) => {
     response.json(components.models.usage(String(query.since ?? '')));
   });
-  serve('GET /events', (request, response) => sendEvents(components, request, response));
+  serve('GET /events', (request, response) => sendEvents(components.peer, request, response));
   serve(
     'GET /trail',
     (request, response) => void response.json(components.trail.about(readIds(request.query.about))),
@@ -411,18 +413,18 @@ function readIds(said: unknown): readonly string[] {
 }
 
 /** Sends events as a JSON list, or as a live stream with `accept: text/event-stream` or `?follow`. */
-function sendEvents({ events, presentEvent }: HttpComponents, request: Request, response: Response): void {
+function sendEvents(peer: MeshPeer, request: Request, response: Response): void {
   const access = response.locals.access as Access;
   // An HTTP caller is not an agent, so it sees only public events unless it is the operator.
   const isShown = (event: MeshEvent) => maySeeEvent({ access, isMember: () => false }, event);
-  const present = (event: MeshEvent) => presentEvent(event, access);
+  const present = (event: MeshEvent) => presentEvent(peer, event, access);
   const since = Number(request.query.since ?? -1);
   const limit = Math.min(Number(request.query.limit ?? 1_000) || 1_000, 20_000);
   const isStream = request.query.follow !== undefined || request.headers.accept === 'text/event-stream';
-  if (!isStream) return void response.json(events.since(since, limit).filter(isShown).map(present));
+  if (!isStream) return void response.json(peer.events.since(since, limit).filter(isShown).map(present));
   response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   response.flushHeaders();
-  streamEvents(events, response, { since, limit, isShown, present });
+  streamEvents(peer.events, response, { since, limit, isShown, present });
 }
 
 async function sendBlob(

@@ -8,8 +8,8 @@ const sameFailureMs = 60_000;
 
 const verdicts: Readonly<Record<string, { readonly severity: number; readonly what: string }>> = {
   'node-suspect': { severity: 1, what: 'is suspected' },
-  'node-down': { severity: 2, what: 'is offline' },
-  'node-lost': { severity: 3, what: 'is lost' },
+  'node-down': { severity: 1, what: 'is offline' },
+  'node-lost': { severity: 2, what: 'is lost' },
 };
 
 export function createMachineDescriber(): (event: LoggedEvent) => readonly Sentence[] {

@@ -11,6 +11,8 @@ const causes = new Map([
   ['left', 'it declined, left or did not answer'],
   ['no-team', 'no team could be formed from the bids'],
   ['nobody-left', 'no worker is left'],
+  ['too-few-joined', 'too few voters joined'],
+  ['too-few-machines', 'the ballots come from too few machines'],
   ['expired', 'the time is up'],
 ]);
 
@@ -44,6 +46,25 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
       return event.cause === 'done'
         ? [{ kind: 'outcome', who: requester, what: 'has all results' }]
         : [{ kind: 'outcome', who: requester, what: 'gives up', detail: cause, isFault: true }];
+    case 'absent':
+      return [
+        {
+          kind: 'ballot',
+          who: requester,
+          what: `cannot reach ${listMissing(event)} for a vote`,
+          isFault: true,
+        },
+      ];
+    case 'undecided':
+      return [
+        {
+          kind: 'outcome',
+          who: requester,
+          what: 'takes the vote as undecided',
+          detail: cause,
+          isFault: true,
+        },
+      ];
     // A later release may log other steps.
     default:
       return [];

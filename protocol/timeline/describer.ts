@@ -46,7 +46,7 @@ export function createDescriber(
   function describe(event: LoggedEvent): readonly Sentence[] {
     switch (event.kind) {
       case 'work':
-        requesters.set(event.space, event.agent);
+        if (event.step === 'goal') requesters.set(event.space, event.agent);
         return describeWork(event);
       case 'decision-opened':
       case 'ballot-cast':

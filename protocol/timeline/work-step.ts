@@ -32,7 +32,8 @@ const reportedBid = z.object({
 export type ReportedBid = z.infer<typeof reportedBid>;
 
 export const workStepFields = {
-  step: z.enum(['goal', 'bids', 'award', 'result', 'return', 'drop', 'end']),
+  /** The last two belong to a vote, whose space is the task. */
+  step: z.enum(['goal', 'bids', 'award', 'result', 'return', 'drop', 'end', 'absent', 'undecided']),
   /** The goal in the step `goal`, and otherwise the name of a part. */
   text: z.string().max(stepTextMax).optional(),
   /** The best bids, the best first. */

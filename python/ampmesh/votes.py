@@ -10,6 +10,7 @@ from .connection import Connection
 from .directory import list_agents
 from .liveness import FEATURE, Liveness, watch_after
 from .running import call
+from .timeline import LISTED_MAX, WorkReporter
 from .vote_machines import judge_machines
 from .wire import AmpError, Message, activity, log, new_id, now_ms, remember
 
@@ -158,7 +159,11 @@ async def decide(
             what = f"{names[did]} does not vote: {absent[did]}. Leave it out of `voters`."
             # Another replica may vote in its place.
             raise AmpError("AMP-1857", what, {"absent": [*absent]})
+        reporter = WorkReporter(connection)
+        if unreached := [did for did in absent if absent[did] == "no-answer"]:
+            reporter.send("absent", missing=unreached[:LISTED_MAX], missingCount=len(unreached))
         if len(joined) <= silent:
+            reporter.send("undecided", cause="too-few-joined")
             reasons = "; ".join(set(absent.values()))
             raise AmpError(
                 "AMP-1857", f"Only {len(joined)} of {len(names)} voters joined: {reasons}.", {"absent": [*absent]}
@@ -184,6 +189,8 @@ async def decide(
     machine_count, harmless, warning = await judge_machines(connection, cast, rule)
     if outcome != "undecided" and max(1, machine_count) < machines_min:
         outcome, reason = "undecided", "too-few-machines"
+    if outcome != decided["outcome"]:
+        reporter.send("undecided", cause=reason)
     activity(connection.name, f"the vote ends: {outcome}")
     faults = (len(roster["members"]) - 1) // 3 if roster.get("label") == "byzantine" else 0
     if rule == "byzantine" and faults == 0:

@@ -17,7 +17,8 @@ export function showTimeline({ peer }: Observability, viewer: PageViewer): Shown
     maySeeEvent(viewer, event) ? describe(presentEvent(peer, event, viewer.access)) : [];
 
   const events = peer.events.since(peer.events.lastSeq - eventsMax, eventsMax);
-  const entries = events.flatMap(toEntries).filter((entry) => !isRoutine(entry));
+  // The page Now has the node's problems, with their remedies.
+  const entries = events.flatMap(toEntries).filter((entry) => !isRoutine(entry) && entry.kind !== 'problem');
   return {
     entries: entries.slice(-entriesMax),
     isCut: events.length === eventsMax || entries.length > entriesMax,

@@ -76,7 +76,7 @@ test('a frozen winner is suspected, replaced, lost and back', () =>
     machines.thaw(1);
     await grower.sleep(10_000);
 
-    expect((await read()).slice(3).filter((line) => !line.includes('offline'))).toEqual([
+    expect((await read()).slice(3)).toEqual([
       's0 wins "north" (the best score, 0.32 against 0.18 for s1)',
       'machine n1 is suspected (it does not answer n0)',
       'grower drops s0 on n1 (its machine does not answer)',
@@ -86,6 +86,17 @@ test('a frozen winner is suspected, replaced, lost and back', () =>
       'machine n1 is lost (it does not answer n0)',
       'machine n1 is back',
     ]);
+  }));
+
+test('a vote that lacks an invited voter does not end as the others decided', () =>
+  onFarm([0.8, 0.7, 0.6], async ({ grower, machines, read }) => {
+    machines.freeze(2);
+    const { outcome } = await grower.decide({ ...vote, voters: ['s0', 's1', 's2'], rule: 'unanimity' });
+
+    expect(outcome).toBe('undecided');
+    const lines = (await read()).filter((line) => line.startsWith('grower'));
+    expect(lines[0]).toBe('grower cannot reach s1 for a vote');
+    expect(lines.at(-1)).toBe('grower takes the vote as undecided (too few voters joined)');
   }));
 
 test('a lower bid that wins a part is not called the best', () =>

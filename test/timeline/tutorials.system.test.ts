@@ -31,8 +31,8 @@ async function saveScreenshot(page: Page, name: string): Promise<void> {
 async function lookAtTimeline(page: Page): Promise<void> {
   await page.getByRole('link', { name: 'Timeline', exact: true }).click();
   const card = page.locator('.card', { hasText: 'Survey the south field' });
-  expect(await card.innerText()).toMatch(
-    /drone wins "soil"\s+Why: the best score.*shed is suspected.*rover takes over/s,
+  expect(await card.textContent()).toMatch(
+    /drone wins "soil"Why: the best score.*shed is suspected.*rover takes over/s,
   );
   await page.locator('.dot', { hasText: 'drone' }).waitFor();
   expect(await page.locator('.group.down .name').allTextContents()).toEqual(['shed']);
@@ -48,7 +48,7 @@ async function lookAtFilm(page: Page): Promise<void> {
   await page.locator('.dot.faulty').first().waitFor();
   expect(await page.locator('.dot.faulty').count()).toBe(3);
   expect(await page.locator('.mesh').textContent()).toMatch(/drone, silent.*rover, frozen/);
-  expect(await page.locator('.events').innerText()).toMatch(/machine n1 is silent.*clock logs: tick/s);
+  expect(await page.locator('.events').textContent()).toMatch(/machine n1 is silent.*clock logs: tick/s);
 }
 
 test('the farm bids, votes, survives a frozen machine, and runs in the simulator', { timeout }, async () => {

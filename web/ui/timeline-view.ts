@@ -1,4 +1,4 @@
-/** The page Timeline: a card for each coalition, contract and vote, the latest first, beside the machines. */
+/** The page Timeline: a card for each goal and what followed it, the latest first, beside the machines. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TimelineEntry } from '../../protocol/timeline/index.ts';
@@ -25,6 +25,7 @@ import {
 import { AtWidth } from './parts/widgets.ts';
 
 export const timelineStyle = `
+@media (min-width: 70rem) { .split.with-timeline { grid-template-columns: minmax(0, 1fr) 18rem } }
 .timeline { list-style: none; margin: 0; padding: 0 }
 .timeline li { display: grid; grid-template-columns: auto 6.2rem minmax(0, 1fr); gap: .6rem; align-items: baseline; padding: .2rem 0 }
 .timeline .badge { justify-self: start }
@@ -33,6 +34,8 @@ export const timelineStyle = `
 `;
 
 const machineEntriesMax = 8;
+/** A longer card, or a longer pause, starts a new card. */
+const cardMax = { entries: 30, pauseMs: 60_000 } as const;
 const tones: { readonly [Kind in TimelineEntry['kind']]?: Tone } = {
   goal: 'busy',
   question: 'busy',
@@ -66,7 +69,7 @@ export function TimelineView({ now: { nodes, node, me } }: { readonly now: Shown
       !me.may.includes('operate') && ' Only an operator sees the work and votes of others.',
     ),
     div(
-      'split',
+      'split with-timeline',
       div(
         'stack',
         groups.length === 0 &&
@@ -87,24 +90,24 @@ export function TimelineView({ now: { nodes, node, me } }: { readonly now: Shown
 
 const isTrouble = ({ kind, isFault }: TimelineEntry) => isFault === true || kind === 'replacement';
 
-/** An entry without a topic, such as a machine's failure, joins the latest card if that is still open. */
+/** The entries of one coalition or vote stay together. Others, such as a machine's failure, join the latest card. */
 function groupEntries(entries: readonly TimelineEntry[]): TimelineEntry[][] {
   const groups: TimelineEntry[][] = [];
-  const byTopic = new Map<string, TimelineEntry[]>();
-  let open: TimelineEntry[] | undefined;
+  const byTopic = new Map<string | undefined, TimelineEntry[]>();
 
   for (const entry of entries) {
-    let group = entry.topic === undefined ? open : byTopic.get(entry.topic);
-    if (group === undefined) {
-      group = [];
-      groups.push(group);
-      open = group;
-    }
+    if (!byTopic.has(entry.topic) && startsCard(entry, groups.at(-1))) groups.push([]);
+    const group = byTopic.get(entry.topic) ?? groups.at(-1)!;
     group.push(entry);
     if (entry.topic !== undefined) byTopic.set(entry.topic, group);
-    if (entry.kind === 'outcome' && group === open) open = undefined;
   }
   return groups;
+}
+
+function startsCard({ kind, atMs }: TimelineEntry, latest: readonly TimelineEntry[] | undefined): boolean {
+  if (latest === undefined || kind === 'goal') return true;
+  if (kind === 'question' && latest.some((entry) => entry.kind === 'question')) return true;
+  return latest.length >= cardMax.entries || atMs - latest.at(-1)!.atMs > cardMax.pauseMs;
 }
 
 function drawEntries(entries: readonly TimelineEntry[]) {
