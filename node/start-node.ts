@@ -13,11 +13,10 @@ import { createEd25519Keys } from './adapters/ed25519-keys.ts';
 import { fetchFromPeers, openEmbedder, openWordVectors, withModelFiles } from './adapters/embedders/index.ts';
 import type { InvitationReply } from './adapters/invitation-protocol.ts';
 import { createLibp2pDirectory } from './adapters/libp2p-directory.ts';
-import { createLibp2pTransport } from './adapters/libp2p-transport.ts';
 import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
 import { openWorkStore } from './adapters/nats/index.ts';
 import { createSecureRng } from './adapters/secure-rng.ts';
-import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
+import type { SqliteStore } from './adapters/sqlite-store.ts';
 import { createSystemClock } from './adapters/system-clock.ts';
 import { openBlobAudiences } from './blobs/blob-audiences.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
@@ -32,6 +31,7 @@ import { createNodeMetrics } from './http/metrics.ts';
 import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
 import { readTlsFiles } from './http/tls.ts';
+import { guardIdentity } from './identity/index.ts';
 import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
 import { describeRules, digestSharedRules, loadRules, warnOfFirstFailure } from './load-rules.ts';
 import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
@@ -40,19 +40,20 @@ import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { checkObservabilitySettings, openObservability } from './observability/index.ts';
 import { openGraphHost } from './open-graph-host.ts';
+import { openNodeStore } from './open-node-store.ts';
+import { openTransport } from './open-transport.ts';
 import {
-  createInvitationAdmin,
   createPeopleAdmin,
   createSpaceAdmin,
   createTokenAdmin,
   MembershipAdmin,
+  openInvitationAdmin,
   watchRemoval,
 } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { answerAnyApproval, listCallApprovals } from './runtime/all-approvals.ts';
-import { meshIdOf, topicsOf } from './runtime/core/index.ts';
-import { isBeaconPublication } from './runtime/discovery/index.ts';
+import { meshIdOf } from './runtime/core/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { withRecordedMessages } from './runtime/messaging/index.ts';
 import { createNodeViews } from './runtime/node-views.ts';
@@ -155,7 +156,7 @@ async function startOnce(init: NodeInit, hooks: NodeHooks): Promise<StartedNode>
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
   // Open the blob store first: on a full disk it frees the space that the database needs.
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
-  const store = openSqliteStore({ file: join(init.data, 'node.sqlite'), onDamage: init.onFatal });
+  const store = openNodeStore(init);
   try {
     prepareMemory(store);
     const node = await startOn({ store, blobs }, init, hooks);
@@ -182,34 +183,20 @@ async function startOn(
   const swarmKey = readSwarmKey(init.swarmKey);
   const meshId = meshIdOf(keys, init.mesh, swarmKey === undefined ? '' : toHex(keys.hash(swarmKey)));
   sortFramesByMesh(store, meshId, keys);
+  const onDuplicate = await guardIdentity(store, init);
   const workStore = await openWorkStore({ blobs }, { ...init, meshId });
   const rules = await loadRules(init.rules);
   const metrics = createNodeMetrics();
-  const transport = await createLibp2pTransport(
-    { store, clock, rng },
-    {
-      seed: keys.exportSeed(did),
-      meshId,
-      topics: topicsOf(meshId).all,
-      beaconTopic: topicsOf(meshId).presence,
-      isBeacon: isBeaconPublication,
-      listen: init.listen,
-      announce: init.announce,
-      bootstrap: init.bootstrap,
-      isClosed: swarmKey !== undefined,
-      ...(swarmKey === undefined ? {} : { swarmKey }),
-      isMdnsOn: init.mdns,
-      isRelay: init.relay,
-      stun: init.stun,
-      stunPort: init.stunPort,
-      connectionsMax: init.connectionsMax,
-      card: cardOf(init.name, init.embedder, digestSharedRules(rules)),
-      mayConnect: (node): boolean => mesh.mayConnect(node),
-      onNamed: (node, name): void => mesh.noteName(node, name),
-      onInvitation: (request): Promise<InvitationReply> => invitations.redeem(request),
-      metrics: metrics.registry,
-    },
-  );
+  const transport = await openTransport({ store, clock, rng }, init, {
+    seed: keys.exportSeed(did),
+    meshId,
+    card: cardOf(init.name, init.embedder, digestSharedRules(rules)),
+    mayConnect: (node): boolean => mesh.mayConnect(node),
+    onNamed: (node, name): void => mesh.noteName(node, name),
+    onInvitation: (request): Promise<InvitationReply> => invitations.redeem(request),
+    onDuplicate: (): void => onDuplicate(async () => transport.stop()),
+    metrics: metrics.registry,
+  });
   const validateRecord = createAttachmentValidator({ mesh: meshId, keys, nowMs: () => clock.nowMs() });
   const directory = createLibp2pDirectory({ transport, clock, validateRecord }, { meshId });
   sharedEmbedders ??= openEmbedders();
@@ -280,7 +267,7 @@ async function startOn(
   );
   const mesh = new MembershipAdmin({ peer, store }, init);
   graphHost.watch(peer, mesh);
-  const invitations = createInvitationAdmin({ peer, store, mesh });
+  const invitations = await openInvitationAdmin({ peer, store, mesh, clock, transport }, meshId);
   const people = createPeopleAdmin({ peer, mesh, invitations });
   const quotas = new QuotaWatch(peer);
   const blobShares = createBlobShares({ blobs, store, quotas });
@@ -405,6 +392,7 @@ async function startOn(
           const asked = (filter ?? {}) as JsonObject;
           peer.memory.prepare(what, asked, text, () => resolve(peer.memory.look(what, asked, text, limit)));
         }),
+      isDiskFull: () => store.isFull === true,
       isReady: () => ({
         ok: true,
         checks: { store: true, listening: transport.addresses().length > 0, gateway: true },

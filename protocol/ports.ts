@@ -68,6 +68,8 @@ export interface Store {
    * @throws AmpError AMP-1301 when the disk refuses: the peer must then stop signing and acknowledging.
    */
   commit(writes: readonly Write[]): void;
+  /** While true, the disk is full: logs and caches are committed only to memory, and the peer must accept nothing else. */
+  readonly isFull?: boolean;
   close(): void;
 }
 

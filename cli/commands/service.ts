@@ -99,7 +99,7 @@ export function addServiceCommands(program: Command): void {
     )
     .option('--until <when>', 'when the invitation expires: a date, or a duration such as 12h', '3d')
     .option('--uses <count>', 'number of machines that may join with it', '1')
-    .option('--list', 'list the invitations that this node has issued')
+    .option('--list', 'list the invitations of all operator nodes')
     .option('--revoke <id>', 'end an invitation. Machines that have used it stay in the mesh')
     .action(async (label, flags) => (await import('../service/invite.ts')).invite(label, flags));
 

@@ -41,6 +41,7 @@ import { presentEvent } from '../runtime/present-event.ts';
 import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
+import { refuseWhenFull } from './refuse-when-full.ts';
 import { addTls } from './tls.ts';
 
 /** The node's own approvals must stay usable while the keepers have no majority. */
@@ -72,6 +73,7 @@ const tokenRequest = z.strictObject({
 export type TokenRequest = Readonly<z.infer<typeof tokenRequest>>;
 
 export interface HttpComponents {
+  readonly isDiskFull: () => boolean;
   readonly guard: Guard;
   readonly blobs: BlobStore;
   readonly blobShares: BlobShares;
@@ -137,7 +139,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   function serve(route: Route, ...handlers: RequestHandler<Record<string, string>>[]): void {
     const [method, path] = route.split(' ') as [string, string];
     const name = method.toLowerCase() as 'get' | 'head' | 'put' | 'post' | 'delete';
-    app[name](path, (request, response, next) => allow(guard, route, request, response, next), ...handlers);
+    const all = [...refuseWhenFull(route, components.isDiskFull), ...handlers];
+    app[name](path, (request, response, next) => allow(guard, route, request, response, next), ...all);
   }
 
   serve('GET /livez', (_request, response) => void response.type('text/plain').send('ok\n'));
