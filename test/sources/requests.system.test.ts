@@ -1,12 +1,12 @@
 /** A complete result over `requests` equals what the clients of real servers saw. */
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compileLogFormat } from '../../apps/sources/kinds/log/requests/compile-format.ts';
 import { bitOf, fields } from '../../apps/sources/kinds/log/requests/fields.ts';
 import { createRequestReader } from '../../apps/sources/kinds/log/requests/request-reader.ts';
 import { lacksData } from '../../protocol/sources/index.ts';
+import { formatCount, judgeFormats } from './generated-formats.ts';
 import { makeFolder, openLocalShare } from './local-share.ts';
 import { hasWebServers, loadCount, sendLoad, serverNames } from './web-servers.ts';
 
@@ -22,51 +22,6 @@ const project = (sent: Sent, columns: string) =>
       .join('|'),
   );
 const seed = Number(process.env.AMPMESH_TEST_SEED ?? 1);
-
-/** Half are edits of the combined format, and half are arbitrary. */
-function generateFormats(count: number): string[] {
-  const combined = [
-    '$remote_addr',
-    '-',
-    '$remote_user',
-    '[$time_local]',
-    '"$request"',
-    '$status',
-    '$body_bytes_sent',
-    '"$http_referer"',
-    '"$http_user_agent"',
-  ];
-  const others = [
-    '$host',
-    '"$host"',
-    '$request_time',
-    '$request_length',
-    '$scheme',
-    '$connection',
-    '"$http_x_forwarded_for"',
-    '$upstream_status',
-    'rt=$request_time',
-  ];
-  const edited = fc
-    .array(fc.tuple(fc.constantFrom(...combined, ...others), fc.nat(9)), { minLength: 1, maxLength: 3 })
-    .map((moves) =>
-      moves
-        .reduce((parts, [part, to]) => parts.filter((one) => one !== part).toSpliced(to, 0, part), combined)
-        .join(' '),
-    );
-  const arbitrary = fc
-    .tuple(
-      fc.subarray([...others, ...combined.slice(6)]),
-      fc.constantFrom(['"$request"'], ['$request'], ['$request_method', '$request_uri'], ['$uri']),
-      fc.constantFrom('$time_iso8601', '$time_local', '$msec'),
-      fc.constantFrom(' ', '|', '\\t', ' - '),
-    )
-    .chain(([some, request, time, separator]) => {
-      const parts = [...some, ...request, time, '$status', '$remote_addr'];
-      return fc.shuffledSubarray(parts, { minLength: parts.length }).map((all) => all.join(separator));
-    });
-  return fc.sample(fc.noBias(fc.oneof(edited, arbitrary)), { seed, numRuns: count });
-}
 
 describe.skipIf(!hasWebServers && !process.env.CI)('real servers', () => {
   test.each(serverNames)('the standard log of %s is right, and its error log adds nothing', async (name) => {
@@ -85,37 +40,15 @@ describe.skipIf(!hasWebServers && !process.env.CI)('real servers', () => {
     );
   });
 
-  test('a generated log_format is right or reported, and always right once it is declared', async () => {
-    const formats = generateFormats(400);
-    const logs = makeFolder();
-    const sent = await sendLoad('nginx', logs, formats);
-    const wrong = new Set<string>();
-    let readCount = 0;
-
-    for (const [at, format] of formats.entries())
-      for (const logFormats of [[], [format]]) {
-        const { read, counts } = createRequestReader({ file: `${at}.log`, logFormats });
-        const requests = readFileSync(join(logs, `${at}.log`), 'utf8')
-          .split('\n', loadCount)
-          .map(read);
-        if (counts.requestCount < loadCount) {
-          const isReported = counts.requestCount + counts.missedCount + counts.similarCount === loadCount;
-          if (!isReported || logFormats.length > 0)
-            wrong.add(`lines of ${format}, declared: ${logFormats.length}`);
-          continue;
-        }
-
-        if (logFormats.length === 0) readCount += 1;
-        for (const [position, field] of fields.entries()) {
-          if (field === 'duration' || counts.unknownFields & bitOf(field)) continue;
-          if (requests.map((one) => one!.values[position]).join() !== project(sent, field).join())
-            wrong.add(`${field} of ${format}, declared: ${logFormats.length}`);
-        }
-      }
-    console.log(`${readCount} of ${formats.length} formats were read without a declaration.`);
-    expect([...wrong]).toEqual([]);
-    expect(readCount).toBeGreaterThan(formats.length / 5);
-  });
+  test.each([seed, seed + 1])(
+    'a log_format of seed %i is right or reported, and right once declared',
+    async (own) => {
+      const judged = await judgeFormats(own);
+      const read = judged.filter(({ verdict, isDeclared }) => verdict === 'read' && !isDeclared);
+      expect(judged.filter(({ verdict }) => verdict === 'wrong')).toEqual([]);
+      expect(read.length).toBeGreaterThan(formatCount / 5);
+    },
+  );
 
   test('an unknown LogFormat is a gap until its owner declares it', async () => {
     const logFormats = [String.raw`%{%Y-%m-%d %T}t %D %B %>s %m %U%q %a \"%{User-agent}i\"`];
@@ -190,6 +123,34 @@ test.each([
     line,
   )!.values;
   expect([client, path, status, Number(duration)]).toEqual(['192.0.2.1', '/a', '503', 1.5]);
+});
+
+test.each([
+  ['', ' "203.0.113.7, 10.0.0.1"', []],
+  ['', ' 0.012 10.0.0.2:80 rt=0.012 uct="0.001" id=7', []],
+  ['Mar  9 08:00:00 web1 nginx[7]: shop.example:443 ', '', []],
+  ['2026-03-09T08:00:00Z stdout F ', ' "-"', []],
+  ['ann ', '', ['username']],
+  ['192.0.2.9 ', '', ['client', 'username']],
+  ['', ' 5120', ['username', 'bytes']],
+  ['', ' 5120 "-" "-" http', ['username', 'bytes', 'agent']],
+  ['', ' 502', ['username', 'status', 'bytes']],
+  ['', ' "curl/8"', ['agent']],
+  ['', ' "https://shop.example/"', ['referer', 'agent']],
+])('between "%s" and "%s", a combined line leaves %j in doubt', (start, end, expected) => {
+  const line = `${start}192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "GET /a HTTP/1.1" 200 9 "-" "probe"${end}`;
+  const doubted = fields.filter((field) => {
+    const { read, counts } = createRequestReader(
+      { file: 'a.log' },
+      undefined,
+      bitOf(field) | bitOf('status'),
+    );
+    // Only the wanted fields of a second line are read.
+    read(readSample('combined').split('\n')[0]!);
+    read(line);
+    return field !== 'duration' && counts.unknownFields & bitOf(field);
+  });
+  expect(doubted).toEqual(expected);
 });
 
 test('lines that follow a change of format are counted, or are a gap', async () => {

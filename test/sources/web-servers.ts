@@ -84,8 +84,13 @@ export const hasWebServers = Object.values(servers).every(({ command }) =>
 );
 export const loadCount = 30;
 
-/** Runs a server that writes to `logs`, and returns each request as its client saw it. */
-export async function sendLoad(name: ServerName, logs: string, formats: readonly string[] = []) {
+/** Runs a server that writes to `logs`, and returns each request as its client saw it. With `isVaried`, requests have more headers. */
+export async function sendLoad(
+  name: ServerName,
+  logs: string,
+  formats: readonly string[] = [],
+  isVaried = false,
+) {
   const home = makeFolder();
   const { port, release } = await reservePort();
   const [program, ...words] = servers[name].command.split(' ');
@@ -101,7 +106,7 @@ export async function sendLoad(name: ServerName, logs: string, formats: readonly
 
   try {
     await until(() => child.exitCode !== null || isListening(port));
-    const sent = await Array.fromAsync({ length: loadCount }, (_, at) => send(port, at));
+    const sent = await Array.fromAsync({ length: loadCount }, (_, at) => send(port, at, isVaried));
     const files = ['access', ...formats.keys()].map((one) => join(logs, `${one}.log`));
     await until(() => files.every((file) => readFileSync(file, 'utf8').split('\n').length > loadCount));
     return sent;
@@ -122,18 +127,24 @@ function isListening(port: number): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
-async function send(port: number, at: number) {
+async function send(port: number, at: number, isVaried: boolean) {
   const request = {
     client: '127.0.0.1',
-    username: '',
+    username: isVaried && at % 3 === 1 ? 'ann' : '',
     method: at % 4 === 0 ? 'DELETE' : 'GET',
     path: `/${['ok', 'ok', 'bad', 'ok', 'missing'][at % 5]}/${7 ** (at % 9)}`,
     query: at % 3 === 0 ? `page=${at}&of=404` : '',
     referer: at % 2 === 0 ? 'https://shop.example/cart' : '',
     agent: at % 7 === 0 ? 'curl/8' : 'Mozilla/5.0 (X11; Linux) Build 500',
   };
-  const { method, path, query, referer, agent } = request;
-  const headers = { 'user-agent': agent, ...(referer && { referer }) };
+  const { username, method, path, query, referer, agent } = request;
+  const headers = {
+    'user-agent': agent,
+    ...(referer && { referer }),
+    ...(isVaried && { host: 'shop.example' }),
+    ...(isVaried && at % 4 === 1 && { 'x-forwarded-for': '203.0.113.7' }),
+    ...(username && { authorization: `Basic ${btoa(`${username}:x`)}` }),
+  };
   const url = `http://127.0.0.1:${port}${path}${query && `?${query}`}`;
   const [response] = await once(get(url, { method, headers, agent: false }), 'response');
   return { ...request, status: response.statusCode, bytes: (await buffer(response)).length };

@@ -10,6 +10,8 @@ export interface Variable {
   readonly set?: Setter;
   /** Any other variable for its field wins. */
   readonly isSubstitute?: boolean;
+  /** It may make other fields unknown, so it is always read, and last. */
+  readonly isCheck?: boolean;
 }
 
 const formatCharsMax = 4_000;
@@ -140,7 +142,7 @@ export function toReader(source: string, groups: readonly Variable[]): LineReade
 
 /** Capturing and setting a field costs more than matching it. */
 function compileNarrowReader(source: string, groups: readonly Variable[], wanted: number): LineReader {
-  const isKept = groups.map(({ set }) => (findSetBits(set!) & wanted) !== 0);
+  const isKept = groups.map(({ set, isCheck }) => isCheck || (findSetBits(set!) & wanted) !== 0);
   let at = 0;
   const narrow = source.replaceAll(/\\.|\[(?:\\.|[^\]])*\]|\((?!\?)/gs, (token) =>
     token === '(' && !isKept[at++] ? '(?:' : token,
@@ -163,8 +165,12 @@ function findSetBits(set: Setter): number {
 function compileReader(source: string, groups: readonly Variable[]): LineReader {
   const pattern = new RegExp(source, 's');
   const steps = groups
-    .map(({ set, isSubstitute = false }, at) => ({ set: set!, isSubstitute, group: at + 1 }))
-    .sort((a, b) => Number(b.isSubstitute) - Number(a.isSubstitute));
+    .map(({ set, isSubstitute = false, isCheck = false }, at) => ({
+      set: set!,
+      rank: Number(isCheck) - Number(isSubstitute),
+      group: at + 1,
+    }))
+    .sort((a, b) => a.rank - b.rank);
 
   return (line) => {
     const match = pattern.exec(line);

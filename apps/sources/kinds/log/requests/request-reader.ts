@@ -4,7 +4,8 @@ import type { SourceInput } from '../../../source.ts';
 import { compileLogFormat, type LineReader } from './compile-format.ts';
 import { fields, type Request } from './fields.ts';
 import { compileDirective, fieldsDirective, readNamedFields } from './named-fields.ts';
-import { distinctReaders, ipAddress, looseReaders } from './usual-formats.ts';
+import { ipAddress } from './rival-values.ts';
+import { distinctReaders, looseReaders } from './usual-formats.ts';
 
 export interface RequestCounts {
   requestCount: number;
