@@ -115,7 +115,7 @@ test(
     onTestFinished(stop);
     const sizes = { few: 10_000, many: 10_000_000 };
     for (const [table, count] of Object.entries(sizes))
-      psql(`CREATE UNLOGGED TABLE ${table} WITH (autovacuum_enabled = false) AS SELECT id, id % 70 AS n FROM (SELECT generate_series(1, ${count}) id) ids;
+      psql(`CREATE UNLOGGED TABLE ${table} WITH (autovacuum_enabled = false) AS SELECT id, 'Item' || id % 70 AS n FROM (SELECT generate_series(1, ${count}) id) ids;
       ALTER TABLE ${table} ADD PRIMARY KEY (id); ANALYZE ${table}`);
     const share = openPostgresShare(
       { server, tables: Object.keys(sizes), allowsQueries: true },
@@ -126,7 +126,7 @@ test(
     const lookUp = (table: string) => async () => {
       const before = { reader: readTreeMs(process.pid), server: readTreeMs(pid) };
       const { rows } = await query(`SELECT n FROM ${table} WHERE id = 77`);
-      expect(rows).toEqual(['7']);
+      expect(rows).toEqual(['Item7']);
       return {
         out: '',
         command: readTreeMs(process.pid) - before.reader,

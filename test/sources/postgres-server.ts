@@ -1,15 +1,18 @@
 /** A PostgreSQL server of Debian's package, in a temporary folder and on loopback. */
-import { execFileSync } from 'node:child_process';
-import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 
 const [initdb] = globSync('/usr/lib/postgresql/*/bin/initdb');
+const pgBouncer = '/usr/sbin/pgbouncer';
 /** The server refuses to run as root. */
 const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
 export const hasPostgres = initdb !== undefined;
+export const hasPgBouncer = existsSync(pgBouncer);
 
 export async function startPostgres() {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-pg-'));
@@ -80,7 +83,32 @@ export async function startPostgres() {
     };
   }
 
+  /** PgBouncer, which lends its one connection for each transaction. It may not listen yet. */
+  async function startPooler() {
+    const [own] = await findFreePorts(1);
+    const settings = [
+      '[databases]',
+      `postgres = host=${folder} port=${port} user=app pool_size=1 pool_mode=transaction`,
+      '[pgbouncer]',
+      'listen_addr = 127.0.0.1',
+      `listen_port = ${own}`,
+      'unix_socket_dir =',
+      'auth_type = any',
+    ];
+    writeFileSync(join(folder, 'pooler.ini'), `${settings.join('\n')}\n`, { mode: 0o644 });
+    const child = spawn(pgBouncer, ['pooler.ini'], { ...user, cwd: folder, stdio: 'ignore' });
+    const exited = once(child, 'exit');
+    return {
+      server: { url: `postgres://app@127.0.0.1:${own}/postgres`, password },
+      async stop(): Promise<void> {
+        child.kill('SIGKILL');
+        await exited;
+      },
+    };
+  }
+
   return {
+    startPooler,
     startStandby,
     server: { url: `postgres://app@127.0.0.1:${port}/postgres`, password },
     pid: Number.parseInt(readFileSync(join(folder, 'data/postmaster.pid'), 'utf8'), 10),

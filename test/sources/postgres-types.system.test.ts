@@ -1,12 +1,12 @@
 /** A query of PostgreSQL gives what psql gives, or has a notice that names the column. */
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
 import { openSession } from '../../apps/sources/kinds/postgres/session.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
 import { quoteText } from '../../protocol/sources/index.ts';
 import { until } from '../harness/nodes.ts';
 import { askExit } from './local-share.ts';
-import { hasPostgres, startPostgres } from './postgres-server.ts';
+import { hasPgBouncer, hasPostgres, startPostgres } from './postgres-server.ts';
 
 /** The types that must be right. A constant of each is compared too. */
 const samples: Readonly<Record<string, readonly string[]>> = {
@@ -142,6 +142,24 @@ describe.skipIf(!hasPostgres && !process.env.CI)('PostgreSQL', () => {
     });
     expect((await open(['contracts']).lookUp('ord-101'))[0]!.foreignKeys).toEqual({});
   });
+
+  test.skipIf(!hasPgBouncer && !process.env.CI)(
+    'PgBouncer keeps its server connection, also after a failed query',
+    async () => {
+      postgres.psql(
+        'CREATE VIEW backend AS SELECT pg_backend_pid() pid; CREATE VIEW broken AS SELECT 1 / (pid - pid) n FROM backend',
+      );
+      const { server, stop } = await postgres.startPooler();
+      onTestFinished(stop);
+      await vi.waitFor(async () => (await openSession(server, Date.now() + 60_000)).close(), 60_000);
+      const { query } = open(['backend', 'broken'], server);
+
+      const first = await query('FROM backend');
+      expect(first).toEqual({ rows: [expect.stringMatching(/^\d+$/)], gaps: [] });
+      expect((await query('FROM broken')).gaps).toMatchObject([{ text: expect.stringContaining('22012') }]);
+      expect(await query('FROM backend')).toEqual(first);
+    },
+  );
 
   test('a standby is named, TLS is tried first, and a session ends its transaction', async () => {
     const standby = await postgres.startStandby();

@@ -3,7 +3,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { openPostgresShare } from '../../../apps/sources/kinds/postgres/postgres-share.ts';
+import { openExit } from '../../../apps/sources/serve/open-exit.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
+import { askExit } from '../local-share.ts';
 import { hasPostgres, startPostgres } from '../postgres-server.ts';
 import { startOwners } from './one-database.ts';
 
@@ -107,22 +109,28 @@ test.skipIf(!hasPostgres)(
 );
 
 test.skipIf(!hasPostgres)('a filter does not unmask a private key that has a row for each line', async () => {
-  const { server, psql, stop } = await startPostgres();
+  const { server, psql, readLog, stop } = await startPostgres();
   onTestFinished(stop);
-  const pem = generateKeyPairSync('rsa', { modulusLength: 1_024 }).privateKey.export({
+  const pem = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({
     type: 'pkcs8',
     format: 'pem',
   });
-  psql(
-    `CREATE TABLE output AS SELECT id, line FROM string_to_table('${pem}', E'\\n') WITH ORDINALITY AS t (line, id)`,
-  );
-  const { addOwner, sources } = await startOwners();
-  const share = openPostgresShare({ server, tables: ['output'], allowsQueries: true }, () => undefined);
-  const { inputs } = await share.listInputs({ kind: 'describe' }, { deadlineAtMs: Date.now() + 60_000 });
-  await addOwner('jobs', 1, [...inputs]);
+  psql(`CREATE TABLE output AS SELECT id, line FROM string_to_table('${pem}', E'\\n') WITH ORDINALITY AS t (line, id);
+    CREATE VIEW shown AS TABLE output;
+    CREATE TABLE wordlike AS SELECT id, CASE id WHEN 4 THEN 'paid' ELSE line END line FROM output;
+    INSERT INTO output SELECT i, 'cus_NffrFeUf' FROM generate_series(10, 20000) i;
+    ALTER TABLE output ADD PRIMARY KEY (id); ANALYZE output`);
+  const tables = ['output', 'shown', 'wordlike'];
+  const share = openPostgresShare({ server, tables, allowsQueries: true }, () => undefined);
+  const { query } = askExit(openExit(share, { cursorKey: Buffer.alloc(32) }));
 
-  for (const choice of ['WHERE id = 4', 'WHERE id > 3 ORDER BY id LIMIT 1']) {
-    const { rows } = await sources.query({ sql: `SELECT line FROM output ${choice}` });
-    expect(rows.map((row) => row.at(-1))).toEqual(['[credential]']);
-  }
+  expect((await query('SELECT line FROM output WHERE id = 9000')).rows).toEqual(['cus_NffrFeUf']);
+  expect(readLog()).not.toContain('true OR');
+
+  // The fourth line is the short one.
+  for (const table of tables)
+    for (const choice of ['id = 3', 'id > 2 ORDER BY id LIMIT 1', 'id = 4', 'id > 3 ORDER BY id LIMIT 1']) {
+      const sql = `SELECT line FROM ${table} WHERE ${choice}`;
+      expect.soft((await query(sql)).rows, sql).toEqual(['[credential]']);
+    }
 });

@@ -5,6 +5,7 @@ import { createCellJudge, findSettingColumns } from '../../../host/release/maske
 import { chooseTimeColumns, describeUntimed } from '../../scan/rows.ts';
 import type { OpenTable, TableHints } from '../../source.ts';
 import { describeConversions, isUtc, selectCell, toType } from './column-types.ts';
+import { hasKeyLine } from './find-key-lines.ts';
 import {
   createBindings,
   describeNarrowing,
@@ -98,9 +99,11 @@ export async function openRelation(
 
         const isNarrowed = firstRows !== undefined || selection.anyOf.every((all) => all.length > 0);
         const texts = columns.filter((one) => isUsed(one) && toType(one) === 'VARCHAR').map(selectCell);
-        const limit = firstRows ?? `LIMIT ${fetchedMax.rows}`;
-        const needsAll = isNarrowed && (await hasKeyLine(session, texts, `${from} ${limit}`, values));
-        const fetched = needsAll ? `FROM ${quoted} WHERE ${window} AND (true OR ${condition})` : from;
+        const chosen = `${from} ${firstRows ?? `LIMIT ${fetchedMax.rows}`}`;
+        // Each bound value must occur in the statement.
+        const all = `FROM ${quoted} WHERE ${window} AND (true OR ${condition})`;
+        const needsAll = isNarrowed && (await hasKeyLine(session, { quoted, texts, chosen, all, values }));
+        const fetched = needsAll ? all : from;
         const ending = needsAll ? '' : (firstRows ?? '');
 
         const beyond =
@@ -136,22 +139,4 @@ async function identifyDatabase({ select, rollBack }: Session, { url }: Server):
     const { host, pathname } = new URL(url);
     return host + pathname;
   }
-}
-
-/** A line of PEM has 64 characters, and one of OpenSSH 70. A hash in hexadecimal is no such line. */
-const keyLine = '(^|[^A-Za-z0-9+/])(?![0-9a-f]{64})[A-Za-z0-9+/]{64}([A-Za-z0-9+/]{6})?($|[^A-Za-z0-9+/])';
-
-/** A line of a private key is masked only among the rows around it, so the server must then leave none out. */
-async function hasKeyLine(
-  { select }: Session,
-  texts: readonly string[],
-  rows: string,
-  values: Parameters<Session['select']>[1],
-): Promise<boolean> {
-  if (texts.length === 0) return false;
-  const joined = `SELECT array_to_string(ARRAY[${texts.map((one) => `${one}::text COLLATE "C"`).join()}], ' ') AS cells ${rows}`;
-  return (
-    (await select(`SELECT 1 FROM (${joined}) AS chosen WHERE cells ~ '${keyLine}' LIMIT 1`, values)).length >
-    0
-  );
 }
