@@ -68,6 +68,22 @@ test.each(forms)('%s: %s', async (account, file, script) => {
   );
 });
 
+test.each(forms.filter(([account]) => account === 'copy'))(
+  'a lookup leaves out the %s %s',
+  async (_, file, script) => {
+    const folder = makeFolder({ 'app.log': toLog('own').replace('own 7', 'req-7f3a91') });
+    const lookUp = () =>
+      openLocalShare(folder, ['logs']).ask({ kind: 'lookup', identifiers: ['req-7f3a91'] });
+    const { records } = await lookUp();
+    expect(records).toMatchObject([{ file: 'app.log' }]);
+
+    execFileSync('sh', ['-ec', script], { cwd: folder, env: { ...process.env, file } });
+    const withCopy = await lookUp();
+    expect(withCopy.records).toEqual(records);
+    expect(JSON.stringify(withCopy)).toContain(`${file} (in app.log)`);
+  },
+);
+
 test('equal lines are no copies without evidence, and a copy that a query names is read', async () => {
   const once = toLog('down', 1);
   const folder = makeFolder({

@@ -214,7 +214,7 @@ test('a log and a folder without read permission are named with the remedy, and 
   const folder = makeFolder();
   const share = openLocalShare(folder, ['logs']);
   const log = `${'2026-03-09T02:00:00Z ready\n'.repeat(2_000)}${stamp} ERROR ord-1\n`;
-  writeFiles(folder, { 'app.log': log, 'db/error.log': log });
+  writeFiles(folder, { 'app.log': log, 'db/error.log': log.replace('ready', 'started') });
   chmodSync(folder, 0o755);
 
   for (const name of ['app.log', 'db']) chmodSync(join(folder, name), 0);

@@ -2,7 +2,9 @@
 import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { crc32 } from 'node:zlib';
+import type { Gap } from '../../../protocol/sources/index.ts';
 import { packedName, withoutRotation } from '../../host/release/rotations.ts';
+import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import { readBefore, withLines } from './open-lines.ts';
 
@@ -11,6 +13,8 @@ export interface CopyRules {
   readonly mayBeCopy?: (input: Input) => boolean;
   /** A rotation with a log's lines is a copy even without times. That holds for a file that has only just appeared. */
   readonly trustsNames?: boolean;
+  /** Called before each read. If it rejects, that log counts as an original. */
+  readonly beforeRead?: () => Promise<void>;
 }
 
 interface Content {
@@ -34,6 +38,7 @@ const uniqueCharsMin = 16_000;
 const sampledLinesMax = 200;
 /** Of logs that begin alike, only the longest are tried as originals. */
 const originalsMax = 16;
+const copiesNamedMax = 3;
 const rememberedMax = 50_000;
 /** By path, so that an unchanged file is not opened again. */
 const remembered = new Map<string, Content>();
@@ -50,23 +55,28 @@ export function isNamedAfter(file: string, log: string): boolean {
 /** Returns the original of each copy. A log that cannot be read is left to its reader, which reports it. */
 export async function findCopies(
   inputs: readonly Input[],
-  { mayBeCopy = () => true, trustsNames = false }: CopyRules = {},
+  { mayBeCopy = () => true, trustsNames = false, beforeRead = async () => undefined }: CopyRules = {},
 ): Promise<Map<Input, Input>> {
   const copies = new Map<Input, Input>();
   const logs: Log[] = [];
   for (const input of inputs.length > 1 ? inputs : []) {
-    const content = input.kind === 'log' && (await readContent(input).catch(() => undefined));
+    const content =
+      input.kind === 'log' &&
+      (await beforeRead()
+        .then(() => readContent(input))
+        .catch(() => undefined));
     if (content) logs.push({ input, content });
   }
 
   for (const alike of Map.groupBy(logs, ({ content }) => content.start).values()) {
     if (alike.length === 1) continue;
-    for (const { input, content } of alike) content.bytes ??= await measure(input).catch(() => 0);
+    for (const { input, content } of alike)
+      content.bytes ??= await measure(input, beforeRead).catch(() => undefined);
 
     const rank = ({ input }: Log) => 2 * Number(mayBeCopy(input)) + Number(packedName.test(input.file));
     alike.sort(
       (a, b) =>
-        b.content.bytes! - a.content.bytes! ||
+        (b.content.bytes ?? 0) - (a.content.bytes ?? 0) ||
         rank(a) - rank(b) ||
         a.content.bornAtMs - b.content.bornAtMs ||
         a.input.file.length - b.input.file.length,
@@ -74,7 +84,7 @@ export async function findCopies(
 
     const originals: Log[] = [];
     const twins = new Map<string, Log>();
-    for (const log of alike.filter(({ content }) => content.bytes! > 0)) {
+    for (const log of alike.filter(({ content }) => (content.bytes ?? 0) > 0)) {
       const keys = [log.content.inode, `/${log.input.file.replace(packedName, '')}`];
       const candidates = [
         ...keys.flatMap((key) => twins.get(key) ?? []),
@@ -92,6 +102,12 @@ export async function findCopies(
     }
   }
   return copies;
+}
+
+export function noteCopies(copies: ReadonlyMap<Input, Input>): Gap[] {
+  if (copies.size === 0) return [];
+  const pairs = [...copies].map(([copy, original]) => `${copy.file} (in ${original.file})`);
+  return [{ severity: 'assumed', text: `Copies are counted once: ${listNames(pairs, copiesNamedMax)}.` }];
 }
 
 /** Whether equal lines would be the same events. Without times, a job may well print the same every night. */
@@ -113,10 +129,13 @@ async function readTail({ input, content: { tails } }: Log, end: number): Promis
   return tails.get(end);
 }
 
-function measure(input: Input): Promise<number | undefined> {
+function measure(input: Input, beforeRead: () => Promise<void>): Promise<number | undefined> {
   return withLines(input, {}, async ({ readBlocks }) => {
     let end = 0;
-    for await (const { position, bytes } of readBlocks()) end = position + bytes.length;
+    for await (const { position, bytes } of readBlocks()) {
+      await beforeRead();
+      end = position + bytes.length;
+    }
     return end;
   });
 }

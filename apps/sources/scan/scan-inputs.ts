@@ -17,6 +17,7 @@ import { collectChanges } from './collectors/collect-changes.ts';
 import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { collectLookup } from './collectors/collect-lookup.ts';
 import { collectMatch } from './collectors/collect-match.ts';
+import { findCopies, noteCopies } from './find-copies.ts';
 import { checkTime, describeUnreadInput, type Order } from './order.ts';
 import { describeRow } from './rows.ts';
 import type { Collector, Scan } from './scan.ts';
@@ -33,25 +34,41 @@ export interface Found {
   readonly gaps: readonly Gap[];
 }
 
-export function scanInputs(order: ScanOrder): Promise<Found> {
-  const { request } = order;
-  return scanWith(createCollector(order), request.kind === 'lines' ? {} : request, order);
+export async function scanInputs(order: ScanOrder): Promise<Found> {
+  const { request, inputs, gaps = [] } = order;
+  if (request.kind === 'lines') return scanWith(createCollector(order), {}, order);
+
+  // The search for copies must leave time for the reading.
+  const firstHalf = { ...order, deadlineAtMs: (Date.now() + order.deadlineAtMs) / 2 };
+  async function beforeRead(): Promise<void> {
+    await yieldTurn();
+    checkTime(firstHalf);
+  }
+  const recent = inputs.filter((input) => !isBeforeWindow(input, request));
+  const copies = await findCopies(recent, { beforeRead });
+
+  return scanWith(createCollector(order), request, {
+    ...order,
+    inputs: inputs.filter((input) => !copies.has(input)),
+    gaps: [...gaps, ...noteCopies(copies)],
+  });
 }
+
+const isBeforeWindow = (input: Input, { since = -Infinity }: TimeWindow) =>
+  input.kind === 'log' && input.modifiedAtMs < since - zoneSlackMs;
 
 export async function scanWith(
   collector: Collector,
   window: TimeWindow,
   order: Order<unknown>,
 ): Promise<Found> {
-  const { since = -Infinity } = window;
   const gaps = [...(order.gaps ?? [])];
   const read: ReadPart[] = [];
   const unfinished = new Set<string>();
   const notify: Scan['notify'] = (text, severity = 'assumed') => void gaps.push({ severity, text });
 
   for (const input of order.inputs) {
-    const isBeforeWindow = input.kind === 'log' && input.modifiedAtMs < since - zoneSlackMs;
-    if (collector.begin?.(input.file, isBeforeWindow) === false) continue;
+    if (collector.begin?.(input.file, isBeforeWindow(input, window)) === false) continue;
 
     const part: ReadPart = { name: input.file };
     const earlierCount = gaps.length;

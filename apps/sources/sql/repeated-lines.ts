@@ -7,7 +7,7 @@ import { withoutRotation } from '../../host/release/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import { findRange } from '../kinds/log/find-range.ts';
-import { findCopies } from '../scan/find-copies.ts';
+import { findCopies, noteCopies } from '../scan/find-copies.ts';
 import { withLines } from '../scan/open-lines.ts';
 import { checkDeadline, type QueryContext } from './query-context.ts';
 
@@ -16,7 +16,6 @@ const facilityName =
   /^(?:(?:cron|daemon|kern|lpr|mail|ufw|user)\.log|mail\.(?:info|warn|err)|messages|debug)$/;
 /** rsyslog takes the time at which it receives an entry, and journalctl may print whole seconds. */
 const delayMsMax = 2_000;
-const filesNamedMax = 3;
 
 /** A query that asks for a file by its name gets all of its lines. */
 function isAskedFor(name: string, { names, order }: QueryContext): boolean {
@@ -25,12 +24,7 @@ function isAskedFor(name: string, { names, order }: QueryContext): boolean {
 
 export async function withoutCopies(inputs: readonly Input[], context: QueryContext): Promise<Input[]> {
   const copies = await findCopies(inputs, { mayBeCopy: ({ file }) => !isAskedFor(`'${file}'`, context) });
-  const pairs = [...copies].map(([copy, original]) => `${copy.file} (in ${original.file})`);
-  if (pairs.length > 0)
-    context.gaps.push({
-      severity: 'assumed',
-      text: `Copies are counted once: ${listNames(pairs, filesNamedMax)}.`,
-    });
+  context.gaps.push(...noteCopies(copies));
   return inputs.filter((input) => !copies.has(input));
 }
 
