@@ -93,4 +93,11 @@ test('each rule saves rows, or their copies', async () => {
     const { rows } = await whole(`SELECT upper(kind), ${outputs} FROM jobs GROUP BY ALL`, { explain: true });
     expect.soft(rows.join().includes('unnest'), rule).toBe(isExpanded);
   }
+
+  // DuckDB prints VALUES as another tree.
+  const unprintable = 'SELECT count(*) FROM jobs JOIN (VALUES (1), (7)) wanted(id) USING (id)';
+  await compare(unprintable);
+  expect((await whole(unprintable, { explain: true })).coverage.gaps).toMatchObject([
+    { severity: 'assumed', text: expect.stringContaining('cannot be printed') },
+  ]);
 });

@@ -160,6 +160,7 @@ test('a malformed part is a gap of its source, and a large one is computed or re
   });
   const cut = await send({ isCut: true });
   expect([cut.rows, listGaps(cut)]).toEqual([[], ['cut', 'cut odd']]);
+  expect(cut.coverage.gaps[1]!.text).toContain('shorter time window');
 
   const changed = await toTable('t', 'SELECT 1.5::DOUBLE v');
   odd.alter = (reply) => {

@@ -61,8 +61,8 @@ export function toComparable({ columns, rows }: Pick<QueryResult, 'columns' | 'r
   return { columns, rows: isOrdered ? lines : lines.sort() };
 }
 
-/** Three real nodes. */
-export async function startOwners() {
+/** Three real nodes. With `reusesReplies`, a source computes equal requests once, so its tables must not change. */
+export async function startOwners({ reusesReplies = false } = {}) {
   const mesh = nodesInProcess({ openIntegrations });
   await mesh.startSome(3);
   const world = await startSourceMesh(mesh);
@@ -83,8 +83,11 @@ export async function startOwners() {
     );
     onTestFinished(exit.close);
 
+    const replies = new Map<string, OperationReply<'query'>>();
     async function operate(request: OperationRequest<'query'>) {
-      const reply = owner.alter((await exit.operate(request)) as OperationReply<'query'>);
+      const key = JSON.stringify({ ...request, timeoutMs: undefined });
+      const reply = replies.get(key) ?? owner.alter((await exit.operate(request)) as OperationReply<'query'>);
+      if (reusesReplies) replies.set(key, reply);
       exchanges.push({ source: name, sql: request.sql, reply });
       return reply;
     }

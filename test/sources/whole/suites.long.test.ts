@@ -20,7 +20,7 @@ test.skipIf(folder === undefined).each(folder ? globSync(join(folder, '*.json'))
       readFileSync(path, 'utf8'),
     );
     const oracle = await openOracle();
-    const { addOwner, whole, exchanges } = await startOwners();
+    const { addOwner, whole, exchanges } = await startOwners({ reusesReplies: true });
     await oracle.run(setup);
     for (const [at, share] of shares.entries()) {
       const own = makeFolder();

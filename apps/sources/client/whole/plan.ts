@@ -49,6 +49,8 @@ export interface Plan {
   readonly views: readonly { readonly name: string; readonly sql: string }[];
   readonly sql: string;
   readonly isAsTyped: boolean;
+  /** Why the rules could not be applied. */
+  readonly rewriteProblem?: string;
   /** The statement for a source that has all its tables, unless it needs columns that the asker adds. */
   readonly directSql?: string | undefined;
   /** The columns on which it joins, or whose distinct values it counts. */

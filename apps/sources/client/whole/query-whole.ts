@@ -268,5 +268,11 @@ function explainPlan(run: WholeRun, plan: Plan): Computed {
     rows.push([name, 'the asker', sql]);
 
   const columns = ['name', 'place', 'sql'].map((name) => ({ name, type: 'VARCHAR' }));
-  return { results: [{ columns, rows }], parts: [], gaps: [] };
+  const gaps: Gap[] = [];
+  if (plan.rewriteProblem !== undefined && !direct)
+    gaps.push({
+      severity: 'assumed',
+      text: `The sources cannot filter or aggregate for it. ${plan.rewriteProblem}.`,
+    });
+  return { results: [{ columns, rows }], parts: [], gaps };
 }

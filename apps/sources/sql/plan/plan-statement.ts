@@ -58,10 +58,8 @@ async function planInspected(
   const { tables, columns, addsSenders } = await bindStatement(db, request, names, named);
   const planning = startPlanning(db, request, tables);
   const isAsTyped = request.isAsTyped || isDescribe(names.root) || tables.length === 0;
-  // Whatever stops a rewrite, the statement as typed is still right.
-  const rewritten = isAsTyped
-    ? undefined
-    : await planRewritten(planning, request, names).catch(() => undefined);
+  const attempt = isAsTyped ? undefined : await planRewritten(planning, request, names).catch(keepSqlError);
+  const rewritten = attempt instanceof SqlError ? undefined : attempt;
   const { root, demands, sql, directSql } = rewritten ?? planAsTyped(request, tables, names);
 
   const holdingCount = listAll(root).filter((node) => holdingFunction.test(node.function_name ?? '')).length;
@@ -70,6 +68,7 @@ async function planInspected(
     columns,
     sql,
     isAsTyped: rewritten === undefined,
+    ...(attempt instanceof SqlError && { rewriteProblem: attempt.message }),
     directSql: addsSenders ? undefined : directSql,
     compared: listComparedNames(names.root),
     unordered: listUnordered(names.root),
@@ -100,6 +99,12 @@ async function planRewritten(planning: Planning, { sql, nowMs }: PlanRequest, na
   const directSql = (await fixClocks(planning, root, nowMs)) ? await printStatement(planning.db, root) : sql;
   const demands = await rewriteStatement(planning, root);
   return { root, demands, directSql, sql: await printStatement(planning.db, root) };
+}
+
+/** If DuckDB cannot print or bind a piece, the statement as typed is still right. Any other error is a bug in a rule. */
+function keepSqlError(error: unknown): SqlError {
+  if (error instanceof SqlError) return error;
+  throw error;
 }
 
 function planAsTyped({ sql }: PlanRequest, tables: readonly AgreedTable[], { root, usesColumn }: SqlNames) {

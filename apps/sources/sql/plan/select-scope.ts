@@ -1,6 +1,7 @@
 /** One SELECT while the rules rewrite it, and what each of its references to a table asks of the owners. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Column, quoteName } from '../../../../protocol/sources/index.ts';
+import { explainFailure } from '../database.ts';
 import { isAggregate, isPure, isVolatile } from '../syntax/functions.ts';
 import { describeResult, printExpression } from '../syntax/parser.ts';
 import { createColumnTest, dependsOnContext, listUnpadded, readsAllColumns } from '../syntax/selects.ts';
@@ -133,8 +134,14 @@ export function printForOwner({ db }: Planning, reference: Reference, node: Synt
   return printExpression(db, readTree(keyOf(node)));
 }
 
+/** @throws SqlError if the expression has no meaning outside its statement */
 export async function readType({ db }: Planning, { table }: Reference, sql: string): Promise<string> {
-  return (await describeResult(db, `SELECT ${sql} FROM ${quoteName(table.name)}`))[0]!.type;
+  const query = `SELECT ${sql} FROM ${quoteName(table.name)}`;
+  try {
+    return (await describeResult(db, query))[0]!.type;
+  } catch (error) {
+    throw await explainFailure(undefined, error);
+  }
 }
 
 /** Lets the owners compute `node`. Returns `undefined` if its value cannot travel. */
