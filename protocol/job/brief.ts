@@ -156,6 +156,19 @@ export const gapSchema = z.object({
 });
 export type Gap = z.infer<typeof gapSchema>;
 
+/** A sentence for the reader, with typed fields if a program decides by it. */
+export const typedNoteSchema = z.union([
+  line,
+  z.object({
+    text: line,
+    /** An owner did not answer, could not read files, or is indexing; or the file of a passage lacks a part. */
+    kind: z.enum(['unsearched', 'unread', 'indexing', 'file']),
+    owner: line.optional(),
+    reason: line.optional(),
+  }),
+]);
+export type Note = z.infer<typeof typedNoteSchema>;
+
 export const checkedSchema = z.object({
   /** The names of the sources that answered. */
   answered: lines,
@@ -218,7 +231,9 @@ export const briefSchema = z.object({
   folders: lines.optional(),
   /** The selector of the only machines whose sources the job may use. */
   on: z.string().optional(),
-  /** Notes on owners that the search could not reach, or that it found nothing. */
+  /** What the first search could not reach, and whether it found nothing relevant. */
+  search: z.object({ notes: z.array(typedNoteSchema).max(64), isUnmatched: z.boolean() }).optional(),
+  /** The same as sentences, for release 0.8.0 and earlier. */
   searchNotes: lines.optional(),
   vote: z.int().min(2).max(teamSizeMax).optional(),
   /** The weights of the first bidders, and when to stop asking them. A lead of an earlier release asks `vote` of them. */

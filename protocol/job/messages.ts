@@ -22,6 +22,7 @@ import {
   ownBidSchema,
   share,
   teamSizeMax,
+  typedNoteSchema,
 } from './brief.ts';
 
 export {
@@ -110,6 +111,10 @@ const outcomeSchema = z.object({
   sources: z.array(evidenceSchema),
   /** Warnings for the reader, written by code. */
   notes: lines.optional(),
+  /** The same with their kinds. Release 0.8.0 has neither this nor `isUnsourced`. */
+  typedNotes: z.array(typedNoteSchema).max(64).optional(),
+  /** One of `missing` is that an LLM's reply rests on no source. */
+  isUnsourced: z.boolean().optional(),
   /** How much of the files was read, counted by code. */
   coverage: line.optional(),
   /** The shared models that the lead used, each with its machine. */

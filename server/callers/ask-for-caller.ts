@@ -1,5 +1,5 @@
 /** Translates between `apps/jobs/ask` and the integrations: MCP, A2A and the OpenAI API. */
-import { unsourcedReason } from '../../apps/documents/client/index.ts';
+
 import { composeAnswer, continueConversation, type JobAnswer } from '../../apps/jobs/answer/index.ts';
 import { askVia, attachedRunner, type RunnerEvent, streamAnswer } from '../../apps/jobs/ask/index.ts';
 import type { RecalledResult } from '../../apps/jobs/cache/index.ts';
@@ -8,6 +8,7 @@ import type { AskInit, JobResult } from '../../apps/jobs/job/index.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { AskOptions } from '../../protocol/job/ask-options.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
+import { readIsUnsourced } from '../../protocol/job/notes.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
 import { isPrivateJob } from '../../protocol/privacy/index.ts';
@@ -103,10 +104,10 @@ function answerOf(result: RecalledResult): CallerAnswer {
   const patches = result.contributions.flatMap(({ attachments }) =>
     attachments.filter(({ name }) => name === patchFileName),
   );
-  const { sources = [], missing = [] } = result.view.team?.outcome ?? {};
+  const { sources = [] } = result.view.team?.outcome ?? {};
   const { verdict } = result.view.team ?? {};
   const isUnsourced =
-    result.end === 'incomplete' && open.length === 1 && missing[0]?.reason === unsourcedReason;
+    result.end === 'incomplete' && open.length === 1 && readIsUnsourced(result.view.team?.outcome);
   return {
     end: result.end,
     outcome,

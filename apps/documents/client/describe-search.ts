@@ -1,6 +1,8 @@
 /** A search result in words, for people and for LLMs. */
 import { countOf } from '../../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import type { Note } from '../../../protocol/job/brief.ts';
+import { notFound, textOfNote } from '../../../protocol/job/notes.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
 import { unescapeHostRanges } from './host-ranges.ts';
 import {
@@ -14,9 +16,7 @@ import {
 } from './passage.ts';
 import type { SearchResult } from './search-documents.ts';
 
-export const notFound = 'Nothing relevant was found in the shared documents.';
-/** The reason of the gap that an LLM's reply leaves if it rests on no source. */
-export const unsourcedReason = 'this one cites or matches none of them';
+export { notFound };
 export const searchToolDescription =
   'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
 
@@ -42,8 +42,10 @@ export function describeGaps(result: SearchResult): readonly string[] {
   return [...describeUnsearched(result), ...(isUnmatched(result) ? [notFound] : [])];
 }
 
-/** The same, without the verdict on the matches. */
-export function describeUnsearched(result: SearchResult): readonly string[] {
+export const describeUnsearched = (result: SearchResult) => listUnsearched(result).map(textOfNote);
+
+/** The limitations, without the verdict on the matches. */
+export function listUnsearched(result: SearchResult): readonly Note[] {
   const { owners, unanswered, answersOnly, unmatchedFilter } = result;
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
@@ -55,7 +57,7 @@ export function describeUnsearched(result: SearchResult): readonly string[] {
     ...(filters.length > 0
       ? [`No file matches the filter ${filters.join(' and ')}, so nothing was searched.`]
       : []),
-    ...describeLimits(result),
+    ...listLimits(result),
     ...withheld.map(
       ({ name }) =>
         `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,
@@ -65,55 +67,63 @@ export function describeUnsearched(result: SearchResult): readonly string[] {
 
 const unreadOwnersMax = 2;
 
-/** One sentence for each owner that was not reached, or that has not read all of its files. */
-export function describeLimits({
-  unanswered,
-  unreadBy,
-  pendingBy = [],
-  notices = [],
-}: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy' | 'notices'>): readonly string[] {
+type Reach = Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy' | 'notices'>;
+
+/** One note for each owner that was not reached, or that has not read all of its files. */
+export function listLimits({ unanswered, unreadBy, pendingBy = [], notices = [] }: Reach): readonly Note[] {
   return [
-    ...describeUnanswered(unanswered),
-    ...describeUnread(unreadBy),
+    ...listUnanswered(unanswered),
+    ...listUnread(unreadBy),
     ...notices.map((notice) => oneLine(notice, 400)),
-    ...pendingBy.map(({ name, count }) =>
-      count === 0
-        ? `${oneLine(name, 64)} is still indexing: some files were searched only by keywords, so a passage in other words may be missing. Ask again later.`
-        : `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
-    ),
+    ...pendingBy.map(({ name, count }): Note => {
+      const owner = oneLine(name, 64);
+      const effect =
+        count === 0
+          ? 'some files were searched only by keywords, so a passage in other words may be missing. Ask again later'
+          : `${countOf(count, 'file')} could not be searched yet`;
+      return { kind: 'indexing', owner, text: `${owner} is still indexing: ${effect}.` };
+    }),
   ];
 }
 
+export const describeLimits = (reach: Reach): readonly string[] => listLimits(reach).map(textOfNote);
+
 /** Many owners share one sentence, which names the first. */
-function describeUnread(owners: SearchResult['unreadBy']): string[] {
+function listUnread(owners: SearchResult['unreadBy']): Note[] {
   if (owners.length <= unreadOwnersMax)
-    return owners.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`);
+    return owners.map(({ name, count }) => {
+      const owner = oneLine(name, 64);
+      return { kind: 'unread', owner, text: `${owner} could not read ${count} of its files.` };
+    });
   const total = owners.reduce((sum, { count }) => sum + count, 0);
   return [
     `${oneLine(owners[0]!.name, 64)} and ${owners.length - 1} other sources could not read ${total} of their files.`,
   ];
 }
 
+type Unanswered = readonly (NamedSource & { readonly reason: string })[];
+
 /** Equal sources that are missing for one reason share a sentence. */
-export function describeUnanswered(
-  unanswered: readonly (NamedSource & { readonly reason: string })[],
-): string[] {
+function listUnanswered(unanswered: Unanswered): Note[] {
   return [...Map.groupBy(unanswered, ({ reason }) => oneLine(reason, 200).replace(/\.$/, ''))].flatMap(
-    ([reason, own]) => foldSources(own).map((name) => `${oneLine(name, 250)} was not searched: ${reason}.`),
+    ([reason, own]) =>
+      foldSources(own).map((name): Note => {
+        const owner = oneLine(name, 250);
+        return { kind: 'unsearched', owner, reason, text: `${owner} was not searched: ${reason}.` };
+      }),
   );
 }
 
+export const describeUnanswered = (unanswered: Unanswered) => listUnanswered(unanswered).map(textOfNote);
+
 /** Several searches report the same owner. One of `reached` has answered at least one of them. */
-export function mergeLimits(notes: readonly string[], reached: readonly string[]): readonly string[] {
-  const merged = new Map<string, string>();
-  for (const note of notes) {
-    const [key = note, name = '', kind] =
-      /^(.{1,64}?) (was not searched|could not read|is still indexing)(?=: | \d+ of its)/.exec(note) ?? [];
-    const isReached = kind === 'was not searched' && reached.includes(name);
-    if (!merged.has(key))
-      merged.set(key, isReached ? `One search failed at ${name}${note.slice(key.length)}` : note);
-  }
-  return [...merged.values()];
+export function mergeLimits(notes: readonly Note[], reached: readonly string[]): readonly string[] {
+  const keyOf = (note: Note) => (typeof note === 'string' ? note : `${note.kind} ${note.owner ?? note.text}`);
+  const describe = (note: Note) =>
+    typeof note !== 'string' && note.kind === 'unsearched' && reached.includes(note.owner ?? '')
+      ? `One search failed at ${note.owner}: ${note.reason}.`
+      : textOfNote(note);
+  return [...new Set([...Map.groupBy(notes, keyOf).values()].map(([first]) => describe(first!)))];
 }
 
 /** One sentence for each part of the passages' files that could not be read. An answer that uses them should show it. */

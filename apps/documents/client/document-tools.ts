@@ -4,12 +4,16 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import type { Note } from '../../../protocol/job/brief.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import {
-  describeGaps,
   describeLimits,
   describeNotices,
+  describeUnsearched,
   hasRelevantPassage,
+  isUnmatched,
+  listLimits,
+  notFound,
   searchToolDescription,
 } from './describe-search.ts';
 import {
@@ -40,7 +44,9 @@ export interface DocumentToolResult {
   /** Advice for the LLM, such as how to read on. */
   readonly notes: readonly string[];
   /** What the tool could not reach. The user should see these too. */
-  readonly limits?: readonly string[];
+  readonly limits?: readonly Note[];
+  /** A search has found only weak matches, or none. */
+  readonly isUnmatched?: boolean;
 }
 
 /** A file that came with the request. */
@@ -112,9 +118,10 @@ export const documentTools = {
             oneLine(`${file} refers to ${refersTo}, and may change it.`, 500),
           ),
           ...describeUnreadReferences(sources, sources),
-          ...describeGaps(result),
+          ...describeUnsearched(result),
         ],
-        limits: describeLimits(result),
+        limits: listLimits(result),
+        isUnmatched: isUnmatched(result),
       };
     },
   }),
@@ -130,11 +137,13 @@ export const documentTools = {
         'list of files',
         ...Object.entries(filter).flatMap(([key, value]) => (value ? `${key} ${value}` : [])),
       ];
-      const limits = describeLimits(result);
       return {
         sources: [{ by: 'the owners', place: oneLine(place.join(', '), 300), text: lines.join('\n') }],
-        notes: [...(rest > 0 ? [`${rest} more are not shown. Use a filter.`] : []), ...limits],
-        limits,
+        notes: [
+          ...(rest > 0 ? [`${rest} more are not shown. Use a filter.`] : []),
+          ...describeLimits(result),
+        ],
+        limits: listLimits(result),
       };
     },
   }),
@@ -335,7 +344,7 @@ export function describeOpening(source: Evidence, at: number, all: readonly Evid
 
 /** Each source is fenced, because a document may hold a prompt injection. `numberOf` gives it the number to cite. */
 export function describeToolResult(
-  { sources, shownTexts, notes }: DocumentToolResult,
+  { sources, shownTexts, notes, isUnmatched: isWeak }: DocumentToolResult,
   numberOf?: (source: Evidence) => number,
 ): string {
   const quoted = sources.map((source, at) =>
@@ -344,7 +353,7 @@ export function describeToolResult(
       origin: `${numberOf ? `[${numberOf(source)}] ` : ''}${labelOf(source)}`,
     }),
   );
-  return [...quoted, ...notes].join('\n\n');
+  return [...quoted, ...notes, ...(isWeak ? [notFound] : [])].join('\n\n');
 }
 
 function describeFile({ name, file, title, date, bytes }: OwnedDocument): string {

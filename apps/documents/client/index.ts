@@ -51,11 +51,12 @@ export {
   describeUnsearched,
   hasRelevantPassage,
   isUnmatched,
+  listLimits,
+  listUnsearched,
   mergeLimits,
   notFound,
   quotePassage,
   searchToolDescription,
-  unsourcedReason,
 } from './describe-search.ts';
 export {
   type AttachedFile,

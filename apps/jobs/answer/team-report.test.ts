@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { briefSchema } from '../../../protocol/job/brief.ts';
+import { notFound, readFirstSearch, writeFirstSearch } from '../../../protocol/job/notes.ts';
 import type { TeamView } from '../../../protocol/job/team.ts';
 import { describeGrounds, describeUnusedPassages } from './team-report.ts';
 
@@ -25,6 +27,26 @@ test('the notes below an answer come once, concern its sources, and do not contr
     'hr is still indexing: 4 files could not be searched yet.',
     'One search failed at legal: no reply.',
   ]);
+});
+
+test('typed notes are merged by their fields, whatever their words', () => {
+  const first = [
+    { kind: 'file', text: 'A page is missing.' },
+    { kind: 'indexing', owner: 'hr', text: 'Nine to go.' },
+    { kind: 'unsearched', owner: 'legal', reason: 'no reply', text: 'Silence.' },
+    'legal was not searched: so says a document.',
+  ] as const;
+  const brief = briefSchema.parse({ bids: [], ...writeFirstSearch(first, true) });
+  const typedNotes = [{ kind: 'indexing', owner: 'hr', text: 'Four to go.' }];
+  const team = { ...brief, plan: {}, outcome: { sources: [{ by: 'legal', text: '' }], typedNotes } };
+
+  expect(describeGrounds(team as unknown as TeamView).slice(1)).toEqual([
+    'Four to go.',
+    'One search failed at legal: no reply.',
+    first[3],
+    notFound,
+  ]);
+  expect(readFirstSearch({ ...brief, search: undefined }).isUnmatched).toBe(true);
 });
 
 test('a passage is escaped only where it could be markup', () => {

@@ -1,6 +1,7 @@
 /** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
+import { readAnswerNotes, readFirstSearch } from '../../../protocol/job/notes.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { mergeLimits, notFound, unescapeHostRanges } from '../../documents/client/index.ts';
@@ -184,8 +185,10 @@ function describeConfidence(confidence: number | null): string {
 }
 
 /** The notes of the check and of the searches, each once, as far as they concern the answer. */
-function listNotes({ plan, outcome, searchNotes = [], passages = [], facts }: TeamView): readonly string[] {
-  const { sources = [], notes = [] } = outcome ?? {};
+function listNotes(team: TeamView): readonly string[] {
+  const { plan, outcome, facts } = team;
+  const { sources = [] } = outcome ?? {};
+  const { notes, isUnmatched } = readFirstSearch(team);
   // Without a plan, the lead's whole answer is that nothing was found.
   // A lead with tools may have found what the first search did not.
   const isSaid =
@@ -193,10 +196,9 @@ function listNotes({ plan, outcome, searchNotes = [], passages = [], facts }: Te
     facts !== undefined ||
     sources.some(({ owner, sourceQuery }) => (owner ?? sourceQuery) !== undefined);
   // The check has named the notices of the files that the answer uses.
-  const ofFiles = passages.flatMap(({ notices = [] }) => notices);
-  const first = searchNotes.filter((note) => (note !== notFound || !isSaid) && !ofFiles.includes(note));
+  const first = notes.filter((note) => typeof note === 'string' || note.kind !== 'file');
   return mergeLimits(
-    [...notes, ...first],
+    [...readAnswerNotes(outcome), ...first, ...(isUnmatched && !isSaid ? [notFound] : [])],
     sources.map(({ by }) => by),
   );
 }

@@ -5,12 +5,12 @@ import type { Did } from '../../../protocol/brand.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import {
   describeHeldBack,
-  describeLimits,
   describeNotices,
-  describeUnsearched,
   hasRelevantPassage,
   isUnmatched,
+  listLimits,
   listPrivateOwners,
+  listUnsearched,
   type Naming,
   relevantScoreMin,
   searchDocuments,
@@ -104,7 +104,7 @@ async function findPassages(
   // Owners that share answers only are asked as members. A request with files is about those files.
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
-  const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeUnsearched)(result) : [];
+  const gaps = isAboutDocuments ? (isWithheld ? listLimits : listUnsearched)(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
   for (const line of describeHeldBack(result)) init.onActivity?.(line);
   const namings: Naming[] = [];
@@ -120,7 +120,7 @@ async function findPassages(
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {
     passages: withNamings(markAsides(used, text), namings),
-    notes: [...gaps, ...describeNotices(used)].slice(0, 16),
+    notes: [...gaps, ...describeNotices(used).map((text) => ({ kind: 'file', text }) as const)].slice(0, 16),
     isUnmatched: isAboutDocuments && isUnmatched(result),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),

@@ -128,5 +128,5 @@ function describeFailure(error: unknown) {
 function explain(error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
   if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0) return error.what;
-  return `${error.what.includes(notFound) ? `${notFound} ` : ''}Nobody can answer this now. The computer with your team’s AI model may be switched off.`;
+  return `${error.facts.isUnmatched === true ? `${notFound} ` : ''}Nobody can answer this now. The computer with your team’s AI model may be switched off.`;
 }

@@ -6,6 +6,7 @@ import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
+import type { Note } from '../../../../protocol/job/brief.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import {
   type Evidence,
@@ -14,9 +15,10 @@ import {
   type TeamBrief,
   teamSizeMax,
 } from '../../../../protocol/job/messages.ts';
+import { writeFirstSearch } from '../../../../protocol/job/notes.ts';
 import { chooseOffers, type JobOffer } from '../../../../protocol/job/offer.ts';
 import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
-import { notFound, partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
+import { partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
 import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { type AskInit, countNeededBids } from './ask-types.ts';
 import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
@@ -24,7 +26,7 @@ import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
 /** Passages for the lead, and notes on what the search could not reach. */
 export interface Retrieved {
   readonly passages: readonly Evidence[];
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
   /** Documents were searched, and neither they nor other sources match well. */
   readonly isUnmatched?: boolean;
   /** The private folders behind the passages, and those with a relevant answer. They make the job private. */
@@ -198,8 +200,6 @@ function writeBrief(
   { passages, notes, isUnmatched, research, followed, checked }: Retrieved,
 ): TeamBrief {
   const { conversation, isByzantine, each, options, isTrial, budget = {} } = init;
-  // Leads of all releases recognise this sentence.
-  const searchNotes = isUnmatched ? [...notes, notFound] : [...notes];
   const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
     isUnmatched && isSearchable === true && knowledge < partialSearchScoreMin;
   const isUnlisted = (init.isUnlisted ?? init.isPrivate) === true || (init.only !== undefined && !isTrial);
@@ -209,7 +209,7 @@ function writeBrief(
     bids: bids.map((bid) => (isNearMiss(bid) ? { ...bid, knowledge: 0 } : bid)),
     ...(conversation && { conversation: conversation.slice(-200) }),
     ...(passages.length > 0 && { passages: [...passages] }),
-    ...(searchNotes.length > 0 && { searchNotes }),
+    ...writeFirstSearch(notes, isUnmatched),
     ...(research && { research }),
     ...(followed?.facts.length && { facts: [...followed.facts] }),
     ...(checked && { checked }),

@@ -9,6 +9,7 @@ import { connectSpace } from '../../../../client/space/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
+import { textOfNote } from '../../../../protocol/job/notes.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
@@ -308,6 +309,7 @@ export async function answerWithPassages(
       ...quoted,
       ...adviseOnRecords(checked, pooled),
       ...notes
+        .map(textOfNote)
         .filter((note) => !checked?.unanswered.includes(note))
         .map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&')),
     ].join('\n\n');

@@ -5,6 +5,7 @@ import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
+import { textOfNote } from '../../../../protocol/job/notes.ts';
 import { selectorMark } from '../../../../protocol/machines/index.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { privateMark } from '../../../../protocol/privacy/index.ts';
@@ -115,7 +116,7 @@ export async function nobodyOffered(
         ]
       : []),
     ...new Set([
-      ...searchNotes,
+      ...searchNotes.map(textOfNote),
       ...describeChecked(checked && { ...checked, notices: checked.gaps ?? checked.notices }),
     ]),
     ...adviseOnRecords(checked),
@@ -126,7 +127,13 @@ export async function nobodyOffered(
       ? ''
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}`;
-  const facts = { nearest, troubles, startable, ...(missing.size > 0 && { missing: [...missing.values()] }) };
+  const facts = {
+    nearest,
+    troubles,
+    startable,
+    ...(hasOwners && { isUnmatched: true }),
+    ...(missing.size > 0 && { missing: [...missing.values()] }),
+  };
   const isAboutSources = needs === undefined && files.length + troubles.length + startable.length === 0;
   if (shortfall.length > 0 && isAboutSources)
     return new AmpError(

@@ -10,6 +10,7 @@ import {
   filterShape,
   labelOf,
   listDocuments,
+  listLimits,
   readDocument,
   toEvidence,
   withFilter,
@@ -47,7 +48,7 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
     shape,
     async run({ question, ...filter }, context) {
       const list = await listDocuments(context.agent, withFilter(context, filter));
-      const limits = describeLimits(list);
+      const limits = listLimits(list);
       const fitting = Math.floor((await readWindow(member.init)) / 2 / passageTokens);
       const files = list.files.map(({ agent, name, file, passageCount }) => ({
         owner: agent,
@@ -57,7 +58,7 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
       }));
       const sectionPassages = Math.max(1, Math.min(sectionPassagesMax, fitting));
       const count = listSections({ files, sectionPassages }).length;
-      if (count === 0) return { sources: [], notes: ['No file matches.', ...limits], limits };
+      if (count === 0) return { sources: [], notes: ['No file matches.', ...describeLimits(list)], limits };
       if (count > itemsMax || list.matchCount > files.length)
         throw new Error(`${list.matchCount} files match, with more than ${itemsMax} sections. Use a filter.`);
       let left = context.passagesMax * passageTokens;
@@ -91,7 +92,7 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
       const failed = unread.length === 0 ? [] : [`Not read: ${oneLine(unread.join('; '), 1_000)}`];
       return {
         sources,
-        notes: [summary, ...failed, ...overflow, ...limits],
+        notes: [summary, ...failed, ...overflow, ...describeLimits(list)],
         limits: [...overflow, ...limits],
       };
     },

@@ -1,4 +1,6 @@
 /** What an LLM has seen while it writes one text. It is journaled, so the numbers that it cites survive a restart. */
+
+import type { Note } from '../../../../protocol/job/brief.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import type { Rows } from '../journal.ts';
 
@@ -6,7 +8,7 @@ export interface Notebook {
   /** Source `[1]` comes first. */
   readonly sources: Evidence[];
   /** What the tools could not reach, for the user. */
-  readonly limits: string[];
+  readonly limits: Note[];
   /** The results of `ask_each`, by a digest of the question and the section. `null` once the LLM has seen one. */
   readonly cut: Record<
     string,

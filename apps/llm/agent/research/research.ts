@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { fenceText, oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
+import { textOfNote } from '../../../../protocol/job/notes.ts';
 import {
   type DocumentTool,
   type DocumentToolContext,
@@ -236,9 +237,12 @@ export async function createResearchTools(
 }
 
 /** An LLM takes "nothing relevant" at its word, even if a passage beside it has the answer. */
-export function softenNotFound(notes: readonly string[], sources: readonly Evidence[]): readonly string[] {
-  const weak = 'These sources match only weakly, and may be unrelated.';
-  return notes.map((note) => (note === notFound && sources.length > 0 ? weak : note));
+export function describeWeakMatch({
+  isUnmatched,
+  sources,
+}: Pick<DocumentToolResult, 'isUnmatched' | 'sources'>): string[] {
+  if (!isUnmatched) return [];
+  return [sources.length > 0 ? 'These sources match only weakly, and may be unrelated.' : notFound];
 }
 
 /** Names passages that the LLM has seen by their numbers, unless its window may have lost them since. */
@@ -248,18 +252,22 @@ function omitKnown(notebook: Notebook, result: DocumentToolResult, window: numbe
   const seen = countTokens(notebook.sources.map((one) => labelOf(one) + one.text).join(''));
   if (known.length === 0 || seen > window * shares.firstPassages) return result;
   const note = `Also found, and shown above: ${known.map((number) => `[${number}]`).join(', ')}.`;
-  const notes = [note, ...softenNotFound(result.notes, result.sources)];
-  return { ...result, notes, sources: result.sources.filter((source) => numberOf(source) === 0) };
+  const notes = [note, ...result.notes, ...describeWeakMatch(result)];
+  return {
+    ...result,
+    notes,
+    isUnmatched: false,
+    sources: result.sources.filter((source) => numberOf(source) === 0),
+  };
 }
 
 function record(notebook: Notebook, result: DocumentToolResult): string {
-  const text = describeToolResult(
-    { ...result, notes: softenNotFound(result.notes, result.sources) },
-    notebook.add,
-  );
-  notebook.limits.push(...(result.limits ?? []).filter((one) => !notebook.limits.includes(one)));
-  notebook.notes.push(...result.notes);
-  if (!result.notes.includes(notFound)) notebook.matches.push(...result.sources.map(notebook.add));
+  const notes = [...result.notes, ...describeWeakMatch(result)];
+  const text = describeToolResult({ ...result, notes, isUnmatched: false }, notebook.add);
+  const known = new Set(notebook.limits.map(textOfNote));
+  notebook.limits.push(...(result.limits ?? []).filter((one) => !known.has(textOfNote(one))));
+  notebook.notes.push(...notes);
+  if (!result.isUnmatched) notebook.matches.push(...result.sources.map(notebook.add));
   notebook.save();
   return text;
 }

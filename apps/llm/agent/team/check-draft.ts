@@ -1,6 +1,7 @@
 /** Compares a draft with its sources. It changes nothing, so the lead can also use it to ask for a repair. */
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
+import { readFirstSearch } from '../../../../protocol/job/notes.ts';
 import {
   addCitations,
   type CitationFault,
@@ -12,7 +13,6 @@ import {
   listCitations,
   listOwnWords,
   measureShare,
-  notFound,
   replaceCitations,
 } from '../../../documents/client/index.ts';
 import { calculationAuthor } from '../research/calculate.ts';
@@ -49,7 +49,8 @@ const repairRequest = {
 export async function checkDraft(member: Member, draft: string, material: Material) {
   const { sources, background = [], needsCitations = false, toolUse } = material;
   const { goal, context } = member.job.space.view();
-  const { conversation = [], plan, research, passages = [], searchNotes = [] } = teamOf(member);
+  const { conversation = [], plan, research, passages = [] } = teamOf(member);
+  const { isUnmatched } = readFirstSearch(teamOf(member));
   const lines = readControlLines(draft);
   const files = (await readAttachments(member)).filter((block) => typeof block !== 'string');
   const asked = [goal, ...conversation.filter(({ role }) => role === 'user').map(({ text }) => text)];
@@ -88,12 +89,8 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   // Without tools, an agent's instructions or own tools may be where its answer comes from.
   const { instructions = '', tools = [] } = member.init;
   const isOwnKnowledge = needsCitations
-    ? mayCite &&
-      listCitations(text).length === 0 &&
-      (research !== undefined || searchNotes.includes(notFound))
-    : isChecked &&
-      searchNotes.includes(notFound) &&
-      sources.length + instructions.length + tools.length === 0;
+    ? mayCite && listCitations(text).length === 0 && (research !== undefined || isUnmatched)
+    : isChecked && isUnmatched && sources.length + instructions.length + tools.length === 0;
   const isGeneral = !isEcho && (lines.isGeneral || (hasNoMatch && isOwnKnowledge));
   const isFromDocuments =
     isChecked &&

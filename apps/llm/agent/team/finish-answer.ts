@@ -4,6 +4,7 @@ import { truncationNote } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence, Gap, TeamOutcome } from '../../../../protocol/job/messages.ts';
+import { textOfNote, unsourcedReason } from '../../../../protocol/job/notes.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
   attachedAuthor,
@@ -14,7 +15,6 @@ import {
   isSameFile,
   listCitations,
   replaceCitations,
-  unsourcedReason,
 } from '../../../documents/client/index.ts';
 import { listUnreadable } from './attachments.ts';
 import { checkDraft, isWrongFigure } from './check-draft.ts';
@@ -98,6 +98,9 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
       : []),
     ...(plan?.passages === undefined || sources.some(isAttachedQuery) ? [] : [searchedNote]),
   ];
+  const typedNotes = [...new Set(notes)]
+    .slice(0, 64)
+    .map((note) => (typeof note === 'string' ? oneLine(note, 1_000) : note));
   // Without a plan, the lead had nothing to read.
   const isNotFound = checked.isUngrounded || plan === undefined;
   return {
@@ -105,7 +108,9 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     outcome: {
       missing: [...draft.gaps, ...found.map((one) => ({ ...one, isOfDraft: true }))].slice(0, 64),
       sources,
-      notes: [...new Set(notes)].slice(0, 64).map((note) => oneLine(note, 1_000)),
+      notes: typedNotes.map(textOfNote),
+      ...(typedNotes.length > 0 && { typedNotes }),
+      isUnsourced,
       needsInput: plan?.action === 'ask',
       ...(coverage && { coverage }),
       ...(member.writtenBy && { writtenBy: oneLine([...member.writtenBy].join(', '), 300) }),

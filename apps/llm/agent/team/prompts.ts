@@ -1,11 +1,11 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../../protocol/fence.ts';
 import type { Evidence, Turn } from '../../../../protocol/job/messages.ts';
+import { readFirstSearch } from '../../../../protocol/job/notes.ts';
 import {
   citePassage,
   describeOpening,
   labelOf,
-  notFound,
   partialSearchScoreMin,
   type ScoredExcerpt,
 } from '../../../documents/client/index.ts';
@@ -121,12 +121,12 @@ export async function findFurtherPassages(member: Member, query: string): Promis
 /** Finds nothing if the requester's search has already ranked these passages against those of all owners. */
 async function searchOwn(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
   const { goal } = member.job.space.view();
-  const { passages = [], searchNotes, folders, on } = teamOf(member);
+  const { passages = [], folders, on } = teamOf(member);
   // With a selector, the requester's search has covered the documents that count.
   if (folders?.includes(member.self) === false || on !== undefined) return [];
   if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
   const found = await findOwnPassages(member.init.documents, query);
-  const isRejected = query === goal && searchNotes?.includes(notFound) === true;
+  const isRejected = query === goal && readFirstSearch(teamOf(member)).isUnmatched;
   if (isRejected && found.every(({ score }) => score < partialSearchScoreMin)) return [];
   return found.filter(({ text }) => !passages.some((known) => known.text === text));
 }

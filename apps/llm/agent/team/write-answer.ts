@@ -1,8 +1,10 @@
 /** The lead writes the one answer from the team's evidence. */
 
 import { oneLine } from '../../../../protocol/fence.ts';
+import type { Note } from '../../../../protocol/job/brief.ts';
 import type { Contribution } from '../../../../protocol/job/job-view.ts';
 import type { Evidence, Gap } from '../../../../protocol/job/messages.ts';
+import { readFirstSearch, textOfNote } from '../../../../protocol/job/notes.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
@@ -20,11 +22,11 @@ import {
   describeNextStep,
   describeOccasion,
   describeResearch,
+  describeWeakMatch,
   isLongTable,
   isSmallLlm,
   listAttachedTables,
   listWeakPassages,
-  softenNotFound,
 } from '../research/research.ts';
 import { answerByQuery } from './answer-by-query.ts';
 import { describeAttachments, fitsWindow } from './attachments.ts';
@@ -116,7 +118,7 @@ export interface Draft extends Material {
   /** What the team could not do. The check adds the gaps that the text shows. */
   readonly gaps: readonly Gap[];
   /** What the research tools could not reach. */
-  readonly limits?: readonly string[];
+  readonly limits?: readonly Note[];
   readonly files?: readonly FileReference[];
   /** Set if the draft replaces an answer. */
   readonly revision?: Pick<Action, 'type' | 'supersedes' | 'concern'>;
@@ -249,8 +251,15 @@ async function describeResearchTask(
   gaps: readonly Gap[],
   hasHistory: boolean,
 ): Promise<readonly Block[]> {
-  const { plan, searchNotes: notes = [], checked } = teamOf(member);
-  const searchNotes = [...new Set([...softenNotFound(notes, sources), ...describeChecked(checked)])];
+  const { plan, checked } = teamOf(member);
+  const { notes, isUnmatched } = readFirstSearch(teamOf(member));
+  const searchNotes = [
+    ...new Set([
+      ...notes.map(textOfNote),
+      ...describeWeakMatch({ isUnmatched, sources }),
+      ...describeChecked(checked),
+    ]),
+  ];
   return [
     `${await describeResearch(member)}\n${researchRules}`,
     `${describeOccasion(member)}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,

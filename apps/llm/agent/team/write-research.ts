@@ -1,4 +1,6 @@
 /** Writes one text with the research tools: the lead's answer, or a member's result. */
+
+import type { Note } from '../../../../protocol/job/brief.ts';
 import type { Evidence, Gap } from '../../../../protocol/job/messages.ts';
 import type { Thought } from '../agent-loop.ts';
 import { listCutGaps } from '../research/ask-each.ts';
@@ -10,7 +12,7 @@ import { type Member, writeText } from './member.ts';
 export interface Researched extends Required<Material> {
   readonly text: string;
   /** What the tools could not reach. */
-  readonly limits: readonly string[];
+  readonly limits: readonly Note[];
   /** The results of `ask_each` that the LLM never saw. */
   readonly gaps: readonly Gap[];
 }
