@@ -1,4 +1,5 @@
 /** One running node: the mesh peer on the real adapters, with its agents' socket, HTTP side and files. */
+
 import { mkdirSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
@@ -396,7 +397,7 @@ async function startOn(
         }),
       },
       maintenance,
-      events: peer.events,
+      peer,
       trail: { about: (ids) => withRecordedMessages(peer, peer.trail.about(ids)) },
       findMessage: (id) => peer.findMessage(id),
       askMemory: ({ what, filter, text, limit }) =>

@@ -9,6 +9,7 @@ import {
   digestedTypes,
   referencesOf,
 } from '../../protocol/context/index.ts';
+import { voteOnlyMark } from '../../protocol/crowds.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import { compareEntries, type JobView, viewJob } from '../../protocol/job/job-view.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';
@@ -278,6 +279,8 @@ export async function connectSpace(
     type: 'broadcast',
     query: init.goal,
     job: true,
+    // The timeline shows a vote's question, and not the job around it.
+    ...(init.ext?.[voteOnlyMark] === true && { ext: { [voteOnlyMark]: true } }),
     // Ties the space to the broadcast that led to it: `events --job` follows this.
     ...(init.thread === undefined ? {} : { thread: init.thread }),
     ...(init.requirements === undefined ? {} : { requirements: [...init.requirements] }),

@@ -5,15 +5,17 @@ import time
 from collections import Counter
 from collections.abc import Mapping
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .connection import Connection
-from .directory import Peer, discover_all, find_by_skill
+from .directory import Peer, discover_all, find_by_skill, list_agents
+from .instances import list_serving
 from .limiter import freeing_place
 from .mail import request_task
 from .recording import recorded
 from .replies import SMALL_GROUP_MAX, crowd_delay, identify_sender, read_replies
+from .timeline import WorkReporter
 from .typed import Part, Skill, dump, misuse, parse
 from .wire import AmpError, as_text, log, new_id, now_ms
 
@@ -97,20 +99,27 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
         if len(peers) > 1 and key in (one.name for one in peers):
             todo = "Rename it, or use `call` with `to`."
             raise misuse(f'The part "{key}" has the name of an agent, but any bidder may get it. {todo}')
+    able = {key: [*peers, *await _find_stand_ins(connection, peers)] for key, peers in able.items()}
     held: Counter[str] = Counter()
+    reporter = WorkReporter(connection)
+    reporter.send("goal", goal)
 
     async def run(key: str, skill: Skill[Any, Any]) -> None:
         label = f"{skill.description} ({key}) [skill:{skill.name}]"
         reasons: list[str] = []
-        bids = await _collect_bids(connection, goal, label, able[key])
+        bids, silent = await _collect_bids(connection, goal, label, able[key])
+        reporter.close_bidding(key, bids, silent)
         # As in TypeScript, a bid's quality is its confidence squared.
-        for worker in sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.did])):
-            held[worker.did] += 1
+        ranked = sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.identity or one.did]))
+        for at, worker in enumerate(ranked):
+            reporter.award(key, worker, bids, ranked[:at])
+            held[worker.identity or worker.did] += 1
             try:
                 output = await request_task(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
                 parse(f"The output of {skill.name} from {worker.name}", skill.output, deepcopy(output), True)
                 results[key] = output
                 workers[key] = worker.name
+                reporter.send("result", key, worker=worker.did)
                 for reason in reasons:
                     log.warning('A part of "%s" failed, and another bidder did it (%s).', goal, reason)
                 return
@@ -120,11 +129,30 @@ async def _run_parts(connection: Connection, goal: str, parts: Mapping[str, Part
 
     for ended in await asyncio.gather(*(run(key, one.skill) for key, one in parts.items()), return_exceptions=True):
         if ended is not None:
+            reporter.send("end", cause="nobody-left")
             raise ended
+    reporter.send("end", cause="done")
     return Coalition({key: results[key] for key in parts}, {key: workers[key] for key in parts})
 
 
-async def _collect_bids(connection: Connection, goal: str, label: str, called: list[Peer]) -> dict[Peer, float]:
+async def _find_stand_ins(connection: Connection, bidders: list[Peer]) -> list[Peer]:
+    """A replicated agent also bids through an instance on another machine, which gets the work if the first is lost."""
+    replicated = {one.identity: one for one in bidders if one.identity is not None}
+    listed = await list_agents(connection, list(replicated)) if replicated else []
+    stand_ins: list[Peer] = []
+
+    for identity, first in replicated.items():
+        instances = [one for one in listed if one.get("identity") == identity]
+        home = next((one["node"] for one in instances if one["did"] == first.did), None)
+        others = [one["did"] for one in list_serving(instances) if one["node"] != home and "verdict" not in one]
+        stand_ins += [replace(first, did=did) for did in others if did != connection.did][:1]
+    return stand_ins
+
+
+async def _collect_bids(
+    connection: Connection, goal: str, label: str, called: list[Peer]
+) -> tuple[dict[Peer, float], set[str]]:
+    """Returns each bid's confidence, and the DIDs of the agents that did not answer."""
     task = new_id()
     silent = {one.did for one in called}
     deadline_at = now_ms() + round(1000 * (BID_SECONDS + crowd_delay(len(called))))
@@ -140,4 +168,4 @@ async def _collect_bids(connection: Connection, goal: str, label: str, called: l
     bids = {one: confidences[one.did] for one in called if one.did in confidences}
     # The work goes out as a task of its own, which every kind of worker takes.
     await asyncio.gather(*(connection.send(type="cancel", to=one.did, task=task) for one in bids))
-    return bids
+    return bids, silent
