@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openCommandShare } from '../../apps/sources/kinds/command/command-share.ts';
+import { lacksJournalAccess } from '../../apps/sources/kinds/command/journal-access.ts';
 import { createCommandRunner } from '../../apps/sources/kinds/command/run-command.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
 import { createMemoryStore } from '../../client/index.ts';
@@ -112,4 +113,11 @@ test.skipIf(!canIsolate)('a journal that the account may read only in part is a 
     'SELECT count(*) FROM lines',
   );
   expect(gaps).toEqual([{ severity: 'unread', text: expect.stringContaining('adm') }]);
+
+  // A profile warns by this probe.
+  const program = join(makeFolder(), 'journalctl');
+  for (const command of [words, words.slice(words.indexOf('journalctl'))]) {
+    writeFileSync(program, `#!/bin/sh\nexec ${command.join(' ')} "$@"\n`, { mode: 0o755 });
+    expect(lacksJournalAccess([program])).toBe(command === words);
+  }
 });
