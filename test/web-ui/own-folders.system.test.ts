@@ -48,4 +48,14 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   expect(preview).not.toContain('tulip42x');
   expect(await inspectView(page, 'explore-preview')).toEqual([]);
   expect(await call(owner)).toEqual({ folders: [] });
+
+  await call(owner, { add, share: 'files', mask: ['users.name'] });
+  machine.write('Notes/users.csv', 'login,password\nada,tulip42x\n');
+  await page.reload();
+  await page.getByLabel('Path of a folder').fill(add);
+  await page.keyboard.press('Enter');
+  await page.getByText('The column of the mask users.name is missing').waitFor({ timeout: 90_000 });
+  expect(await page.getByRole('region', { name: 'Preview' }).textContent()).toContain(
+    'users.csv: no mask covers users.login',
+  );
 });

@@ -13,6 +13,8 @@ export function drawPreview({
   tables,
   history,
   gaps,
+  waiting = [],
+  unmatchedMasks = [],
 }: SharePreview) {
   const list = (summary: string, lines: readonly string[]) =>
     lines.length > 0 &&
@@ -34,6 +36,22 @@ export function drawPreview({
       ' would read this. The preview has shared nothing.',
     ),
     gaps.map((gap) => para('notice warning', gap)),
+    unmatchedMasks.map((mask) =>
+      para(
+        'notice warning',
+        `The column of the mask ${mask} is missing. If it was renamed, mask its new name.`,
+      ),
+    ),
+    waiting.length > 0 && [
+      para(
+        'notice warning',
+        'These are withheld until you run "ampmesh access consent NAME" on this machine:',
+      ),
+      ul(
+        'code',
+        waiting.map(({ name, coverage }) => li('', coverage ? `${name}: ${coverage}` : name)),
+      ),
+    ],
     list(
       `${counted(fileCount, 'file')}${fileCount > files.length ? `, of which ${files.length} are listed` : ''}`,
       files.map(({ file }) => file),

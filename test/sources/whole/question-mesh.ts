@@ -80,6 +80,7 @@ export const createMachines = (folder: string) =>
 export async function startQuestionMesh(
   machines: ReadonlyMap<string, ServiceMachine>,
   central: Pick<DuckDBConnection, 'run'>,
+  asker = machines.get('office')!,
 ) {
   const office = machines.get('office')!;
   await central.run(createTables);
@@ -100,6 +101,6 @@ export async function startQuestionMesh(
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));
     await machine.run('add', 'data');
   }
-  await office.untilOutput(/\b8000\b/, 'query', '--whole', 'SELECT count(*) FROM requests');
+  await asker.untilOutput(/\b8000\b/, 'query', '--whole', 'SELECT count(*) FROM requests');
   return office;
 }
