@@ -143,23 +143,20 @@ describe.skipIf(!hasPostgres && !process.env.CI)('PostgreSQL', () => {
     expect((await open(['contracts']).lookUp('ord-101'))[0]!.foreignKeys).toEqual({});
   });
 
-  test.skipIf(!hasPgBouncer && !process.env.CI)(
-    'PgBouncer keeps its server connection, also after a failed query',
-    async () => {
-      postgres.psql(
-        'CREATE VIEW backend AS SELECT pg_backend_pid() pid; CREATE VIEW broken AS SELECT 1 / (pid - pid) n FROM backend',
-      );
-      const { server, stop } = await postgres.startPooler();
-      onTestFinished(stop);
-      await vi.waitFor(async () => (await openSession(server, Date.now() + 60_000)).close(), 60_000);
-      const { query } = open(['backend', 'broken'], server);
+  test.skipIf(!hasPgBouncer)('PgBouncer keeps its server connection, also after a failed query', async () => {
+    postgres.psql(
+      'CREATE VIEW backend AS SELECT pg_backend_pid() pid; CREATE VIEW broken AS SELECT 1 / (pid - pid) n FROM backend',
+    );
+    const { server, stop } = await postgres.startPooler();
+    onTestFinished(stop);
+    await vi.waitFor(async () => (await openSession(server, Date.now() + 60_000)).close(), 60_000);
+    const { query } = open(['backend', 'broken'], server);
 
-      const first = await query('FROM backend');
-      expect(first).toEqual({ rows: [expect.stringMatching(/^\d+$/)], gaps: [] });
-      expect((await query('FROM broken')).gaps).toMatchObject([{ text: expect.stringContaining('22012') }]);
-      expect(await query('FROM backend')).toEqual(first);
-    },
-  );
+    const first = await query('FROM backend');
+    expect(first).toEqual({ rows: [expect.stringMatching(/^\d+$/)], gaps: [] });
+    expect((await query('FROM broken')).gaps).toMatchObject([{ text: expect.stringContaining('22012') }]);
+    expect(await query('FROM backend')).toEqual(first);
+  });
 
   test('a standby is named, TLS is tried first, and a session ends its transaction', async () => {
     const standby = await postgres.startStandby();
