@@ -66,6 +66,8 @@ export const recordSchema = z.object({
   lastAt: time.optional(),
   /** For `match`, from 0 to 1. For `changes`, the logarithm of how surprising the change is. */
   score: z.number().min(0).optional(),
+  /** For `match`: the text names this small source, so the reply has all its records. */
+  isNamed: z.boolean().optional(),
   /** For `changes`: what changed. `text` is then an example. */
   change: line.optional(),
 });

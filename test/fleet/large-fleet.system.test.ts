@@ -1,9 +1,13 @@
 /** What must not grow with a fleet, at small sizes. `closed-fleet.long.test.ts` has the full ones. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { MeshPeer, MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
+import { createMeshPeer, type MeshPeer, type MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import { createSimRng } from '../../sim/shell/index.ts';
+import { unpackRelease } from '../package/unpack-release.ts';
+import { makeFolder } from '../sources/local-share.ts';
 import { runClosedFleet } from './closed-fleet.ts';
 import { quietLog } from './host-logs.ts';
 import { countSql, type Fleet, pass, runFleet } from './simulated-fleet.ts';
@@ -13,7 +17,9 @@ const listRecords = ({ tokens }: MeshPeer) =>
 
 function admitFurther({ peer }: Fleet, count: number) {
   const rng = createSimRng(count);
-  return peer.tokens.admit(Array.from({ length: count }, () => ({ node: encodeDid(rng.bytes(32)), admitted: true })));
+  return peer.tokens.admit(
+    Array.from({ length: count }, () => ({ node: encodeDid(rng.bytes(32)), admitted: true })),
+  );
 }
 
 /** Passes the text of each direct packet through `change`, which may drop it. */
@@ -100,7 +106,9 @@ test('an asker that lacks the rest of a long entry says so', () => {
   const onPeer = onSend((text) => (text.includes('"overflow"') ? undefined : text));
   return runFleet({ hostCount: 1, sourcesEach: 128, index: 'dht', onPeer }, async (fleet) => {
     expect((await fleet.sources.query({ sql: countSql })).coverage.isComplete).toBe(false);
-    expect(await fleet.ask('What happened to ord-999111?').catch(String)).toContain('Further sources may exist');
+    expect(await fleet.ask('What happened to ord-999111?').catch(String)).toContain(
+      'Further sources may exist',
+    );
   });
 });
 
@@ -113,5 +121,36 @@ test.each([
   return runFleet({ hostCount: 2, sourcesEach: 3, index: 'dht', onPeer }, async ({ world }) => {
     await pass(70_000);
     expect(world.places[1]!.peer!.capabilities.dhtSizes().announcedCount).toBe(count);
+  });
+});
+
+test('a node of release 0.8.0 gets a missed removal from a greeting, and the first part of a long entry', async () => {
+  const folder = join(makeFolder(), 'release');
+  unpackRelease('0.8.0', folder);
+  const older: { createMeshPeer: typeof createMeshPeer } = createRequire(import.meta.url)(
+    join(folder, 'node/runtime/mesh-peer.ts'),
+  );
+  const createPeer: typeof createMeshPeer = (components, init) =>
+    init.nodeName === 'web000'
+      ? older.createMeshPeer({ ...components, decoding: undefined }, init)
+      : createMeshPeer(components, init);
+
+  await runClosedFleet({ hostCount: 1, createPeer }, async (fleet) => {
+    const host = fleet.world.places[0]!.peer!;
+    const [member] = admitFurther(fleet, 100);
+    await pass(1_000);
+    fleet.world.gossip.partition([]);
+    fleet.peer.tokens.admit([{ node: member!.node, admitted: false }]);
+    await pass(1_000);
+    expect(host.tokens.admissions.admits(member!.node)).toBe(true);
+
+    fleet.world.gossip.heal();
+    await pass(1_000);
+    expect(host.tokens.admissions.admits(member!.node)).toBe(false);
+
+    for (let source = 0; source < 80; source++) await fleet.share(1, `ops/more${source}`, quietLog);
+    await pass(5_000);
+    expect(host.roster.entries.get(fleet.peer.self)!.body.sources.length).toBeGreaterThan(50);
+    expect(host.roster.findGap()).toBeDefined();
   });
 });

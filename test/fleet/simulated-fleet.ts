@@ -33,6 +33,8 @@ export interface FleetInit extends Pick<VirtualWorldInit, 'index' | 'connections
   /** The last hosts, which the test starts itself. @default 0 */
   readonly lateCount?: number;
   readonly skewsMs?: number[];
+  /** @default this release's */
+  readonly createPeer?: typeof createMeshPeer;
   settingsOf?(host: number): Partial<MeshPeerInit>;
   onPeer?(host: number, components: MeshPeerComponents): void;
   /** Called while only the asker's node runs. */
@@ -53,7 +55,11 @@ export function runFleet<Value>(init: FleetInit, play: (fleet: Fleet) => Promise
   function createPeer(components: MeshPeerComponents, given: MeshPeerInit) {
     const host = Number(given.nodeName.slice(1));
     init.onPeer?.(host, components);
-    return createMeshPeer(components, { ...given, nodeName: nameOf(host), ...init.settingsOf?.(host) });
+    return (init.createPeer ?? createMeshPeer)(components, {
+      ...given,
+      nodeName: nameOf(host),
+      ...init.settingsOf?.(host),
+    });
   }
 
   const peers = { createPeer, ...(init.skewsMs && { skewsMs: init.skewsMs }) };

@@ -68,7 +68,10 @@ export async function searchRecords(source: DocumentSource, text: string, init: 
     : await source.records({ kind: 'match', text }, scope);
 
   return {
-    passages: records.map(toExcerpt).filter((one) => matchesFilter(one, init)),
+    passages: records
+      .filter(({ isNamed, score }) => !isNamed || score !== 0)
+      .map(toExcerpt)
+      .filter((one) => matchesFilter(one, init)),
     notices: [...new Set([...(exact?.notices ?? []), ...notices])].slice(0, 16),
   };
 }

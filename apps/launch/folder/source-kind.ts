@@ -8,6 +8,7 @@ import type { AgentTool } from '../../llm/agent/index.ts';
 import { openCommandShare } from '../../sources/kinds/command/command-share.ts';
 import { checkTemplate } from '../../sources/kinds/command/command-template.ts';
 import { createCommandRunner, type RunWords } from '../../sources/kinds/command/run-command.ts';
+import type { TableSettings } from '../../sources/kinds/command/table-settings.ts';
 import { serveShare } from '../../sources/serve/serve-share.ts';
 
 export interface SourceKindInit {
@@ -19,6 +20,7 @@ export interface SourceKindInit {
   readonly unmask?: readonly string[] | undefined;
   readonly allowsQueries?: boolean | undefined;
   readonly copiedTo?: readonly string[] | undefined;
+  readonly table?: TableSettings | undefined;
   readonly daily?: number | undefined;
   readonly rule: AudienceRule;
 }
@@ -34,7 +36,7 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
     capabilities: [],
     fatalCodes: ['AMP-1212'],
     serve(seat) {
-      const share = openCommandShare({ ...init, run }, seat.store, (problem) => {
+      const share = openCommandShare({ ...init, name, run }, seat.store, (problem) => {
         seat.onHealth?.({ notice: problem });
         if (problem !== undefined) seat.note(problem);
       });

@@ -16,6 +16,7 @@ import {
   isShortDocument,
   keyOf,
 } from './find.ts';
+import { describeNamed, findNamed, hasNamedRows } from './find-named.ts';
 import { isCommit, listClues, shapeOf } from './list-clues.ts';
 import { listTerms } from './match-clue.ts';
 import type { JobSources } from './open-sources.ts';
@@ -62,7 +63,7 @@ const exampleCharsMax = 500;
 const weakStrength = 0.4;
 
 export async function findStarts(sources: JobSources, question: string, first: FirstTexts) {
-  const [{ candidates, weights, codes }, changes] = await Promise.all([
+  const [{ candidates, weights, codes, namedSources }, changes] = await Promise.all([
     gatherCandidates(sources, question, first),
     sources.window.since === undefined ? [] : sources.ask({ kind: 'changes' }),
   ]);
@@ -176,6 +177,16 @@ export async function findStarts(sources: JobSources, question: string, first: F
     ...chosen.filter(isRoutine).map((one) => ({ ...toStart(one), strength: 0 })),
   ];
 
+  const isSubject = (answer: SourceAnswer) =>
+    wanted.length === 0 && weights.cover(describeNamed(answer)) >= coverMin.quoted;
+  const shown = starts.filter(({ isTentative }) => !isTentative).map(({ find }) => find);
+  for (const answer of namedSources.filter((one) => isSubject(one) || !sources.isConfined(one)))
+    for (const find of findNamed(answer, shown)) {
+      const same = starts.findIndex((one) => one.find.fact.text === find.fact.text);
+      if (same < 0) starts.push({ find, strength: 0, isTentative: false });
+      else starts[same] = { ...starts[same]!, isTentative: false };
+    }
+
   // The search also matches by meaning, so its best passage may have few of the words.
   const [byMeaning] = first.passages;
   const isCovered = changed.length > 0 || chosen.some((one) => isSure(one) && isAnswer(one));
@@ -202,9 +213,10 @@ export async function findStarts(sources: JobSources, question: string, first: F
     /** A log's line has few of a question's words, so a note on the same subject would hide it. */
     failure: open.find(isMatchingFailure)?.read().fact,
     notices: names.size === 0 ? [] : [`Weaker evidence is not shown from ${[...names].join(', ')}.`],
-    shortfall: isCovered
-      ? undefined
-      : { isUnknown, words: (isUnknown ? wanted : weights.unmatched).slice(0, unmatchedMax) },
+    shortfall:
+      isCovered || namedSources.some(isSubject)
+        ? undefined
+        : { isUnknown, words: (isUnknown ? wanted : weights.unmatched).slice(0, unmatchedMax) },
   };
 }
 
@@ -214,16 +226,18 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     identifiers.length === 0 ? [] : sources.ask({ kind: 'lookup', identifiers, skipsDiffsFor }, true);
   const toCandidates = (answers: readonly SourceAnswer[]) =>
     answers.flatMap((answer) =>
-      groupRecords(answer.records).map((records): Candidate => {
-        const record = records[0]!;
-        const table = /^table ([^,]+)/.exec(record.place ?? '')?.[1] ?? '';
-        return {
-          text: `${table} ${record.text}`,
-          owner: answer.owner,
-          record,
-          read: () => findInRecords(answer, records, terms),
-        };
-      }),
+      groupRecords(answer.records.filter(({ isNamed, score }) => !isNamed || score !== 0)).map(
+        (records): Candidate => {
+          const record = records[0]!;
+          const table = /^table ([^,]+)/.exec(record.place ?? '')?.[1] ?? '';
+          return {
+            text: `${table} ${record.text}`,
+            owner: answer.owner,
+            record,
+            read: () => findInRecords(answer, records, terms),
+          };
+        },
+      ),
     );
 
   /** A ticket may name its host in another passage than its complaint. */
@@ -276,7 +290,7 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     const named = (await lookUp(names, names)).filter(({ name }) => name !== graphName);
     candidates.push(...toCandidates(named).filter(({ record }) => (record!.count ?? 1) <= rareHitsMax));
   }
-  return { candidates, weights: weigh(), codes };
+  return { candidates, weights: weigh(), codes, namedSources: answers[1].filter(hasNamedRows) };
 }
 
 const keepIdentifiers = (find: Find): Find => ({

@@ -1,7 +1,7 @@
 /** One row for each kind of source. `source.ts` has their interface, and `test/sources/contract.system.test.ts` their tests. */
 
 import type { SourceKind } from '../source.ts';
-import { entriesKind, outputKind } from './command/index.ts';
+import { entriesKind, outputKind, outputTableKind } from './command/index.ts';
 import { gitKind } from './git/index.ts';
 import { logKind } from './log/index.ts';
 import { postgresKind } from './postgres/index.ts';
@@ -18,6 +18,7 @@ const kinds = {
   postgres: postgresKind,
   git: gitKind,
   output: outputKind,
+  'output-table': outputTableKind,
   entries: entriesKind,
   rows: rowsKind,
 };

@@ -2,7 +2,8 @@
 
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
-import { checkTemplate } from '../../../apps/sources/kinds/command/command-template.ts';
+import { checkTemplate, takesIdentifier } from '../../../apps/sources/kinds/command/command-template.ts';
+import { tableSettingsSchema } from '../../../apps/sources/kinds/command/table-settings.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
@@ -24,6 +25,10 @@ const schema = z
     /** Shared logs that get its lines too. A query of all sources counts such a line only there. */
     copiedTo: z.array(z.string().min(1)).max(16).optional(),
     hosted: z.boolean().optional(),
+    table: tableSettingsSchema.optional(),
+  })
+  .refine((one) => one.table === undefined || !takesIdentifier(one.source), {
+    error: 'A command with {id} cannot be a table',
   })
   .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
     error: 'Only a private source can limit its LLMs. Name its audience with `with`',
@@ -48,6 +53,7 @@ export async function openSourceKind(name: string, settings: SourceSettings, war
       unmask: settings.unmask,
       allowsQueries: settings.include?.includes('queries'),
       copiedTo: settings.copiedTo?.map((path) => resolveStatePath(path)),
+      table: settings.table,
       daily: settings.daily,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },
     });

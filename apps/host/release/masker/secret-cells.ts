@@ -71,7 +71,8 @@ export function findSettingColumns(columns: readonly string[], isAllowed = (_: s
   const find = (pattern: RegExp) =>
     columns.flatMap((one, at) => (pattern.test(normalizeField(one)) ? at : []));
   const named = find(valueColumn);
-  const isPair = named.length === 0 && columns.length === 2;
+  // The version of the package `passwd` is no password.
+  const isPair = named.length === 0 && columns.length === 2 && normalizeField(columns[1]!) !== 'version';
   const values = (isPair ? [1] : named).filter((at) => !isAllowed(columns[at]!));
   const labels = values.length === 0 ? [] : [...new Set([...find(nameColumn), values[0]! - 1])];
   return { isPair, values, labels };

@@ -24,9 +24,14 @@ import { chooseTimeFormat } from '../log/timestamps.ts';
 import { fillTemplate, isSafeValue, takesIdentifier, takesTime } from './command-template.ts';
 import { isPartialJournal, partialJournal } from './journal-access.ts';
 import { keepSnapshots, snapshotCharsMax } from './keep-snapshots.ts';
+import { addNamedRows, isNamedIn } from './named-rows.ts';
 import type { RunWords } from './run-command.ts';
+import { nameTable, type TableSettings } from './table-settings.ts';
 
 export interface CommandInit extends MaskInit {
+  /** The part's name. @default the program's */
+  readonly name?: string;
+  readonly table?: TableSettings | undefined;
   readonly words: readonly string[];
   readonly run: RunWords;
   /** For all runs of one request. */
@@ -37,7 +42,10 @@ export interface CommandInit extends MaskInit {
 }
 
 interface Output {
+  /** Masked, and empty for a table without lines. */
   readonly text: string;
+  /** Not masked. It is set only for a table, whose rows are masked when they are read. */
+  readonly stdout?: string;
   readonly warnings: readonly Gap[];
 }
 
@@ -63,15 +71,17 @@ const withoutRecords = (severity: Gap['severity'], text: string): Found => ({
 
 /** `onResult` gets the reason of each failed run, and `undefined` after each other one. */
 export function openCommandShare(
-  { words, run, timeoutMs, unmask, copiedTo, allowsQueries = false }: CommandInit,
+  { name, table, words, run, timeoutMs, unmask, copiedTo, allowsQueries = false }: CommandInit,
   store: AgentStore,
   onResult: (problem: string | undefined) => void,
 ) {
   const file = basename(words[0]!);
+  const tableName = table && nameTable(name ?? file, table);
+  const hasLines = table === undefined || table.keepLines === true;
   const snapshots = keepSnapshots(store, words, (text) => maskFile(file, text, { unmask }));
   const limiter = new Limiter(runsMax.atOnce, runsMax.waiting);
   const stopped = new AbortController();
-  const isFixed = !takesIdentifier(words) && !takesTime(words);
+  const isFixed = hasLines && !takesIdentifier(words) && !takesTime(words);
   let printsState = false;
   let last: { readonly key: string; readonly atMs: number; readonly output: Promise<Output> } | undefined;
 
@@ -83,8 +93,11 @@ export function openCommandShare(
     const place = await limiter.enter(Infinity, signal);
     try {
       let stderr = '';
+      /** The runner appends stderr to the output. */
+      let appendedCount = 0;
       const output = await run(filled, signal, (text) => {
         stderr = text.trim();
+        appendedCount = text.length;
       });
       // A key or a table is recognised only before the output is split into records.
       const mask = (text: string) => maskFile(file, decodeLines(Buffer.from(text)), { unmask });
@@ -96,7 +109,8 @@ export function openCommandShare(
       else if (isWarning)
         warnings.push({ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` });
       onResult(isPartial ? partialJournal : undefined);
-      return { text: await mask(output), warnings };
+      const stdout = table && output.slice(0, output.length - appendedCount);
+      return { text: hasLines ? await mask(output) : '', ...(stdout !== undefined && { stdout }), warnings };
     } catch (error) {
       if (!stopped.signal.aborted)
         onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
@@ -137,25 +151,74 @@ export function openCommandShare(
     return gaps;
   }
 
-  /** The command runs only for a request that may use its lines. */
+  async function readTable({ stdout = '' }: Output): Promise<Required<Pick<Listing, 'inputs' | 'gaps'>>> {
+    // An idle host does not load the CSV parser.
+    const { parseTable } = await import('./parse-table.ts');
+    try {
+      const parsed = parseTable(stdout, table!);
+      if (parsed.columns.length > 0)
+        return { inputs: [{ kind: 'output-table', file: tableName!, ...parsed }], gaps: [] };
+      const text = `${file} printed no rows, so the columns of ${tableName} are unknown. Its part can declare them.`;
+      return { inputs: [], gaps: [{ severity: 'assumed', text }] };
+    } catch (error) {
+      onResult(reasonOf(error));
+      throw error;
+    }
+  }
+
+  function mayUseLines(request: SourceRequest | OperationRequest, { path }: ShareScope): boolean {
+    if (!hasLines || takesIdentifier(words) || !matchesFilter({ file }, { path })) return false;
+    if (request.kind === 'query') return /lines|requests/i.test(request.sql);
+    return request.kind === 'open' ? request.file === file : request.kind !== 'follow' || !printsState;
+  }
+
+  function mayUseTable(request: SourceRequest | OperationRequest, { path }: ShareScope): boolean {
+    if (tableName === undefined || !matchesFilter({ file: tableName }, { path })) return false;
+    if (request.kind === 'query')
+      return request.sql
+        .toLowerCase()
+        .split(/[^\p{L}\d_]+/u)
+        .includes(tableName.toLowerCase());
+    return request.kind === 'open' ? request.file === tableName && !hasLines : request.kind === 'describe';
+  }
+
+  /** The command runs only for a request that may use its lines or its table. */
   async function listInputs(request: SourceRequest | OperationRequest, scope: ShareScope): Promise<Listing> {
-    const isForOthers =
-      request.kind === 'query'
-        ? !/lines|requests/i.test(request.sql)
-        : request.kind === 'open' && request.file !== file;
-    if (takesIdentifier(words) || isForOthers || !matchesFilter({ file }, { path: scope.path }))
-      return { inputs: [] };
-    if (request.kind === 'follow' && printsState) return { inputs: [] };
+    const usesLines = mayUseLines(request, scope);
+    const usesTable = mayUseTable(request, scope);
+    if (!usesLines && !usesTable) return { inputs: [] };
 
     const output = await read(request, Math.min(scope.deadlineAtMs, Date.now() + timeoutMs));
-    return {
-      inputs: [{ kind: 'output', file, text: output.text, copiedTo }],
-      gaps: request.kind === 'follow' ? output.warnings : listGaps(request, output),
-    };
+    const lines: Input[] = usesLines ? [{ kind: 'output', file, text: output.text, copiedTo }] : [];
+    const gaps = request.kind === 'follow' ? output.warnings : listGaps(request, output);
+    if (!usesTable) return { inputs: lines, gaps };
+
+    const own = await readTable(output);
+    const inputs = [...lines, ...own.inputs];
+    // A query reports `gaps` only if it reads lines.
+    if (request.kind === 'query' && !usesLines) return { inputs, tableGaps: [...gaps, ...own.gaps] };
+    return { inputs, gaps: [...gaps, ...own.gaps] };
   }
 
   const scan = (scanner: Scanner, request: SourceRequest, input: Input) =>
     scanner.scan({ request, inputs: [input], unmask, deadlineAtMs: Date.now() + scanMs });
+
+  async function scanState(scanner: Scanner, request: SourceRequest, input: Input): Promise<Found> {
+    const found = await scan(scanner, request, input);
+    const isNamed =
+      request.kind === 'match' &&
+      [name ?? file, tableName ?? ''].some((one) => isNamedIn(request.text ?? '', one));
+    return isNamed ? addNamedRows(found, await scan(scanner, { ...request, text: '' }, input)) : found;
+  }
+
+  async function collectRows(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
+    if (request.kind === 'changes') return withoutRecords('assumed', 'It has only its present rows.');
+
+    const output = await read(request, deadlineAtMs);
+    const [input] = (await readTable(output)).inputs;
+    const found = input ? await scanState(scanner, request, input) : { records: [], read: [], gaps: [] };
+    return { ...found, gaps: [...listGaps(request, output), ...found.gaps] };
+  }
 
   /** Unless it is a log, the whole output of a run is one record. It counts only if it contains the identifier. */
   async function lookUpEach(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
@@ -189,6 +252,7 @@ export function openCommandShare(
 
   async function collect(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
     if (request.skipsLogs) return { records: [], read: [], gaps: [] };
+    if (!hasLines) return collectRows(request, deadlineAtMs, scanner);
     if (takesIdentifier(words))
       return request.kind === 'changes'
         ? withoutRecords('assumed', 'It only looks up identifiers.')
@@ -211,7 +275,7 @@ export function openCommandShare(
     const input: Input = isState
       ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') }
       : { kind: 'output', file, text };
-    const found = await scan(scanner, request, input);
+    const found = await (isState ? scanState : scan)(scanner, request, input);
     return { ...found, gaps: [...listGaps(request, output), ...found.gaps] };
   }
 

@@ -2,6 +2,7 @@
 import type { Entry } from '../../scan/scan.ts';
 import type { SourceInput, SourceKind } from '../../source.ts';
 import { wrapText } from '../log/open-text.ts';
+import { type RowsInput, toTable } from '../rows/index.ts';
 
 export interface Output extends SourceInput {
   readonly kind: 'output';
@@ -15,6 +16,16 @@ export interface Entries extends SourceInput {
   readonly kind: 'entries';
   readonly entries: readonly Entry[];
 }
+
+/** An output that its part declares as a table. */
+export interface OutputTable extends Omit<RowsInput, 'kind'> {
+  readonly kind: 'output-table';
+}
+
+export const outputTableKind: SourceKind<OutputTable> = {
+  needsConsent: true,
+  listTables: ({ file, columns, rows }) => [toTable(file, columns, () => rows)],
+};
 
 export const outputKind: SourceKind<Output> = {
   needsConsent: true,
