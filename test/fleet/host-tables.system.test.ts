@@ -1,5 +1,5 @@
 /** An operator's everyday questions, on the shipped profile. Other commands of this machine give the expected results. */
-import { execSync, spawn } from 'node:child_process';
+import { type ChildProcess, execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -19,8 +19,13 @@ echo 'billing-sync.service loaded failed failed  /bin/false'
 
 describe.skipIf(!isDebian)('the profile linux-server', () => {
   let host: ServiceMachine;
+  let child: ChildProcess;
+  const server = createServer();
 
   beforeAll(async () => {
+    child = spawn('cat', ['-', 'private-argument']);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+
     host = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-tables-')));
     chmodSync(host.write('bin/systemctl', systemctl), 0o755);
     host.env.PATH = `${join(host.home, 'bin')}:${host.env.PATH}`;
@@ -33,9 +38,11 @@ describe.skipIf(!isDebian)('the profile linux-server', () => {
       /^(?=.*rss_kib)(?=.*load15)(?=.*kernel)(?=.*cache_kib)(?=.*version)(?=.*loaded)(?=.*mount)(?=.*peer)/s,
       'query',
     );
-  }, 600_000);
+  });
 
   afterAll(async () => {
+    child.kill();
+    server.close();
     await host.try('down');
     rmSync(host.home, { recursive: true, force: true });
   });
@@ -101,25 +108,18 @@ describe.skipIf(!isDebian)('the profile linux-server', () => {
   });
 
   test('where does a program run, and as whom? Its arguments stay on the host', async () => {
-    const child = spawn('sleep', ['987.654']);
-    onTestFinished(() => void child.kill());
-    const rows = await query(`SELECT * FROM processes WHERE program = 'sleep' AND parent = ${process.pid}`);
+    const rows = await query(`SELECT * FROM processes WHERE program = 'cat' AND parent = ${process.pid}`);
     expect(rows).toEqual([expect.stringContaining(`${child.pid} ${process.pid} ${userInfo().username} `)]);
-    expect(rows.join()).not.toContain('987.654');
+    expect(rows.join()).not.toContain('private-argument');
   });
 
   test('how much memory does a program use?', async () => {
-    const child = spawn('cat');
-    onTestFinished(() => void child.kill());
     expect(
       await query(`SELECT sum(rss_kib) FROM processes WHERE program = 'cat' AND parent = ${process.pid}`),
     ).toEqual(shell(`ps -o rss= -p ${child.pid} | tr -d ' '`));
   });
 
   test('who listens on a port?', async () => {
-    const server = createServer().listen(0, '127.0.0.1');
-    onTestFinished(() => void server.close());
-    await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     expect(
       await query(
