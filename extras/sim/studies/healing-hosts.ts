@@ -2,6 +2,7 @@
 import {
   type Agent,
   type AgentDefinition,
+  AmpError,
   createAgentKey,
   type StartAgentsInit,
   startAgents,
@@ -22,18 +23,20 @@ export async function awaitPlace(host: Agent, before: readonly Agent['did'][], r
   }
 }
 
-/** A replica that cannot start, as without the keepers, is started again. */
+/** A replica that cannot start without the keepers is started again. */
 export async function startReplica(host: Agent, agents: readonly AgentDefinition[], init: StartAgentsInit) {
+  const connect = async () => ({ key: await createAgentKey() });
+
   for (; ; await sleep(5_000)) {
-    const [started] = await Promise.allSettled([
-      startAgents(agents, {
+    try {
+      return await startAgents(agents, {
         ...init,
-        connect: async () => ({ key: await createAgentKey() }),
+        connect,
         sources: scriptSources(host),
         onWarning: () => undefined,
-      }),
-    ]);
-    if (started.status === 'fulfilled') return;
-    console.warn(`The replica on ${host.name} did not start: ${started.reason}`);
+      });
+    } catch (error) {
+      if (!(error instanceof AmpError && error.code === 'AMP-2001')) throw error;
+    }
   }
 }
