@@ -55,6 +55,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1303': 'The database file is damaged, or has a format that this release does not know.',
   'AMP-1304':
     'The node cannot store a text that is not valid Unicode. The text contains half of a UTF-16 surrogate pair.',
+  'AMP-1305': 'The data folder is a copy of another node’s, so this node does not run.',
   'AMP-1310': 'A packet or DHT record is too large to send to another node.',
   'AMP-1311': 'The node could not start its libp2p networking.',
   'AMP-1312': 'The swarm key (the shared secret of the mesh) is missing or has the wrong length.',

@@ -102,7 +102,7 @@ test.skipIf(whyNoHosts())(
     const { mesh, asker, replicaOf } = await startKeepers({ data: disk.folder });
     const local = await mesh.attach(2, 'local');
     const received: unknown[] = [];
-    local.on('message', ({ content }) => void received.push(content));
+    local.on('message', (message) => void (message.type === 'question' && received.push(message.content)));
     await untilKnown(asker, [local]);
     await until(() => replicaOf(2).openTasks.q === 1);
 
