@@ -15,7 +15,7 @@ import { createLibp2p } from 'libp2p';
 import { nodesInProcess } from '../harness/nodes.ts';
 
 const settleMs = 10_000;
-const batchSize = 25;
+const batchSize = 10;
 
 async function startPeer(protocols: string[]): Promise<string> {
   const peer = await createLibp2p({
@@ -59,10 +59,15 @@ async function measure(peerCount: number): Promise<void> {
   try {
     await print();
     transport.reserveConnections!(peerCount);
-    for (let count = 0; count < peerCount; count += batchSize) {
+    for (
+      let count = 0;
+      transport.libp2p.getPeers().length < peerCount && count < 2 * peerCount;
+      count += batchSize
+    ) {
       peers.send(protocols);
       const [addresses] = await once(peers, 'message');
-      await Promise.all(addresses.map((address: string) => transport.dial(address)));
+      // On a busy machine, a handshake can time out. The figures have the number of peers that are connected.
+      await Promise.allSettled(addresses.map((address: string) => transport.dial(address)));
     }
     await print();
   } finally {
