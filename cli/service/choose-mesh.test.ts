@@ -56,7 +56,14 @@ test('up neither fails nor stops a program that has the process id of an earlier
   const stopNode = vi.fn();
   const unset = { link: undefined, mesh: undefined, address: undefined };
 
-  const chosen = await chooseMesh({ ...unset, settings, variables: {}, maySwitch: false, stopNode, whileStopped: vi.fn() });
+  const chosen = await chooseMesh({
+    ...unset,
+    settings,
+    variables: {},
+    maySwitch: false,
+    stopNode,
+    whileStopped: vi.fn(),
+  });
   expect(chosen.node).toMatchObject(settings);
   expect(stopNode).not.toHaveBeenCalled();
 });
