@@ -22,8 +22,17 @@ const directories = [
     'unreachable-machines-1',
   ],
 ];
-/** If these deletions are lost, the rows expire again. */
-const expiring = ['seen', 'tokens', 'mail', 'blob-senders', 'model-usage-1'];
+/** If these deletions are lost, the node repeats them. */
+const expiring = [
+  'writer',
+  'memory-vector',
+  'blob-audiences-1',
+  'seen',
+  'tokens',
+  'mail',
+  'blob-senders',
+  'model-usage-1',
+];
 /** Another operator's revocation must apply at once. The node does not confirm it. */
 const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];
 

@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { openMemory } from '../../client/index.ts';
 import { deferWhenFull } from '../../node/adapters/defer-when-full.ts';
 import { readJson, writeJson } from '../../node/adapters/peers/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
@@ -104,6 +105,8 @@ test.skipIf(whyNoHosts())(
     const received: unknown[] = [];
     local.on('message', (message) => void (message.type === 'question' && received.push(message.content)));
     await untilKnown(asker, [local]);
+    // A start tidies the rows of the graph's authors.
+    await openMemory(local, 'commons').claim({ type: 'fact', text: 'The disk has room.' });
     await until(() => replicaOf(2).openTasks.q === 1);
 
     await mesh.nodes[2]!.stop();

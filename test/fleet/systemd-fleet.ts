@@ -38,6 +38,7 @@ const installSystem = (publicKey: string) => `
   for one in bin sbin lib lib64; do ln -s usr/$one $one; done
   for one in pam.d security nsswitch.conf ld.so.cache login.defs alternatives; do cp -a /etc/$one etc; done
   cp -L /etc/os-release etc
+  install -D -m 644 /var/lib/dpkg/status var/lib/dpkg/status
   printf '%s\\n' 'root:*:0:0::/:/bin/sh' 'sshd:*:101:65534::/run/sshd:/bin/false' 'ops:*:23001:23001::/home/ops:/bin/sh' > etc/passwd
   printf '%s\\n' root:x:0: adm:x:4:ops systemd-journal:x:999:ops ops:x:23001: > etc/group
   echo '127.0.0.1 localhost' > etc/hosts

@@ -143,7 +143,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     laptopHost.sh(`umount ${answers}`);
   });
 
-  test('every command names a full disk, and the service recovers when there is space', async () => {
+  test('on a full disk, a search works and other commands name the disk, and the service recovers', async () => {
     // A killed node can reuse its write-ahead log. A clean stop deletes that, so the next start needs space.
     const { pid, node } = (await laptop.status()).service!;
     process.kill(pid, 'SIGSTOP');
@@ -154,12 +154,14 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     laptopHost.sh(`mkdir -p ${laptop.home}/notes; cat /dev/zero > ${laptop.home}/film 2>/dev/null || true`);
     process.kill(pid, 'SIGCONT');
     await laptop.until(({ service }) => service?.node.restartCount && service.node.httpUrl);
-    for (const words of [['status'], ['doctor'], notice, ['add', 'notes'], ['up', '--detach']]) {
+    await laptop.untilOutput(/90 days/, ...notice);
+    for (const words of [['status'], ['doctor'], ['add', 'notes'], ['up', '--detach']]) {
       const { said } = await laptop.try(...words);
-      expect(said, words[0]).toMatch(/The disk that holds .+ is full/);
+      expect(said, words[0]).toMatch(/The disk that holds \S+ is full/);
       expect(said, words[0]).not.toMatch(/ampmesh demo|It keeps crashing/);
     }
     laptopHost.sh(`rm ${laptop.home}/film`);
+    await laptop.until(({ problems }) => !problems.some(({ what }) => what.includes('The disk that holds')));
     await laptop.untilOutput(/90 days/, ...notice);
   });
 

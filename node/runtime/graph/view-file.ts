@@ -52,14 +52,17 @@ export class ViewFile {
   commitAfterLog(): void {
     this.#core.turn.afterCommit(() => {
       this.#isCommitDue = false;
-      if (!this.#isClosed) this.view.commit();
+      if (this.#isClosed) return;
+      // On a full disk, the changes wait in SQLite's cache.
+      if (this.#core.store.isFull) this.commitSoon();
+      else this.view.commit();
     });
   }
 
   /** Saves the progress of a long replay, whose frames are in the log already. */
   saveProgress(): void {
     const { clock } = this.#core;
-    if (clock.nowMs() - this.#committedAtMs < commitMs) return;
+    if (clock.nowMs() - this.#committedAtMs < commitMs || this.#core.store.isFull) return;
 
     this.view.commit();
     this.#committedAtMs = clock.nowMs();
