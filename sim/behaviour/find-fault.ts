@@ -8,6 +8,8 @@ import { Realm } from './realm.ts';
 
 /** Time limit for loading a module and creating all agents, which normally takes a few milliseconds. */
 const makingMsMax = 10_000;
+/** An attempt that got less CPU time than this ran on an overloaded machine, and is repeated once with a longer limit. */
+const starved = { cpuMs: 2_000, limitMs: 60_000 } as const;
 
 export interface BehaviourFault {
   /** The scenario key to which the error is attributed, or `code` if the scenario is not at fault. */
@@ -58,10 +60,12 @@ export function tryMaking(
   program: BehaviourProgram,
   agentCount: number,
   makeAll: () => void,
+  limitMs = makingMsMax,
 ): BehaviourFault | undefined {
+  const before = process.cpuUsage();
   try {
     // A `vm` timeout is the only way to interrupt an infinite loop in user code.
-    new Script('makeAll()').runInContext(createContext({ makeAll }), { timeout: makingMsMax });
+    new Script('makeAll()').runInContext(createContext({ makeAll }), { timeout: limitMs });
     return undefined;
   } catch (error) {
     if (error instanceof AmpError) {
@@ -70,6 +74,9 @@ export function tryMaking(
       return { key: key === 'settings' || key === 'code' ? key : 'behaviour', problem: String(problem) };
     }
     if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+    const isStarved = limitMs === makingMsMax && process.cpuUsage(before).user / 1_000 < starved.cpuMs;
+    if (isStarved) return tryMaking(program, agentCount, makeAll, starved.limitMs);
+
     const problem = `${program.path} takes over ${makingMsMax / 1000} s to create ${agentCount} agents. Check for an endless loop`;
     return { key: 'code', problem };
   }

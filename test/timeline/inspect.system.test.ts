@@ -1,10 +1,14 @@
 /** Each mechanism can be inspected, with an agent that sends only what the protocol page shows. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import * as Y from 'yjs';
+import * as z from 'zod';
+import { describeLookups } from '../../cli/describe-lookups.ts';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import type { BucketLookup } from '../../discovery/query.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ServiceMachine } from '../service/service-machine.ts';
@@ -45,10 +49,14 @@ beforeAll(async () => {
   Object.assign(user.env, { AMPMESH_NODE: url, AMPMESH_TOKEN: token });
   startRover(mesh.nodes[1]!);
 
-  const probe = defineSkill({ name: 'probe', description: 'Measures soil moisture' });
+  const probe = defineSkill({
+    name: 'probe',
+    description: 'Measures soil moisture',
+    output: z.object({ moisture: z.number() }),
+  });
   const drone = defineAgent({
     name: 'drone',
-    skills: [probe.handle(() => 'dry')],
+    skills: [probe.handle(() => ({ moisture: 11 }))],
     onBid: () => 0.5,
     onBallot: () => 'yes',
   });
@@ -117,10 +125,14 @@ test('a Python requester reports its coalition', async () => {
   const program = `
 import asyncio
 from ampmesh import Agent, Skill
+from pydantic import BaseModel
+
+class Soil(BaseModel):
+    moisture: float
 
 async def main():
     async with Agent("planter") as agent:
-        await agent.form_coalition("Sow", {"east": Skill("probe", "Measures soil moisture").with_input("east")})
+        await agent.form_coalition("Sow", {"east": Skill("probe", "Measures soil moisture", output=Soil).with_input("east")})
 
 asyncio.run(main())`;
   const python = user.spawnProgram([(await openSharedVenv()).python, '-c', program]);
@@ -131,18 +143,28 @@ asyncio.run(main())`;
   );
 });
 
-test('discover --explain lists the hops of its DHT lookups', async () => {
+test('a search explains the hops of its DHT lookups', async () => {
   const dht = nodesInProcess({ index: 'dht' });
   onTestFinished(() => dht.stop());
-  // A mesh of up to 16 nodes needs no lookups.
-  await dht.start();
-  for (let count = 1; count < 18; count++)
-    await dht.start({ bootstrap: dht.nodes[0]!.transport.addresses() });
-  await dht.attach(2, 'drone', [{ text: 'Measures soil moisture' }]);
+  await dht.startSome(3);
+  const agent = await dht.attach(0, 'seeker');
+  await until(() => dht.nodes[0]!.peer.peers().length === 2);
+
+  // For one skill, so small a mesh would ask each node without a lookup.
+  const skills = ['soil', 'law', 'travel', 'music', 'taxes', 'software', 'cooking', 'medicine'];
+  async function explainSearch(): Promise<string> {
+    const { explain } = await agent.query('discover', undefined, { skills, hops: true });
+    const nameOf = (node: string) => `n${dht.nodes.findIndex(({ peer }) => peer.self === node)}`;
+    return describeLookups(explain!.lookups as BucketLookup[], nameOf).join('\n');
+  }
+  await expect
+    .poll(explainSearch, { interval: 1_000 })
+    .toMatch(/ 1\W+n[12]\W+own routing table\W+[\d.e-]+\W+yes/);
 
   const flags = ['--explain', '--node', dht.nodes[0]!.agentUrl, '--token', dht.nodes[0]!.token];
-  const shown = await user.untilOutput(/Measures soil.*Lookup/s, 'discover', 'soil moisture', ...flags);
-  expect(shown).toMatch(/ 1\W+n\d+\W+own routing table\W+[\d.e-]+\W+yes/);
+  expect(await user.run('discover', 'soil', ...flags)).toMatch(
+    /Lookup of the bucket|asks each node directly/,
+  );
 });
 
 test('help explains a subcommand', async () => {

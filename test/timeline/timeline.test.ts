@@ -1,5 +1,6 @@
 /** What the timeline shows, folds and hides, on simulated nodes. */
-import { expect, test } from 'vitest';
+
+import { expect, test, vi } from 'vitest';
 import {
   type AgentDefinition,
   callForProposals,
@@ -12,8 +13,10 @@ import {
   startAgents,
 } from '../../client/index.ts';
 import { maySeeEvent, operatorAccess, type Viewer } from '../../node/permissions/index.ts';
-import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import type { MeshEvent, PeerCore } from '../../node/runtime/core/index.ts';
+import { NodeStatusLog } from '../../node/runtime/presence/node-status-log.ts';
 import { presentEvent } from '../../node/runtime/present-event.ts';
+import type { NodeId } from '../../protocol/brand.ts';
 import { audienceLabel } from '../../protocol/privacy/index.ts';
 import { createDescriber, formatEntry, isRoutine } from '../../protocol/timeline/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -181,3 +184,15 @@ test('a flood of claims is cut with a notice', () =>
       expect.stringContaining('omits'),
     ]);
   }));
+
+test('a node that is back within a second is not logged as down', () => {
+  const core = { clock: { nowMs: () => 0 }, timers: { apply: vi.fn() }, note: vi.fn() };
+  const log = new NodeStatusLog(core as unknown as PeerCore);
+  log.noteDown('barn' as NodeId);
+  log.noteDown('shed' as NodeId);
+  log.noteUp('barn' as NodeId);
+
+  const [, , onTimer] = core.timers.apply.mock.lastCall!;
+  onTimer();
+  expect(core.note.mock.calls).toEqual([[{ kind: 'node-down', peer: 'shed' }]]);
+});

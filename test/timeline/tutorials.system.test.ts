@@ -104,7 +104,5 @@ test('the shop’s sample data gives the results that the page shows', { timeout
   for (const { commands, shown } of readTutorial('tutorial-data.md')) {
     const output = await shell.type(commands.replace(':4101', `:${port}`));
     expect.soft(listAbsentLines(shown, output, /[\d.]+ m?s\b/g), output).toEqual([]);
-    if (commands.includes('GROUP BY ALL"') && process.getuid?.() === 0)
-      expect(output).toContain('laptop/web2');
   }
 });

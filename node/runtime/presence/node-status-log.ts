@@ -37,7 +37,10 @@ export class NodeStatusLog {
   }
 
   noteUp(node: NodeId): void {
-    this.#gather('up', node);
+    // The batch logs `down` last, so a node that is already back would seem to stay away.
+    const at = this.#waiting?.down.indexOf(node) ?? -1;
+    if (at >= 0) this.#waiting!.down.splice(at, 1);
+    else this.#gather('up', node);
   }
 
   noteDown(node: NodeId): void {
