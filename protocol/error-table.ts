@@ -109,7 +109,7 @@ export const errorTable = {
   },
   'AMP-1301': {
     name: 'store-failed',
-    todo: 'Free disk space or repair the disk, then restart the node. The failed write was not confirmed to any client.',
+    todo: 'Free disk space, or repair the disk and restart the node. The failed write was not confirmed to any client.',
   },
   'AMP-1302': {
     name: 'store-in-use',
@@ -122,6 +122,10 @@ export const errorTable = {
   'AMP-1304': {
     name: 'store-bad-text',
     todo: 'Replace each unpaired surrogate in the text, or store the data as bytes.',
+  },
+  'AMP-1305': {
+    name: 'copied-key',
+    todo: 'Give each machine a key of its own. Build images before their machine joins a mesh.',
   },
   'AMP-1310': {
     name: 'over-transport-limit',

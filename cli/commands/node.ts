@@ -6,6 +6,7 @@ import { findLastNode, rememberMachineMesh } from '../../node/local/machine-mesh
 import { setTitle } from '../../node/local/own-command.ts';
 import { hasLowMemory, shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
 import {
@@ -92,7 +93,9 @@ async function runNode(given: Record<string, unknown>): Promise<void> {
     onFatal(error) {
       log.fatal(
         { error: error instanceof Error ? error.message : String(error) },
-        'a write to disk failed, so the node stops and acknowledges no further messages',
+        error instanceof AmpError && error.code === 'AMP-1305'
+          ? 'another node has this key, so this one stops'
+          : 'a write to disk failed, so the node stops and acknowledges no further messages',
       );
       process.exit(1);
     },

@@ -58,6 +58,7 @@ import type {
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
+import { holdBackStandIns, listMissingAgents } from './stand-ins.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { watchMembers } from './watch-members.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
@@ -99,28 +100,34 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   };
   const reporter = createReporter(agent, call);
   reporter.open(call.goal);
-  const { bids, missing } = await gatherBids(agent, asked, ratings, ({ from }) =>
+  const { bids, missing: silent } = await gatherBids(agent, asked, ratings, ({ from }) =>
     init.onEvent?.({ kind: 'bid', from }),
   );
+  const missing = listMissingAgents(silent, init.standIns);
   const bidders = bids.map(({ from }) => from);
   const [experience, health] = await Promise.all([
     TeamExperience.ask(agent, call.goal, bidders),
     readHealth(agent, skills.map(kindOfSkill)),
   ]);
-  const offered = bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []);
+  const { candidates: offered, reserves } = holdBackStandIns(
+    bids.flatMap((bid) => toCandidate(bid, asked, ratings, experience) ?? []),
+    init.standIns,
+  );
   const { weighed: all, excused } = weighHealth(offered, health, {
     isJudged: init.judge !== undefined,
     isPriced: call.budget.moneyMicros !== undefined,
   });
   const confidences = new Map(bids.map(({ from, offer }) => [from, offer.confidence]));
   reporter.closeBidding(
-    all.map(({ agent: did, qualities, reputation }) => ({
-      agent: did,
-      confidence: confidences.get(did)!,
-      reputation,
-      scores: qualities,
-      handicap: excused.has(did) ? undefined : health.get(did)?.reason,
-    })),
+    all
+      .filter((one) => !reserves.has(one.agent))
+      .map(({ agent: did, qualities, reputation }) => ({
+        agent: did,
+        confidence: confidences.get(did)!,
+        reputation,
+        scores: qualities,
+        handicap: excused.has(did) ? undefined : health.get(did)?.reason,
+      })),
     missing.map((one) => one.agent),
   );
   const plainBidders = new Set(bids.flatMap(({ from, isPlain }) => (isPlain ? from : [])));
@@ -138,7 +145,7 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     ]),
   );
   const able = plain === undefined ? weighed : [...weighed, plain.candidate];
-  const candidates = init.isSpread === true ? spreadItems(able, skills) : able;
+  const candidates = init.isSpread === true ? spreadItems(able, skills, reserves) : able;
   const running = runCoalition(agent, { ...call, hired: plain?.hired, promisedMs }, init, ratings, reporter);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return { ...running.coalition, missing };

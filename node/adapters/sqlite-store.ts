@@ -22,6 +22,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
+import { unlessDiskFull } from '../local/disk-space.ts';
 import { checkStoreFile } from './check-store-file.ts';
 import { ErasableValues, hasErasableValues, isErasable } from './erasable-values.ts';
 import { migrateStore } from './store-formats.ts';
@@ -295,7 +296,7 @@ function openDatabase(init: SqliteStoreInit) {
       passed.add('integrity');
     }
     createSchema(database, init.file);
-    writeOwner(init.file);
+    unlessDiskFull(() => writeOwner(init.file));
     syncFolder(init.file);
     return { database, passed, isCheckDue: mayDefer };
   } catch (cause) {

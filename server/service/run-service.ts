@@ -4,9 +4,12 @@ import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { unlessDiskFull } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { setTitle } from '../../node/local/own-command.ts';
+import { markBoot } from '../../node/local/renamed-host.ts';
 import { shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
+import { reserveSpareFile } from '../../node/local/spare-file.ts';
 import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { watchRemovedParts } from './forget-removed.ts';
@@ -25,6 +28,8 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   if (!hasService())
     throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
   const lock = takeLock();
+  unlessDiskFull(() => markBoot(homeFolder()));
+  reserveSpareFile();
   setTitle('service');
   shrinkWhenIdle();
   // Commands wait for the node from now on.

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { indexing } from '../../../node/internal.ts';
 import { cpuBudget } from '../scan/cpu-budget.ts';
+import { chooseScratchRoot } from './scratch-space.ts';
 import { SqlTurns } from './sql-turns.ts';
 import type { SqlTasks } from './sql-worker.ts';
 
@@ -73,7 +74,7 @@ async function stop(worker: ChildProcess): Promise<void> {
 }
 
 async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> {
-  const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
+  const scratch = await mkdtemp(join(chooseScratchRoot(), 'ampmesh-table-'));
   try {
     const startMs = performance.now();
     const reply = await withDeadline(limits, (signal) => send({ ...order, scratch }, signal));

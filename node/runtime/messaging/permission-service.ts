@@ -4,7 +4,9 @@
  */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { isCallType } from '../../../protocol/calls/index.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
+import { fullDiskMessage } from '../../../protocol/full-disk.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
 import { ownServeOnlyRefusal, privacyGuarantee } from '../../../protocol/privacy/index.ts';
@@ -23,6 +25,23 @@ import type { MessagingComponents } from './messaging-components.ts';
 import { WriteBudget } from './write-budget.ts';
 
 const graphWrites = new Set(['claim', 'attest', 'relate', 'amend', 'document', 'sync']);
+/** These, and calls, promise nothing that must be stored. */
+const unstored = new Set([
+  'ping',
+  'pong',
+  'signature',
+  'receipt',
+  'query',
+  'subscribe',
+  'unsubscribe',
+  'announce',
+  'withdraw',
+  'call_drain',
+  'track_work',
+  'slot',
+  'slot_end',
+  'sense',
+]);
 
 export class PermissionService {
   readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence' | 'capabilities'>;
@@ -40,6 +59,8 @@ export class PermissionService {
     if (!said.ok) return said;
     if (this.#parts.core.servers.hasSelf && needsMembership(message))
       return { ok: false, refusal: ownServeOnlyRefusal };
+    if (this.#parts.core.store.isFull && !unstored.has(message.type) && !isCallType(message.type))
+      return refuse('AMP-1301', fullDiskMessage);
     if (
       access.limits !== undefined &&
       isEnvelopeType(message.type) &&

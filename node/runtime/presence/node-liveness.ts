@@ -83,9 +83,9 @@ export class NodeLiveness {
   }
 
   /** A packet to the node has failed. */
-  noteUnreachable(node: NodeId): void {
+  noteUnreachable(node: NodeId, sinceMs = this.#core.clock.nowMs()): void {
     const watch = this.#watches?.get(node) ?? this.#watch(node);
-    watch.unreachableSinceMs ??= this.#core.clock.nowMs();
+    watch.unreachableSinceMs ??= sinceMs;
   }
 
   noteHeard(node: NodeId): void {

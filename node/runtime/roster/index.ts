@@ -4,6 +4,9 @@
  *
  * `roster-service.ts` is the place to start. A mesh without sources has no entry, and sends no roster packet.
  */
+
+export { type CopyNotice, copyForm } from './copy-notices.ts';
+export { describeCopies } from './describe-copies.ts';
 export { listMachines } from './list-machines.ts';
 export { listMembers } from './list-members.ts';
 export { listOffers } from './list-offers.ts';
