@@ -300,6 +300,7 @@ export {
   type Skill,
   type SkillWork,
   type SourceInit,
+  type StartAgentsInit,
   type StateInit,
   type StepInit,
   type StepWork,

@@ -42,7 +42,10 @@ const firstMinutes: Readonly<Record<string, Expected>> = {
 const others: Readonly<Record<string, Expected>> = {
   'npm start -- company': { says: /Garrick Hulme[\s\S]*#code=[\s\S]*Ctrl-C ends it/, staysUp: true },
   'npm start -- swarm': { says: /#code=[\s\S]*was killed[\s\S]*Ctrl-C ends it/, staysUp: true },
-  'npm start': { says: /Lower the MTU[\s\S]*: repaired[\s\S]*Ctrl-C ends it/, staysUp: true },
+  'npm start': {
+    says: /Lower the MTU[\s\S]*SIGKILL[\s\S]*has taken over[\s\S]*: repaired[\s\S]*received: roll-back\n[\s\S]*Ctrl-C ends it/,
+    staysUp: true,
+  },
   'ampmesh agent dev': { says: /counter.*"words":3/, staysUp: true },
   'ampmesh agent new': { says: /my-agents/ },
   'ampmesh demo latency': { says: /certificate verify/ },
