@@ -55,7 +55,13 @@ export function lazyIntegrations(
           return void response.status(404).json({
             error: `This node was started from "ampmesh/node", which does not serve ${name.startsWith('page') ? 'the web UI' : name}. Use "ampmesh/server".`,
           });
-        integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem });
+        integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem }).catch(
+          (error: unknown) => {
+            // The cause, such as a full disk, may be gone at the next request.
+            integrations = undefined;
+            throw error;
+          },
+        );
         return (await integrations)[name](request, response);
       },
     // A failure to open was already reported to the requests that triggered it.
