@@ -89,16 +89,17 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const wanted = {
     change: 'create',
     label: labelOfInvitation(flags.name),
-    ...(plan.slurm === undefined && { isUndivided: true }),
     ...(plan.serveOnly && { serveOnly: { labels: listCommonLabels(plan, profile, flags.name) } }),
     usesMax,
     expiresAt: Date.now() + lifeMs,
   };
+  const create = (terms: object) => callAsOperator<CreatedInvitation>(own, 'POST /invitations', terms);
+  // A node before 0.9.0 refuses the field, and divides no link. Any other failure repeats.
   const {
     id: invitation,
     secret,
     fallbacks,
-  } = await callAsOperator<CreatedInvitation>(own, 'POST /invitations', wanted);
+  } = await create({ ...wanted, isUndivided: plan.slurm === undefined }).catch(() => create(wanted));
   const link = writeJoinLink({ ...facts, invitation: secret, fallbacks });
   const order: HostOrder = {
     agents: plan.agents,

@@ -84,7 +84,11 @@ async function savePart(
   const granted = hasOwnSecrets() ? [...listSecrets(entry), ...(await findNamedSecrets(saved))] : [];
   const before = await askService();
   let isChanged = false;
-  const name = await editServiceFile((document, { parts }) => {
+  const name = await editServiceFile((document, state) => {
+    const { parts } = state;
+    if (state.owner === undefined && chooseOwner(state) !== defaultOwner())
+      document.set('owner', chooseOwner(state));
+
     const chosen = choose(saved, parts);
     const earlier = parts[chosen];
     const secrets = [...new Set([...listSecrets(earlier), ...granted])];
@@ -145,7 +149,9 @@ export async function addFolder(
 ): Promise<PartStatus & { readonly movedFrom?: string; readonly unmatchedExclusions?: readonly string[] }> {
   requireService();
   const { folder, isFile } = readTarget(path, options);
-  const { parts, node, owner = defaultOwner(node) } = readServiceState();
+  const state = readServiceState();
+  const { parts, node } = state;
+  const owner = chooseOwner(state);
   const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
   const usual = [
     toPartName(basename(folder)),
@@ -417,3 +423,8 @@ const stopped = (name: string, entry: PartEntry): PartStatus => ({
   ...describeEntry(entry),
   state: 'stopped',
 });
+
+/** Root's shares take the node's name only with the first part, so that no existing share is renamed. */
+function chooseOwner({ owner, node, parts }: ServiceState): string {
+  return owner ?? defaultOwner(Object.keys(parts).length === 0 ? node : {});
+}

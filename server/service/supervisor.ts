@@ -322,7 +322,7 @@ export class Supervisor {
 
   #order(key: string, isRetry: boolean): void {
     if (key !== sharedHost && !key.startsWith('host ')) return;
-    const { node, owner = defaultOwner(node), indexProcesses, cpuPercent } = this.#state!;
+    const { node, owner = defaultOwner(), indexProcesses, cpuPercent } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
     const order = {
