@@ -28,6 +28,9 @@ export interface ConnectionComponents {
   findRelays(from: number, to: number): { readonly closest: readonly number[]; readonly durationMs: number };
   /** Called for both ends of a connection, because a routing table holds only connected servers. */
   onChange(node: number, other: number, isOpen: boolean): void;
+  /** With `greetings`: called for both ends after the handshake, and when such a connection closes. */
+  onNeighbour?(node: number, other: number, isOpen: boolean): void;
+  scheduleTick?(tick: number, run: () => void): void;
   /** Sorts nodes by their distance from `node` in the DHT. */
   byDistance(node: number): (a: number, b: number) => number;
 }
@@ -39,6 +42,7 @@ interface Connection {
   readonly readyTick: number;
   /** Gossip uses it, so it is never evicted. */
   isPinned: boolean;
+  isGreeted?: boolean;
   /** When the caller's and the callee's stream for direct messages was last used. */
   readonly usedTicks: [number, number];
 }
@@ -243,7 +247,16 @@ export class ConnectionModel {
       this.sentBytes[node]! += handshakeBytes;
       if (relay !== undefined) this.sentBytes[relay]! += handshakeBytes;
     }
+    if (this.hasGreetings) this.#parts.scheduleTick?.(readyTick, () => this.#greet(connection, callee));
     return connection;
+  }
+
+  /** A connection that was evicted during its handshake gets no greeting, which would dial again and evict the next. */
+  #greet(connection: Connection, callee: number): void {
+    if (this.#open[callee]!.get(connection.caller) !== connection) return;
+    connection.isGreeted = true;
+    this.#parts.onNeighbour?.(connection.caller, callee, true);
+    this.#parts.onNeighbour?.(callee, connection.caller, true);
   }
 
   /** As `peers/connection-watch.ts`: the oldest caller goes, but not one of those that look for a relay here. */
@@ -271,6 +284,7 @@ export class ConnectionModel {
       [a, b],
       [b, a],
     ] as const) {
+      if (this.#open[end]!.get(relay)?.isGreeted) this.#parts.onNeighbour?.(end, relay, false);
       this.#open[end]!.delete(relay);
       this.#parts.onChange(end, relay, false);
       for (const [other, connection] of this.#open[end]!)

@@ -369,8 +369,9 @@ export class PeerWorld {
       onChange: (node, other, isOpen) => {
         if (this.connections!.isHidden[other] === 0)
           this.kademlia.network.tables[isOpen ? 'add' : 'remove'](node, other);
-        if (settings.greetings) this.gossip.notifyConnection(node, other, isOpen);
       },
+      onNeighbour: (node, other, isOpen) => this.gossip.notifyConnection(node, other, isOpen),
+      scheduleTick: (tick, run) => void this.kernel.scheduleTick(tick, run),
       byDistance: (node) => (a, b) => this.kademlia.network.tables.compare(a, b, ...keyOf(node)),
     };
     return new ConnectionModel(parts, settings, this.#init.peerCount);

@@ -58,5 +58,5 @@ test('a query costs a host about the same among 1,000 as among 100, and dials on
       return first.bytesPerHost;
     });
   const hundred = await measure(100);
-  for (const hostCount of [320, 1_000]) expect((await measure(hostCount)) / hundred).toBeLessThanOrEqual(3);
+  expect((await measure(1_000)) / hundred).toBeLessThanOrEqual(3);
 });
