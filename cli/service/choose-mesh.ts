@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { createAgentKey } from '../../client/connection/index.ts';
 import { homeFolder, hostFolder, machineName } from '../../node/local/home-folder.ts';
+import { hasMoved } from '../../node/local/host-binding.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { readView } from '../../node/local/node-client.ts';
@@ -43,6 +44,8 @@ export interface ChosenMesh {
   /** The `node` section of the state file. */
   readonly node: Readonly<Record<string, unknown>>;
   readonly how: 'created' | 'joined' | 'kept';
+  /** The data folder, if its node may turn out to be a copy. */
+  readonly movedData?: string;
   /** Sentences for the user. */
   readonly notices: readonly string[];
 }
@@ -88,6 +91,7 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
     });
     notices.push(
       `This machine had a copy of another one's keys, and now has its own. Delete the folders copied-* in ${homeFolder()} and ${values.data}, unless you need that machine's data.`,
+      'Logs and files that were copied with it now count on both machines. Delete them here, so that totals stay true.',
     );
   } else if (link !== undefined) {
     const accepted = acceptInvitation(link, { ...(await settle()).values, did: status?.did });
@@ -146,7 +150,12 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
     notices.push("This machine has a battery, so it will not store the mesh's queues (neverKeeper).");
   }
   if (wish.link !== undefined && (isNew || wasRemoved || isCopy)) return { node, how: 'joined', notices };
-  return { node, how: isNew ? 'created' : 'kept', notices };
+  return {
+    node,
+    how: isNew ? 'created' : 'kept',
+    notices,
+    ...(running === undefined && hasMoved(values.data) && { movedData: values.data }),
+  };
 }
 
 interface RunningFacts {

@@ -39,7 +39,9 @@ export async function openProfile(
 }
 
 /** Waits until each part runs or fails, so that the first question finds it. */
-export async function awaitParts({ hasChangedParts }: PreparedProfile): Promise<void> {
+export async function awaitParts({
+  hasChangedParts,
+}: Pick<PreparedProfile, 'hasChangedParts'>): Promise<void> {
   const isSettled = (part: PartStatus) => part.state === 'running' || hasFailed(part);
   const settle = () => awaitService((status) => status?.parts.every(isSettled) ?? true, startMs);
 

@@ -31,12 +31,17 @@ import {
   type ServiceStatus,
   serviceFile,
 } from '../../server/service/service-client.ts';
-import { editServiceFile, saveServiceVariables } from '../../server/service/service-file.ts';
+import {
+  editServiceFile,
+  readServiceState,
+  saveServiceVariables,
+} from '../../server/service/service-file.ts';
 import { type SettingName, settings, toVariable } from '../../server/settings.ts';
 import { printProblems } from '../commands/status.ts';
 import { exitCodes } from '../exit.ts';
 import { command, json, note, print } from '../screen.ts';
 import { type ChosenMesh, chooseMesh } from './choose-mesh.ts';
+import { refuseCopy } from './leave-copied-identity.ts';
 import { printLogLine } from './logs.ts';
 import { awaitParts, type ClusterProfile, openProfile, type ProfileReport } from './open-profile.ts';
 import { saveVariables } from './save-variables.ts';
@@ -63,6 +68,7 @@ interface NodeStatus {
   readonly mesh: string;
   readonly addresses: readonly string[];
   readonly peerCount: number;
+  readonly isServeOnly?: boolean;
   readonly problems?: readonly Problem[];
 }
 
@@ -124,9 +130,16 @@ export async function up(
   }
   const startup = await start(flags);
   const status = await awaitNode(chosen.how === 'joined' || link?.invitation !== undefined);
+  if (chosen.movedData !== undefined) await refuseCopy(chosen.movedData);
   if (status.isRemoved || (chosen.how === 'joined' && status.peerCount === 0))
     process.exitCode = exitCodes.failure;
-  if (profile !== undefined) await awaitParts(profile);
+  // Until its sources run, a query does not know that a new machine has any.
+  const bringsParts = chosen.how === 'joined' && Object.keys(readServiceState().parts).length > 0;
+  if (profile !== undefined || bringsParts) await awaitParts(profile ?? { hasChangedParts: true });
+  if (status.isServeOnly && chosen.how === 'kept' && flags.name !== undefined && flags.json !== true)
+    note(
+      'Other machines keep the name with which a serve-only machine joined. "ampmesh doctor" says if it differs.',
+    );
   const { name, did, addresses, peerCount } = status;
   const problems = [...listServiceFaults(await askService()), ...(status.problems ?? [])].filter(
     ({ level }) => level === 'fault',

@@ -52,6 +52,14 @@ export function isOtherHost(before: HostBinding, now: HostBinding, isMounted: bo
   return !(before.folder === now.folder && (isMounted || before.bootId === now.bootId));
 }
 
+/** Whether the node last ran in another folder or on another machine. Only its neighbours know if the original runs. */
+export function hasMoved(data: string): boolean {
+  const before = readBinding(data);
+  if (before === undefined) return false;
+  const now = describeHost(data);
+  return before.folder !== now.folder || before.machineId !== now.machineId || before.name !== now.name;
+}
+
 /** Whether the key in this data folder belongs to another machine's node. */
 export function isCopiedFolder(data: string): boolean {
   const before = readBinding(data);
