@@ -29,8 +29,12 @@ export async function hasRows(
 
 /** A healthy machine's log may have the same words for a harmless reason. */
 async function isAnyFailing(self: Self, runbook: Runbook, rows: readonly (readonly unknown[])[]) {
-  const { failing } = await readHealth(self, runbook, Date.now() - recentMs);
-  return rows.some(([machine]) => failing.includes(String(machine)));
+  // A new fault shows only in the short window, and one on a quiet machine only in the long one.
+  for (const windowMs of [runbook.settleMs, recentMs]) {
+    const { failing } = await readHealth(self, runbook, Date.now() - windowMs);
+    if (rows.some(([machine]) => failing.includes(String(machine)))) return true;
+  }
+  return false;
 }
 
 /** Runs a claim's query again. Anybody can post `SELECT 1`, so the operator's condition for the remedy must hold too. */

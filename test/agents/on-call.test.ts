@@ -6,6 +6,7 @@ import type { SourceQuery } from '../../client/index.ts';
 import { defineAgent } from '../../client/index.ts';
 import type { Runbook } from '../../examples/on-call/contracts.ts';
 import { investigate } from '../../examples/on-call/contracts.ts';
+import { hasRows } from '../../examples/on-call/evidence.ts';
 import { defineLiar } from '../../examples/on-call/liar.ts';
 import { defineResponder } from '../../examples/on-call/responder.ts';
 import { runbook as usual } from '../../examples/on-call/runbook.ts';
@@ -161,6 +162,19 @@ test.each([
     );
   }),
 );
+
+test('a log line counts on a machine whose requests have only just begun to fail', () => {
+  const query = ({ sql, since }: SourceQuery) => {
+    const total = (Date.now() - Date.parse(String(since))) / 200;
+    return {
+      rows: [`${sql}`.includes('FROM requests') ? ['web0', 'logs', total, 4, '507 /'] : ['web0']],
+      coverage,
+    };
+  };
+  return testMesh({ sources: { query } }, async ({ user }) => {
+    expect(await hasRows(user, usual, usual.remedies['free-disk']!.requires)).toBe(true);
+  });
+});
 
 test('without the keepers, the watcher continues and a person is paged once', () =>
   play(async (service, { crash, sleep, until }) => {
