@@ -43,6 +43,7 @@ const movedPrograms = {
 const programs = [
   'cli/main.ts',
   'extras/demo/byzantine-node.ts',
+  'extras/demo/on-call-process.ts',
   ...Object.values(movedPrograms),
   'server/service/part-host.ts',
   'extras/agents/large/read-large.ts',

@@ -52,7 +52,11 @@ export function openTeam() {
     async start(machines: Machines, onLine: OnLine): Promise<void> {
       const stateKey = await (await createAgentKey()).export();
       const names = ['office', 'shop', 'ops', 'web'] as const;
-      await Promise.all(names.map((machine) => startOn(machines, machine, stateKey, onLine)));
+      // After a failure, `stop` must find all agents that have started.
+      const ends = await Promise.allSettled(
+        names.map((machine) => startOn(machines, machine, stateKey, onLine)),
+      );
+      for (const end of ends) if (end.status === 'rejected') throw end.reason;
     },
 
     /** Returns the number of processes. All are stopped first, so that none reacts to the end of another. */
