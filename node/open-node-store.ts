@@ -33,7 +33,7 @@ const expiring = [
   'blob-senders',
   'model-usage-1',
 ];
-/** Another operator's revocation must apply at once. The node does not confirm it. */
+/** Other operators' records may wait in memory, so that a revocation applies on a full disk. It is not acknowledged. */
 const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];
 
 export function openNodeStore({ data, onFatal }: Pick<NodeInit, 'data' | 'onFatal'>): SqliteStore {

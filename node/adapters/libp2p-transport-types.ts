@@ -59,7 +59,7 @@ export interface Libp2pTransportInit {
   readonly onNamed?: (node: NodeId, name: string) => void;
   /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
-  /** Called with proof that a node with this one's key runs, and has started earlier. */
+  /** Called once a neighbour has proved that another running node has this key, and started earlier. */
   readonly onDuplicate?: () => void;
   /** Answers a node that presents an invitation. Default: none is accepted. */
   readonly onInvitation?: Libp2pSettings['onInvitation'];

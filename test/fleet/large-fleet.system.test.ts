@@ -1,4 +1,4 @@
-/** What must not grow with a fleet, at small sizes. `closed-fleet.long.test.ts` has the full ones. */
+/** Checks on small fleets that a host's costs do not grow with the fleet. `closed-fleet.long.test.ts` has 1,000 hosts. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

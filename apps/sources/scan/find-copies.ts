@@ -59,6 +59,7 @@ export async function findCopies(
 ): Promise<Map<Input, Input>> {
   const copies = new Map<Input, Input>();
   const logs: Log[] = [];
+  // A file that cannot be read here counts as no copy, so the caller still reads it and meets the error itself.
   for (const input of inputs.length > 1 ? inputs : []) {
     const content =
       input.kind === 'log' &&

@@ -12,7 +12,7 @@ type Context = ProgramContext<typeof settings>;
 const cures = Object.keys(statusByCure) as Cure[];
 const limitMs = 120_000;
 const repeatAfterMs = 15_000;
-/** A remedy that a second program repeats comes within this time. */
+/** A run continues this long after a repair, to count a remedy that another replica repeats. */
 const watchMs = 5_000;
 
 /** All hosts of a run share this module. */
