@@ -8,6 +8,7 @@ export {
   describeMissing,
   discoverAll,
   endOfError,
+  explainAbsence,
   findLocalNodes,
   findTravel,
   hasIdentities,
@@ -33,6 +34,7 @@ export {
   type TeamContent,
   trackWork,
   waitFor,
+  watchBeforeDeadline,
   watchIfSlow,
   within,
 } from './connection/index.ts';

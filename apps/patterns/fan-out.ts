@@ -35,6 +35,8 @@ export interface FanOutReport {
   readonly failed: readonly { readonly from: Did; readonly reason: string }[];
   /** Whether as many answered as the quorum asks for. */
   readonly hasQuorum: boolean;
+  /** The workers' machines that were silent at the deadline. Absent if there are none. */
+  readonly silentMachines?: readonly string[];
 }
 
 export interface FanOut {
@@ -70,6 +72,7 @@ export async function fanOut(
   const results: TaskResult[] = [];
   const failed: { from: Did; reason: string }[] = [];
   const late: Did[] = [];
+  const silent = new Set<string>();
 
   async function askOne(from: Did): Promise<void> {
     try {
@@ -89,6 +92,7 @@ export async function fanOut(
   }
 
   function fail(from: Did, error: unknown): void {
+    if (error instanceof AmpError && typeof error.facts.machine === 'string') silent.add(error.facts.machine);
     const isLate = stop.signal.aborted || (error instanceof AmpError && error.code === 'AMP-1505');
     if (isLate) {
       late.push(from);
@@ -104,7 +108,14 @@ export async function fanOut(
   if (init.signal?.aborted === true) onAbort();
   const done = Promise.all(asked.map(askOne)).then(() => {
     init.signal?.removeEventListener('abort', onAbort);
-    const report = { task: id, results, late, failed, hasQuorum: results.length >= quorum };
+    const report = {
+      task: id,
+      results,
+      late,
+      failed,
+      hasQuorum: results.length >= quorum,
+      ...(silent.size > 0 && { silentMachines: [...silent] }),
+    };
     log.end({ kind: 'end', report });
     return report;
   });

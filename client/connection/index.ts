@@ -54,5 +54,11 @@ export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './ru
 export { sendOrReport } from './send-or-report.ts';
 export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';
-export { listSilentMachines, watchIfSlow, watchLiveness } from './watch-liveness.ts';
+export {
+  explainAbsence,
+  listSilentMachines,
+  watchBeforeDeadline,
+  watchIfSlow,
+  watchLiveness,
+} from './watch-liveness.ts';
 export { endOfError, type HealthByWorker, preferHealthy, readHealth, trackWork } from './worker-health.ts';

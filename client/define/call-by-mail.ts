@@ -82,7 +82,8 @@ export async function callByMail(
     callFacts: { checked, chooser, credential, trace, tracestate: request.tracestate },
   }).catch((error: unknown) => {
     if (!(error instanceof AmpError)) throw error;
-    const todo = error.code === 'AMP-1505' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
+    const isSlow = error.code === 'AMP-1505' && error.facts.machine === undefined;
+    const todo = isSlow ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
     const outcome =
       error.facts.type === 'failure' ? 'failed' : error.facts.type === 'decline' ? 'not-started' : 'unknown';
     throw new AmpError(

@@ -1,7 +1,7 @@
 /** Calls a shared tool once. Nothing repeats the call. */
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Agent, explainAbsence } from '../connection/index.ts';
 import { findToolServers } from './find-tools.ts';
 import { requestServer, type ToolRequestInit } from './request-server.ts';
 import { type SharedToolResult, toolResultSchema } from './tool-protocol.ts';
@@ -28,13 +28,15 @@ export async function callTool(
   );
   const server = [...servers, ...instances].find(({ name }) => id.startsWith(`${name}/`));
   if (server === undefined) {
+    const wanted = id.split('/')[0]!;
+    const absence = await explainAbsence(agent, wanted);
     const hint = suggest(
-      id.split('/')[0]!,
+      wanted,
       servers.map(({ name }) => name),
     );
     throw new AmpError(
       'AMP-2705',
-      `No server that is online has the tool "${id.slice(0, 200)}". An id is SERVER/NAME.${hint}`,
+      `No server that is online has the tool "${id.slice(0, 200)}". ${absence ?? `An id is SERVER/NAME.${hint}`}`,
     );
   }
   const call = { name: id.slice(server.name.length + 1), input };

@@ -40,11 +40,11 @@ export async function requestServer(
     isProgram: init.forLlm !== true && agent.calls.chooser === undefined,
   };
   const onItem = (item: unknown) => init.onProgress?.(toolProgressSchema.safeParse(item).data ?? {});
-  const lostError = () =>
+  const lostError = (machine?: unknown) =>
     new AmpError(
       'AMP-1407',
-      `The server ${server.name} was lost during the call, which may or may not have taken effect.`,
-      {},
+      `The server ${server.name}${machine ? ` on ${machine}` : ''} was lost during the call, which may or may not have taken effect.`,
+      machine ? { machine } : {},
       undefined,
       'Check before you call again.',
     );
@@ -77,6 +77,6 @@ export async function requestServer(
       { replicas: () => server.instances?.map((did) => ({ did, name: server.name })) ?? [server], byMail },
     )
     .catch((error: unknown) => {
-      throw error instanceof AmpError && error.code === 'AMP-1430' ? lostError() : error;
+      throw error instanceof AmpError && error.code === 'AMP-1430' ? lostError(error.facts.machine) : error;
     });
 }

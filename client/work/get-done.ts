@@ -19,7 +19,8 @@ import {
   sleep,
   trackWork,
 } from '../connection/index.ts';
-import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
+import { type RequestTaskInit, requestTask, type TaskResult } from './request-task.ts';
+import type { TaskContent } from './tasks.ts';
 import { onceGone } from './watch-departure.ts';
 
 /** Agents by DID, or by what they can do: `count` of those at least `min` similar. */

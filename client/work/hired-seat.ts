@@ -10,7 +10,7 @@ import { toAmount } from '../../protocol/work/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
 import { endOfError, makeId, trackWork } from '../connection/index.ts';
 import { kindOfSkill } from './bidder-health.ts';
-import { requestTask } from './tasks.ts';
+import { requestTask } from './request-task.ts';
 import type { ItemWork } from './team-seat.ts';
 import { onceGone } from './watch-departure.ts';
 

@@ -48,6 +48,7 @@ export {
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
 export { modestCost } from './own-offer.ts';
+export { type RequestTaskInit, requestTask, type TaskResult } from './request-task.ts';
 export { repeatedTaskNotice, truncationNote, unknownOutcomeReason, type WorkHand } from './run-work.ts';
 export {
   type ServeWorkInit,
@@ -60,15 +61,12 @@ export {
 export { type AwardedTask, askWithRequester } from './shared-approvals.ts';
 export { findStandIns } from './stand-ins.ts';
 export {
-  type RequestTaskInit,
-  requestTask,
   type ServeTasksInit,
   serveTasks,
   type Task,
   type TaskContent,
   type TaskContext,
   type TaskHandler,
-  type TaskResult,
   type TaskService,
   unreadMark,
 } from './tasks.ts';

@@ -5,7 +5,8 @@ import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/agent-types.ts';
 import { makeId } from '../connection/index.ts';
-import { requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
+import { requestTask, type TaskResult } from './request-task.ts';
+import { serveTasks, type TaskHandler } from './tasks.ts';
 
 /** Agents with instant delivery. Behaviour that depends on a node is tested with real nodes. */
 function createFixture() {

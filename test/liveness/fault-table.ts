@@ -1,6 +1,15 @@
 /** The rows of the table in docs/guarantees.md: what each public operation does when one machine is lost. */
-import { callForProposals, getDone, type Queue, type Self } from '../../client/index.ts';
-import { capability, type Scene, skills, topic } from './scene.ts';
+import {
+  callForProposals,
+  callTool,
+  fanOut,
+  getDone,
+  type Queue,
+  requestTask,
+  runFlow,
+  type Self,
+} from '../../client/index.ts';
+import { capability, commonTask, type Scene, skills, topic } from './scene.ts';
 
 export interface Row {
   readonly operation: string;
@@ -43,6 +52,18 @@ const contract = ({ self, bidders }: Scene) =>
     leaseMs: 5_000,
     endMs: timeoutMs,
   });
+
+async function runStep({ self }: Scene, terms: { readonly who: string; readonly does?: string }) {
+  const step = { ask: crypto.randomUUID(), with: [], timeout: `${timeoutMs / 1_000}s`, ...terms };
+  return (await runFlow(self.agent, { steps: { step } })).output;
+}
+
+async function askTranslators({ self, translators }: Scene) {
+  const asked = await fanOut(self.agent, commonTask, translators, { deadlineMs: timeoutMs });
+  const { hasQuorum, results, silentMachines } = await asked.done;
+  if (!hasQuorum) throw new Error(`Incomplete without ${silentMachines}`);
+  return results.length;
+}
 
 const runTask = async (queue: Queue, value: number) => queue.result(await queue.add(value));
 
@@ -217,6 +238,33 @@ const rowsByMethod = {
       leaseMs: 20_000,
       run: ({ self }) =>
         four(async () => (await getDone(self.agent, { capability }, crypto.randomUUID())).content),
+    },
+    {
+      operation: '`requestTask`',
+      victim: 'That agent',
+      result: 'names',
+      run: async ({ self, translators: [lost] }) =>
+        (await requestTask(self.agent, lost, crypto.randomUUID(), { deadlineMs: timeoutMs })).content,
+    },
+    { operation: '`fanOut` without a quorum', victim: 'A worker', result: 'names', run: askTranslators },
+    {
+      operation: '`callTool`',
+      victim: "The tool's server",
+      result: 'names',
+      run: ({ self }) => callTool(self.agent, 'favourite/only', { text: crypto.randomUUID() }),
+    },
+    {
+      operation: 'Workflow step',
+      victim: 'A worker',
+      result: 'equal',
+      leaseMs: 20_000,
+      run: (scene) => four(() => runStep(scene, { who: capability })),
+    },
+    {
+      operation: 'Workflow step with a side effect',
+      victim: 'Its worker',
+      result: 'names',
+      run: (scene) => runStep(scene, { who: scene.translators[0], does: 'publish' }),
     },
   ],
   sources: 'sources.test.ts',

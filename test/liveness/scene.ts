@@ -8,6 +8,7 @@ import {
   type RunningAgent,
   serveWork,
 } from '../../client/index.ts';
+import type { Did } from '../../protocol/brand.ts';
 import type { TestMesh } from '../../testing/index.ts';
 
 export const skills = {
@@ -21,6 +22,8 @@ export const skills = {
 };
 export const topic = defineTopic('news');
 export const capability = 'Translates poems into French';
+/** Every translator gets this task, so it does not count as a repeated effect. */
+export const commonTask = 'Ode to Joy';
 export const nodeCount = 5;
 export const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -44,6 +47,7 @@ export async function startScene(mesh: TestMesh, role: 'leader' | 'follower') {
   /** The inputs of all work that is not idempotent, each time that it starts. */
   const effects: string[] = [];
   const received: string[] = [];
+  const translators = new Map<number, Did>();
   const work = () => pause(1_000).then(() => 'finished');
   const onBallot = () => pause(1_000).then(() => 'yes');
   function act(input: unknown): Promise<string> {
@@ -89,7 +93,8 @@ export async function startScene(mesh: TestMesh, role: 'leader' | 'follower') {
           name: `translator${node}`,
           capabilities: [{ text: capability }],
         });
-        serveWork(agent, { work: ({ content }) => act(content) });
+        translators.set(node, agent.did);
+        serveWork(agent, { work: ({ content }) => (content === commonTask ? work() : act(content)) });
       },
     });
 
@@ -111,6 +116,7 @@ export async function startScene(mesh: TestMesh, role: 'leader' | 'follower') {
     victim,
     others,
     effects,
+    translators: [translators.get(victim)!, translators.get(others[2]!)!] as const,
     bidders: members.map(([{ did }]) => did),
     queue: self.agent.queue('tasks'),
     async reachMembers(send: (id: string) => Promise<unknown>): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
 
 import type { Agent, AttachedAgent, FoundAgent } from '../../../client/connection/index.ts';
-import { onePerAgent, preferHealthy, readHealth, sleep } from '../../../client/internal.ts';
+import { explainAbsence, onePerAgent, preferHealthy, readHealth, sleep } from '../../../client/internal.ts';
 import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -155,10 +155,10 @@ export async function findWorker(
       return { did, name, can: [can, ...capabilities] };
     }
     const whom = `${seat?.taken.size || without?.length ? 'further ' : ''}agent ${isStrict && !isNamed(who) ? 'that says' : 'for'} "${oneLine(who, 100)}"`;
-    if (Date.now() >= untilMs)
-      throw stepFailure(
-        `No ${whom} was found. Start one, or set "who" to a capability that \`ampmesh agents\` lists.`,
-      );
+    if (Date.now() >= untilMs) {
+      const advice = 'Start one, or set "who" to a capability that `ampmesh agents` lists.';
+      throw stepFailure(`No ${whom} was found. ${(await explainAbsence(agent, who)) ?? advice}`);
+    }
     if (look === 2) {
       journal.say(key, `finds no ${whom}, and waits up to ${Math.round((untilMs - Date.now()) / 1_000)} s`);
       // A broadcast prompts autoscalers to start a matching agent.

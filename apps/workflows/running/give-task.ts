@@ -15,12 +15,14 @@ import {
   truncationNote,
   unknownOutcomeReason,
   unreadMark,
+  watchBeforeDeadline,
 } from '../../../client/internal.ts';
 import { requestTask } from '../../../client/work/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { describeSilence } from '../../../protocol/liveness.ts';
 import { asSigned } from '../../../protocol/long-content/index.ts';
 import { readWork } from '../../../protocol/work/index.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
@@ -156,8 +158,13 @@ async function award(
     isSaved = true;
     endWork = trackWork(agent, { kind: who, worker: to, task });
     void turn.started.then(() => {
-      const abort = () => late.abort(stepFailure(`did not finish the task within ${timeout} ms.`));
-      if (!late.signal.aborted) timer = setTimeout(abort, timeout);
+      if (late.signal.aborted) return;
+      const watch = watchBeforeDeadline(agent, to, timeout);
+      endings.push(watch.stop);
+      timer = setTimeout(() => {
+        const why = watch.machine === undefined ? '' : `: ${describeSilence(watch)}`;
+        late.abort(stepFailure(`did not finish the task within ${timeout} ms${why}.`));
+      }, timeout);
     });
     const isPlain =
       run.terms.with?.length === 0 &&
