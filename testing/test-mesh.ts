@@ -17,9 +17,10 @@ import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { noMachine } from '../sim/machines/index.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
+import { createTestFaults } from './create-test-faults.ts';
 import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
-import { createTestFaults, type TestFaults } from './test-faults.ts';
+import type { TestFaults } from './test-faults.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
 import { runVirtually, type VirtualWorld } from './virtual-world.ts';
 
