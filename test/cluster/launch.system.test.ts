@@ -39,6 +39,10 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     JSON.parse((await head.try('cluster', 'status', '--json', ...flags)).out).hosts.map(
       ({ did }: { did: string }) => did,
     );
+  async function listRemoved(): Promise<string[]> {
+    const { nodes } = JSON.parse(await head.run('mesh', 'members', '--json'));
+    return nodes.flatMap(({ did, state }: Record<string, string>) => (state === 'removed' ? did : [])).sort();
+  }
   async function cutPower(name: string): Promise<void> {
     booted.get(name)!.kill('SIGKILL');
     await once(booted.get(name)!, 'exit');
@@ -110,6 +114,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     await head.try('cluster', 'up');
     await head.untilOutput(healthy, 'cluster', 'status');
     expect((await listDids()).map((did: string) => before.includes(did))).toEqual([true, false]);
+    expect(await listRemoved()).toEqual([before[1]]);
     await head.run('cluster', 'down');
     expect((await head.try('cluster', 'status')).out).toMatch(/node1: The service .* not running/);
   });
@@ -134,6 +139,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
 
   test('a Slurm job survives a requeue and the loss of a machine, and its nodes leave with it', async () => {
     const name = ['--name', 'batch'];
+    const removed = await listRemoved();
     // Otherwise four more nodes fetch and load the embedding model, as the SSH hosts have.
     const embedder = isLong ? [] : ['--set', 'embedder=builtin'];
     const running = isLong ? healthy : healthyWith('builtin');
@@ -152,8 +158,7 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     await shell('scontrol update NodeName=node2 State=DOWN Reason=power');
     await head.untilOutput(/node1\W+connected\W+1 running[\s\S]*node2\W+down/, 'cluster', 'status', ...name);
     await head.run('cluster', 'down', ...name);
-    const { nodes } = JSON.parse(await head.run('mesh', 'members', '--json'));
-    expect(nodes.filter(({ state }: { state: string }) => state === 'removed')).toHaveLength(4);
+    expect(await listRemoved()).toEqual([...removed, ...first, ...second].sort());
     expect(readdirSync(join(head.home, '.ampmesh/clusters/head-batch'))).not.toContain('order.json');
     expect(readdirSync(network.folder).filter((name) => name.includes('-node1-'))).toEqual([]);
   });

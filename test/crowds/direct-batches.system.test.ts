@@ -53,19 +53,18 @@ test('a question among 32 nodes costs less than 150 kB', async () => {
   expect(bytes).toBeLessThan(150_000);
 });
 
-test('a node that misses the direct copy gets it by gossip, and nobody gets it twice', () =>
-  withAgents(8, async ([sender, ...others]) => {
-    const { send } = PeerTransport.prototype;
+test('a node that misses the direct copy gets it by gossip, and nobody gets it twice', () => {
+  // A simulated machine binds this method when it boots.
+  const { send } = PeerTransport.prototype;
+  const spy = vi.spyOn(PeerTransport.prototype, 'send');
+  onTestFinished(() => spy.mockRestore());
+
+  return withAgents(8, async ([sender, ...others]) => {
     let lostCount = 0;
-    const spy = vi.spyOn(PeerTransport.prototype, 'send').mockImplementation(function (
-      this: PeerTransport,
-      to,
-      bytes,
-    ) {
+    spy.mockImplementation(function (this: PeerTransport, to, bytes) {
       if (to === others[0]!.node && Buffer.from(bytes).includes(query)) lostCount++;
       else send.call(this, to, bytes);
     });
-    onTestFinished(() => spy.mockRestore());
     const heard: string[] = [];
     for (const agent of others) agent.subscribe({ types: ['broadcast'] }, () => heard.push(agent.name));
     await sleep(100);
@@ -74,4 +73,5 @@ test('a node that misses the direct copy gets it by gossip, and nobody gets it t
     await sleep(2_000);
     expect(lostCount).toBe(1);
     expect(heard.sort()).toEqual(others.map(({ name }) => name));
-  }));
+  });
+});

@@ -122,8 +122,10 @@ test('a later job follows a finding to the agent whose note names its source', a
 test('a correction is cited from then on, and a later one replaces it', async () => {
   await correctAnswer(asker, readAnswerBasis((await ask(howLong)).result.view), 'It is 48 months.');
   const corrected = await ask(howLong);
-  expect([corrected.outcome, corrected.text]).toEqual([
-    'answered',
+  // The agent `press` has left with its notes.
+  expect([corrected.outcome, corrected.lacks, corrected.text]).toEqual([
+    'partial',
+    ['unanswered'],
     expect.stringMatching(/^It is 48 months\. \[1\]\n\nSources: \[1\] buying: correction by /),
   ]);
   await correctAnswer(
