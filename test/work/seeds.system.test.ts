@@ -48,8 +48,8 @@ const bugs = [
   [
     'a node that speaks for anybody',
     'node/runtime/replication/call-reader.ts',
-    'caller?.attachment.node !== node',
-    '!caller',
+    'caller.attachment.node !== node',
+    'false',
     'a lie was believed',
   ],
   [
