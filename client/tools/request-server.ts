@@ -1,6 +1,7 @@
 /** Sends one request to a tool server: as a call, or as a task where calls are not available. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { lostAfterMs } from '../../protocol/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import { onceGone, requestTask } from '../work/index.ts';
@@ -73,6 +74,8 @@ export async function requestServer(
         isIdempotent,
         onItem,
         awayMsMax: 2 * checkMs,
+        // The node reports a closed connection only to the calls that were open then.
+        silenceMs: lostAfterMs,
       },
       { replicas: () => server.instances?.map((did) => ({ did, name: server.name })) ?? [server], byMail },
     )
