@@ -129,7 +129,7 @@ export async function up(
     return profile;
   }
   const startup = await start(flags);
-  const status = await awaitNode(chosen.how === 'joined' || link?.invitation !== undefined);
+  const status = await awaitNode(chosen.how === 'joined' || link?.invitation !== undefined, chosen);
   if (chosen.movedData !== undefined) await refuseCopy(chosen.movedData);
   if (status.isRemoved || (chosen.how === 'joined' && status.peerCount === 0))
     process.exitCode = exitCodes.failure;
@@ -253,7 +253,7 @@ async function start({ detach }: UpFlags): Promise<string> {
 }
 
 /** @throws AmpError AMP-1503 with the reason if the node does not start */
-async function awaitNode(needsPeer: boolean): Promise<NodeStatus> {
+async function awaitNode(needsPeer: boolean, { movedData }: ChosenMesh): Promise<NodeStatus> {
   const service = await awaitService(
     (now) => now?.node.httpUrl !== undefined || hasFailed(now?.node),
     startMs,
@@ -272,7 +272,11 @@ async function awaitNode(needsPeer: boolean): Promise<NodeStatus> {
     const status = await readView<Omit<NodeStatus, 'isRemoved'>>(
       accessOf(node, 'operator', undefined),
       '/status',
-    );
+    ).catch(async (error: unknown) => {
+      // A copy may stop before it answers.
+      if (movedData !== undefined) await refuseCopy(movedData);
+      throw error;
+    });
     const isReady = !isRemoved && (!needsPeer || status.peerCount > 0);
     if (isReady || performance.now() > untilMs) return { ...status, isRemoved };
   }
