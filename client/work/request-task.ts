@@ -158,7 +158,7 @@ export async function requestTask(
       ext,
     };
     const award = { type: 'award', id: awardId, to, task, fencing, content, ...files, ...terms } as const;
-    // A quick agent may answer before its award is reported as taken in.
+    // Not awaited: a quick worker may answer before the node has acknowledged the award.
     agent.send({ ...award, deadlineAt: Date.now() + deadlineMs, ttlMs: deadlineMs }).catch(done.reject);
     return await done.promise;
   } finally {

@@ -82,7 +82,7 @@ export function runCoalition(
   const judge = init.judge ?? acceptAll;
   const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receive });
   const space = followSpace(agent, coalition);
-  /** For each item given to the requester's own seat: the plain agent that did it. */
+  /** The worker that did each item which the requester passed on as an ordinary task. */
   const doneBy = new Map<MessageId, Did>();
   const ownSeat = call.hired && openOwnSeat(call.hired);
   const results = loadResults(store, call);
