@@ -1,7 +1,8 @@
 /** Finds candidates for a team: sends the call, collects bids, and weighs each by the bidder's history. */
+import * as z from 'zod';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
-import type { AskerCandidate } from '../../protocol/coalition/index.ts';
+import { type AskerCandidate, dealItems } from '../../protocol/coalition/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import { crowdDelayMs } from '../../protocol/crowds.ts';
 import {
@@ -39,6 +40,8 @@ export interface ReceivedBid {
   readonly offer: BidOffer;
   /** The bidder supports only plain messages, so the requester joins the team on its behalf. */
   readonly isPlain?: boolean;
+  /** By skill, if the bidder has stated one for each. The offer's own confidence is then the lowest. */
+  readonly confidences?: ReadonlyMap<string, number>;
 }
 
 /** Discovery's rating of one agent for one skill. */
@@ -53,6 +56,8 @@ const askedPerSkill = 8;
 /** The reputation assumed for an unknown agent. Discovery uses the same prior. */
 const strangerReputation = 0.5;
 const bidsMax = 64;
+/** `ext.confidences` of a bid, in the order of its skills. */
+const confidencesForm = z.array(z.number().min(0).max(1));
 /** The node compares the agents of one query in pairs. */
 const experiencePageSize = 100;
 
@@ -120,11 +125,17 @@ export async function gatherBids(
     if ((word?.type !== 'bid' && word?.type !== 'refuse') || word.body.task !== call.coalition) return;
     if (!replies.add(word.from)) return;
     const offer = word.type === 'bid' ? word.body.offer : undefined;
-    if (offer !== undefined && offer.confidence >= call.minConfidence) {
-      const bid = { from: word.from, offer, isPlain: word.isPlain };
-      bids.push(bid);
-      onBid(bid);
-    }
+    if (offer === undefined) return;
+
+    const stated = confidencesForm.safeParse(message.ext?.confidences).data ?? [];
+    const confidences = new Map(stated.map((confidence, at) => [offer.skills[at]!, confidence]));
+    const isEligible = (skill: string) => (confidences.get(skill) ?? offer.confidence) >= call.minConfidence;
+    if (Math.max(offer.confidence, ...stated) < call.minConfidence) return;
+
+    const skills = offer.skills.filter(isEligible);
+    const bid = { from: word.from, offer: { ...offer, skills }, isPlain: word.isPlain, confidences };
+    bids.push(bid);
+    onBid(bid);
   });
   voice.say(asked, { type: 'cfp', body: writeCall(call, asked) });
   await replies.waitForCrowd(call.bidMs);
@@ -214,7 +225,7 @@ const leadingWorth = 0.2;
  * history.
  */
 export function toCandidate(
-  { from, offer }: ReceivedBid,
+  { from, offer, confidences }: ReceivedBid,
   { skills, bonusOf }: Pick<TeamCall, 'skills' | 'bonusOf'>,
   ratings: Ratings,
   experience: TeamExperience,
@@ -222,16 +233,15 @@ export function toCandidate(
   const offered = skills.filter((skill) => offer.skills.includes(skill));
   if (offered.length === 0) return undefined;
   const trust = (skill: string) => ratings.of(from, skill)?.reputation ?? strangerReputation;
+  const claim = (skill: string) =>
+    confidences?.has(skill) ? confidences.get(skill)! ** 2 : offer.quality * offer.confidence;
   const near = offered.map((skill) => ratings.of(from, skill)?.similarity ?? 0);
   const reputation = offered.reduce((sum, skill) => sum + trust(skill), 0) / offered.length;
   return {
     agent: from,
     cost: offer.cost,
     qualities: Object.fromEntries(
-      offered.map((skill) => [
-        skill,
-        experience.temper(from, offer.quality * offer.confidence * trust(skill)),
-      ]),
+      offered.map((skill) => [skill, experience.temper(from, claim(skill) * trust(skill))]),
     ),
     // If the bid gives no context fit, use the similarity of the agent's capabilities to the job.
     context: offer.context ?? Math.max(0, ...near),
@@ -247,17 +257,9 @@ const seatBonus = 1e-3;
 export function spreadItems(
   candidates: readonly AskerCandidate[],
   skills: readonly string[],
-  reserves?: ReadonlySet<Did>,
 ): readonly AskerCandidate[] {
-  const held = candidates.map(() => 0);
-  for (const skill of skills) {
-    const shares = candidates.map(({ agent, qualities }, at) =>
-      reserves?.has(agent) ? 0 : (qualities[skill] ?? 0) / (1 + held[at]!),
-    );
-    const best = Math.max(...shares);
-    if (best > 0) held[shares.indexOf(best)]! += 1;
-  }
-  return candidates.map((one, at) =>
-    held[at] === 0 ? one : { ...one, bonus: (one.bonus ?? 0) + seatBonus },
+  const winners = dealItems(candidates, skills);
+  return candidates.map((one) =>
+    winners.includes(one.agent) ? { ...one, bonus: (one.bonus ?? 0) + seatBonus } : one,
   );
 }

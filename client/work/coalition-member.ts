@@ -5,9 +5,9 @@
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, fitsCeiling } from '../../protocol/budget/index.ts';
 import { type Invite, memberBucket } from '../../protocol/coalition/index.ts';
-import type { Cfp } from '../../protocol/contract-net/index.ts';
+import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import type { IncomingWork } from '../../protocol/work/index.ts';
-import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
+import { type Agent, type AgentStore, createMemoryStore, type Delivered } from '../connection/index.ts';
 import { formCoalition } from './coalition.ts';
 import { considerCall, type OfferAnswer } from './contract-worker.ts';
 import { openSeatBudget } from './seat-budget.ts';
@@ -32,13 +32,17 @@ export interface CoalitionService {
 }
 
 /** Most concurrent team memberships of one agent, well above what it can work on. */
-const seatsMax = 64;
+const seatsMax = 1_024;
 const biddenMax = 1_024;
 
 export function serveCoalitions(
   agent: Agent,
   handler: CoalitionHandler,
-  init: { readonly store?: AgentStore } = {},
+  init: {
+    readonly store?: AgentStore;
+    /** With so many seats, the agent leaves further ones to the requester's other bidders, if there are any. */
+    readonly concurrencyMax?: number;
+  } = {},
 ): CoalitionService {
   const store = init.store ?? createMemoryStore();
   const voice = createMessenger(agent);
@@ -46,26 +50,60 @@ export function serveCoalitions(
   /** Calls answered, so that a repeated one is answered the same. */
   const answered = new Set<string>();
 
-  async function consider({ from, body }: IncomingWork<'cfp'>): Promise<void> {
+  async function consider({ from, body }: IncomingWork<'cfp'>, { context }: Delivered): Promise<void> {
     const { task, deadlineAt, ceiling } = body;
     if (answered.has(`${from} ${task}`) || deadlineAt <= Date.now()) return;
     answered.add(`${from} ${task}`);
     if (answered.size > biddenMax) answered.delete(answered.values().next().value!);
-    const offer = await considerCall(handler, body, from);
+    const offer =
+      countSeats() >= seatsMax
+        ? { refuse: 'busy' }
+        : await considerCall(handler, { ...body, ...(context && { context }) }, from);
     if (offer === undefined) return;
     if ('refuse' in offer) voice.say(from, { type: 'refuse', body: { task, reason: offer.refuse } });
-    else if (fitsCeiling(offer.cost, ceiling)) voice.say(from, { type: 'bid', body: { task, offer } });
+    else if (fitsCeiling(offer.cost, ceiling)) sendBid(from, task, offer);
     else voice.say(from, { type: 'refuse', body: { task, reason: 'over-budget' } });
+  }
+
+  /** The schema of a bid's terms is closed, so the confidence for each skill travels in `ext`. */
+  function sendBid(
+    to: Did,
+    task: MessageId,
+    { confidences, ...offer }: BidOffer & { confidences?: number[] },
+  ): void {
+    createMessenger(agent, { extOf: () => confidences && { confidences } }).say(to, {
+      type: 'bid',
+      body: { task, offer },
+    });
+  }
+
+  /** A seat that was declined or left stays only to answer a repeated invitation, so it makes way. */
+  function countSeats(): number {
+    const ended = [...seats].filter(([, seat]) => seat.standing().phase === 'ended');
+    const count = seats.size - ended.length;
+    for (const [coalition, seat] of seats.size < seatsMax ? [] : ended) {
+      seat.stop();
+      seats.delete(coalition);
+    }
+    return count;
+  }
+
+  function takeSeat({ from, body: { coalition, grant } }: IncomingWork<'invite'>, { ext }: Delivered): void {
+    const limit = ext?.hasReserves === true ? Math.min(seatsMax, init.concurrencyMax ?? seatsMax) : seatsMax;
+    if (countSeats() < limit) return void seats.set(coalition, openSeat(coalition, from, grant));
+
+    const body = { task: coalition, fencing: 1, reason: 'busy' };
+    createMessenger(agent, { space: coalition }).say(from, { type: 'decline', body });
   }
 
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
-    if (word?.type === 'cfp' && word.body.team !== undefined) void consider(word);
+    if (word?.type === 'cfp' && word.body.team !== undefined) void consider(word, message);
     const { space } = message;
     if (space === undefined || space === 'commons') return;
     const coalition = space as MessageId;
     const isNew = word?.type === 'invite' && word.from === word.body.asker && !seats.has(coalition);
-    if (isNew && seats.size < seatsMax) seats.set(coalition, openSeat(coalition, word.from, word.body.grant));
+    if (isNew && word.body.coalition === coalition) takeSeat(word, message);
     seats.get(coalition)?.hear(message);
   });
 

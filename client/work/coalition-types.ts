@@ -33,8 +33,6 @@ export interface CoalitionInit {
    * can make a part run twice. `lost` also lengthens the default lease, so that it does not. @default only leases end a seat
    */
   readonly replaceWhen?: 'suspect' | 'lost';
-  /** @internal For each stand-in among `to`, the replica that it stands in for. */
-  readonly standIns?: ReadonlyMap<Did, Did>;
   /** Gets the verdicts on the members' machines. */
   readonly onLiveness?: (event: LivenessEvent) => void;
   /** How long one item may take one member, ms. @default 60,000 */

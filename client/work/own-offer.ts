@@ -14,6 +14,8 @@ export interface WorkCall {
   readonly team?: number | undefined;
   /** How long the work may take, ms. */
   readonly workMs: number;
+  /** @internal The `context` of its message. */
+  readonly context?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** Minimum word overlap: half of the words of the shorter text. */

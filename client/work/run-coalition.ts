@@ -11,10 +11,13 @@ import { amountMax, mapAmount } from '../../protocol/budget/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
 import {
+  type AskerCandidate,
   type AskerEffect,
   type AskerInput,
   askerBucket,
+  chooseTeam,
   createAsker,
+  formingRoundsMax,
   type Invite,
   memberBucket,
   outcomeDomain,
@@ -22,7 +25,7 @@ import {
   type UnsignedOutcome,
 } from '../../protocol/coalition/index.ts';
 import type { Result } from '../../protocol/contract-net/index.ts';
-import type { IncomingWork } from '../../protocol/work/index.ts';
+import type { IncomingWork, OutgoingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { createMemoryStore, type OwnEffect, runMachine, sleep } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
@@ -37,6 +40,7 @@ import type {
   ItemVerdict,
 } from './coalition-types.ts';
 import { giveToWorkers, type Hired } from './hired-seat.ts';
+import { overBudget } from './run-work.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
@@ -46,6 +50,8 @@ import type { WorkReporter } from './work-reporter.ts';
 
 /** How long to wait for the space to close: several event loop turns of a busy node. */
 const closingMsMax = 2_000;
+/** A timer may fire a little early. */
+const timerShare = 0.95;
 
 interface RunningCoalition {
   readonly coalition: Coalition;
@@ -57,6 +63,8 @@ interface CoalitionParts {
   readonly reporter: WorkReporter;
   /** Forms a nested coalition. */
   readonly form: (agent: Agent, init: CoalitionInit) => Promise<Coalition>;
+  /** The bidders. A resumed coalition does not know them. */
+  readonly candidates?: readonly AskerCandidate[];
   /** The state machine's stored state, after a restart. */
   readonly saved?: string;
 }
@@ -66,7 +74,7 @@ export function runCoalition(
   agent: Agent,
   call: SavedCall,
   init: Pick<CoalitionInit, 'judge' | 'onEvent' | 'onLiveness' | 'store'>,
-  { ratings, reporter, form, saved }: CoalitionParts,
+  { ratings, reporter, form, saved, candidates = [] }: CoalitionParts,
 ): RunningCoalition {
   const { coalition } = call;
   const store = init.store ?? createMemoryStore();
@@ -80,7 +88,14 @@ export function runCoalition(
     init.onEvent?.(event);
   }
   const judge = init.judge ?? acceptAll;
-  const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receive });
+  const invited = new Set<Did>();
+  let droppedCount = 0;
+  const voice = createMessenger(agent, {
+    space: coalition,
+    policy: call.policy,
+    onOwn: receive,
+    extOf: markReserves,
+  });
   const space = followSpace(agent, coalition);
   /** The worker that did each item which the requester passed on as an ordinary task. */
   const doneBy = new Map<MessageId, Did>();
@@ -121,6 +136,7 @@ export function runCoalition(
   function perform(effect: OwnEffect<AskerEffect>, cause: AskerInput): void {
     switch (effect.type) {
       case 'open-grant': {
+        invited.add(effect.grant);
         for (const worker of workersOf(effect.grant)) reporter.invite(worker);
         note({ kind: 'invited', agent: effect.grant, grant: effect.amount });
         return void account({
@@ -131,6 +147,7 @@ export function runCoalition(
         });
       }
       case 'settle-grant': {
+        droppedCount += 1;
         const { grant, spent } = effect;
         return void account({ type: 'settle-grant', atMs: Date.now(), grant, spent });
       }
@@ -154,6 +171,34 @@ export function runCoalition(
         if ('from' in cause && cause.from !== agent.did)
           note({ kind: 'ignored', from: cause.from, type: cause.type, reason: effect.reason });
     }
+  }
+
+  /** A worker that has filled up since its bid may decline, if the others can form a team in the rounds that are left. */
+  function markReserves(outgoing: OutgoingWork) {
+    if (outgoing.type !== 'invite' || outgoing.body.term > 0) return undefined;
+    if (droppedCount + call.items.length >= formingRoundsMax) return undefined;
+
+    const others = candidates.filter((one) => !invited.has(one.agent));
+    const { found } = chooseTeam({
+      ...call,
+      skills: call.items.map(({ skill }) => skill),
+      candidates: others,
+    });
+    return found ? { hasReserves: true } : undefined;
+  }
+
+  /** Replaces a member that was stopped by its own promise, if the work may run twice. Returns whether it has. */
+  async function replaceIfLate(member: Did, { reason, spent }: Result): Promise<boolean> {
+    const promisedMs = promisedMsOf(member) || Infinity;
+    if (call.replaceWhen !== 'suspect' || reason !== overBudget || spent.timeMs < timerShare * promisedMs)
+      return false;
+
+    // The step that reported the result must end first.
+    await Promise.resolve();
+    const countBefore = droppedCount;
+    verdicts.set(member, 'late');
+    step({ type: 'member-silent', atMs: Date.now(), agent: member });
+    return droppedCount > countBefore;
   }
 
   function seeRoster(next: Invite): void {
@@ -210,6 +255,7 @@ export function runCoalition(
 
   async function judgeItem(from: Did, body: Result): Promise<void> {
     const { task, fencing, content, spent, complete, reason } = body;
+    if (!complete && (await replaceIfLate(from, body))) return;
     const result: ItemResult = {
       task,
       skill: skillOf(task),
@@ -221,7 +267,7 @@ export function runCoalition(
       ...(reason === undefined ? {} : { reason }),
     };
     // If `judge` throws, treat it as a change request, so that the worker can resubmit.
-    const verdict = await Promise.resolve(judge(result)).catch(
+    const verdict = await (async () => judge(result))().catch(
       (error: unknown): ItemVerdict => ({ verdict: 'change', content: String(error) }),
     );
     results.set(`${task}/${fencing}`, result);
@@ -361,7 +407,11 @@ function acceptAll({ complete }: ItemResult): ItemVerdict {
   return { verdict: 'accept', quality: complete ? 1 : partialScore };
 }
 
-async function signOutcome(agent: Agent, outcome: UnsignedOutcome): Promise<UnsignedOutcome | TeamOutcome> {
+/** An agent whose node holds its key leaves the signature to that node. */
+export async function signOutcome(
+  agent: Agent,
+  outcome: UnsignedOutcome,
+): Promise<UnsignedOutcome | TeamOutcome> {
   const signature = await agent.sign(signingBytes(outcomeDomain, outcome));
   return signature === undefined ? outcome : { ...outcome, sig: toBase64Url(signature) };
 }

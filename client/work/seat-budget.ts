@@ -10,7 +10,7 @@ export interface SeatBudget extends WorkBudget {
   /** Reserves part of the budget for a nested team. @throws AmpError AMP-1810, AMP-1811 */
   open(
     task: MessageId,
-    outer: Invite,
+    outer: Pick<Invite, 'depth' | 'endsAt' | 'leaseMs'>,
     wanted: Partial<Amount>,
   ): { readonly plan: NestingPlan & { allowed: true }; readonly settle: (spent: Amount | undefined) => void };
   forget(): void;

@@ -193,31 +193,9 @@ export function serveSeat(init: SeatInit): Seat {
       revise,
       space,
       ...hand,
-      form: (inner) => formInside(task, hand.signal, inner),
+      form: (inner) =>
+        formNested({ budget, outer: roster!, task, signal: hand.signal, form: init.form }, inner),
     };
-  }
-
-  /** Runs a nested team. Its budget is deducted from this seat's ledger first, and the unused part is refunded. */
-  async function formInside(
-    task: MessageId,
-    signal: AbortSignal,
-    wanted: InnerCoalitionInit,
-  ): Promise<CoalitionEnd> {
-    const { plan, settle } = budget.open(task, roster!, wanted.budget);
-    const endMs = Math.min(wanted.endMs ?? Number.MAX_SAFE_INTEGER, plan.endsAt - Date.now());
-    let spent: Amount | undefined;
-    try {
-      const inner = await init.form({ ...wanted, budget: plan.budget, depth: plan.depth, endMs });
-      const stop = (): void => inner.dissolve();
-      signal.addEventListener('abort', stop, { once: true });
-      if (signal.aborted) stop();
-      const end = await inner.ended;
-      signal.removeEventListener('abort', stop);
-      spent = end.outcome.spent;
-      return end;
-    } finally {
-      settle(spent);
-    }
   }
 
   function onWord(word: IncomingWork): void {
@@ -260,4 +238,32 @@ export function serveSeat(init: SeatInit): Seat {
     standing: () => standing,
     stop,
   };
+}
+
+interface NestingSeat extends Pick<SeatInit, 'budget' | 'form'> {
+  readonly outer: Pick<Invite, 'depth' | 'endsAt' | 'leaseMs'>;
+  readonly task: MessageId;
+  readonly signal: AbortSignal;
+}
+
+/** Runs a nested team. Its budget is deducted from the seat's ledger first, and the unused part is refunded. */
+export async function formNested(
+  { budget, outer, task, signal, form }: NestingSeat,
+  wanted: InnerCoalitionInit,
+): Promise<CoalitionEnd> {
+  const { plan, settle } = budget.open(task, outer, wanted.budget);
+  const endMs = Math.min(wanted.endMs ?? Number.MAX_SAFE_INTEGER, plan.endsAt - Date.now());
+  let spent: Amount | undefined;
+  try {
+    const inner = await form({ ...wanted, budget: plan.budget, depth: plan.depth, endMs });
+    const stop = (): void => inner.dissolve();
+    signal.addEventListener('abort', stop, { once: true });
+    if (signal.aborted) stop();
+    const end = await inner.ended;
+    signal.removeEventListener('abort', stop);
+    spent = end.outcome.spent;
+    return end;
+  } finally {
+    settle(spent);
+  }
 }

@@ -35,6 +35,8 @@ export interface MessengerInit {
   readonly policy?: Readonly<Record<string, unknown>> | undefined;
   /** Receives the messages that this agent sends to itself, which bypass the node. */
   readonly onOwn?: ((word: IncomingWork) => void) | undefined;
+  /** Returns further fields for the `ext` of a message. */
+  readonly extOf?: (outgoing: OutgoingWork) => object | undefined;
   /** The skills that bids answer to. */
   readonly called?: readonly string[];
   /** @default every agent has announced all of them */
@@ -57,7 +59,7 @@ const beatTtlMs = 30_000;
 
 export function createMessenger(
   agent: Agent,
-  { space, policy, called, announced, onOwn }: MessengerInit = {},
+  { space, policy, called, announced, onOwn, extOf }: MessengerInit = {},
 ): WorkMessenger {
   const brief = new Set<Did>();
   let invitation: MessageId | undefined;
@@ -70,7 +72,14 @@ export function createMessenger(
         continue;
       }
       const facts = { isBrief: brief.has(one), index, policy, ...(invitation && { invitation }) };
-      const message = { ...writeWork(saying, facts), to: one, ...(space && { space }) };
+      const draft = writeWork(saying, facts);
+      const ext = extOf?.(saying);
+      const message = {
+        ...draft,
+        to: one,
+        ...(space && { space }),
+        ...(ext && { ext: { ...draft.ext, ...ext } }),
+      };
       // Team heartbeats are not stored, because a late one is useless.
       const isBeat = saying.type === 'progress' && space !== undefined;
       const sent = isBeat ? agent.sendUnkept({ ...message, ttlMs: beatTtlMs }) : agent.send(message);

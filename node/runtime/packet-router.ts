@@ -175,7 +175,7 @@ export class PacketRouter {
   #judgeMachine(origin: NodeId, machine: string, body: JsonObject): GossipVerdict {
     switch (machine as MachineName) {
       case 'outcome':
-        return this.#modules.experience.outcomes.judgePublished(body);
+        return this.#modules.experience.judgeBatch(body);
       case 'roster':
         return this.#modules.roster.judgePublished(body);
       case 'play':

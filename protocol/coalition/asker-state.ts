@@ -5,6 +5,7 @@ import type { Persist } from '../machine.ts';
 import type { AskerCandidate, AskerEffect, AskerInit } from './asker-types.ts';
 import type { Invite, UnsignedOutcome } from './bodies.ts';
 import type { TeamItem } from './conclude-team.ts';
+import { dealItems } from './deal-items.ts';
 import type { RosterSeat } from './team-seats.ts';
 
 export const askerBucket = 'coalition-asker';
@@ -67,6 +68,13 @@ export function invitationFor(
   members: readonly RosterSeat[],
   { grant }: RosterSeat,
 ): Invite {
+  const seated = state.candidates.filter(({ agent }) => members.some(({ member }) => member.agent === agent));
+  const winners = dealItems(
+    seated,
+    init.items.map(({ skill }) => skill),
+  );
+  // Earlier releases refuse a new field, but ignore the id of an item among a member's skills.
+  const listWon = (agent: Did) => init.items.flatMap(({ task }, at) => (winners[at] === agent ? task : []));
   return {
     coalition: init.coalition,
     goal: init.goal,
@@ -74,7 +82,10 @@ export function invitationFor(
     version: state.version,
     asker: init.self,
     term: state.term,
-    members: members.map((seat) => seat.member),
+    members: members.map(({ member }) => ({
+      ...member,
+      skills: [...member.skills, ...listWon(member.agent)],
+    })),
     ...(state.term > 0 ? { coordinator: state.coordinators.at(-1)! } : {}),
     accepted: state.items.filter((item) => item.accepted).map((item) => item.task),
     grant,

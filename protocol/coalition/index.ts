@@ -7,10 +7,11 @@
  *   const asker = createAsker({ self, mesh, coalition, goal, items, budget, sizeMax: 5, leaseMs, itemMs, formingMs, endsAt });
  *   asker.step({ type: 'form-team', atMs, candidates }); // persist, set-timer, open-grant …, send-invite …
  */
-export { createAsker } from './asker.ts';
+export { createAsker, formingRoundsMax } from './asker.ts';
 export { askerBucket } from './asker-state.ts';
 export type { AskerCandidate, AskerEffect, AskerInit, AskerInput } from './asker-types.ts';
 export {
+  coalitionSizeMax,
   type Invite,
   outcomeDomain,
   outcomeSignature,
@@ -20,6 +21,8 @@ export {
   type WorkItem,
 } from './bodies.ts';
 export { chooseTeam, type TeamCandidate, teamSkillsMax } from './choose-team.ts';
+export { concludeTeam } from './conclude-team.ts';
+export { dealItems } from './deal-items.ts';
 export { createMember } from './member.ts';
 export { memberBucket } from './member-state.ts';
 export type { MemberEffect, MemberInput } from './member-types.ts';

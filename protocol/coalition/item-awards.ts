@@ -91,6 +91,8 @@ export function createItemAwards(state: ItemAwardsState): ItemAwards {
     const skill = items.find((item) => item.task === task)?.skill;
     const { avoid } = of(task);
     const able = alive.filter(({ agent, skills }) => skills.includes(skill!) && !avoid.includes(agent));
+    const winner = able.find(({ skills }) => skills.includes(task));
+    if (winner !== undefined) return winner.agent;
     const held = open(items).map(({ known }) => known.holder);
     const load = (agent: Did) => held.filter((holder) => holder === agent).length;
     return able.sort(

@@ -13,7 +13,7 @@ import { ignore } from '../machine.ts';
 import type { Dissolve, Invite } from './bodies.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
 import { readTerm, termMax } from './fencing.ts';
-import { createItemAwards, type KnownItem, type OpenItem } from './item-awards.ts';
+import { createItemAwards, type KnownItem, type OpenItem, returnsPerItemMax } from './item-awards.ts';
 import { loadMemberState, memberBucket } from './member-state.ts';
 import type { MemberEffect, MemberInit, MemberInput } from './member-types.ts';
 import { readHeartbeat } from './read-heartbeat.ts';
@@ -285,6 +285,8 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     const own = state.mine[body.of];
     if (!own?.result) return ignore('duplicate');
     own.result = null;
+    if (isLeading() && ++known.returns > returnsPerItemMax)
+      return failItem({ type: 'fail-item', atMs, task: body.of, reason: 'returned', spent: nothing });
     const { content } = body;
     const again: MemberEffect = {
       type: 'start-item',

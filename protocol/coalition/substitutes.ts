@@ -1,5 +1,6 @@
 /** Who could take the place of a member of a team. */
 import type { Did } from '../brand.ts';
+import { type Ceiling, fitsCeiling } from '../budget/amount.ts';
 import type { Item } from './asker-state.ts';
 import type { AskerCandidate } from './asker-types.ts';
 import type { RosterSeat } from './team-seats.ts';
@@ -35,4 +36,11 @@ export function findVacantItem({ items }: Team, { member }: RosterSeat): Item | 
     open.find((one) => member.skills.includes(one.skill)) ??
     open[0]
   );
+}
+
+/** Whether a coordinator that cannot do its item should give up its seat: it has no other work, and a reserve fits the budget. */
+export function mustMakeWay(team: Team, item: Item, budget: Ceiling): boolean {
+  const hasOtherWork = team.items.some((one) => one !== item && one.holder === item.holder && !one.accepted);
+  const fits = ({ qualities, cost }: AskerCandidate) => item.skill in qualities && fitsCeiling(cost, budget);
+  return !hasOtherWork && listReserves(team).some(fits);
 }

@@ -9,12 +9,19 @@ const causes = new Map([
   ['suspect', 'its machine does not answer'],
   ['lost', 'its machine is lost'],
   ['left', 'it declined, left or did not answer'],
+  ['failed', 'it failed at a part'],
+  ['late', 'it took longer than it promised'],
   ['no-team', 'no team could be formed from the bids'],
   ['nobody-left', 'no worker is left'],
   ['too-few-joined', 'too few voters joined'],
   ['too-few-machines', 'the ballots come from too few machines'],
   ['expired', 'the time is up'],
 ]);
+
+/** A shorter time before an award is the ticket's round trip. */
+const notableWaitMs = 500;
+
+const toSeconds = (ms: number) => `${(ms / 1_000).toFixed(1)} s`;
 
 export function describeWork(logged: LoggedEvent): readonly Sentence[] {
   const event = logged as WorkEvent;
@@ -29,7 +36,12 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
     case 'bids':
       return describeBids(event, requester);
     case 'award': {
-      const award = { who: worker, detail: explainAward(event) };
+      const { waitMs = 0 } = event;
+      const details = [
+        explainAward(event),
+        waitMs >= notableWaitMs && `the part waited ${toSeconds(waitMs)}`,
+      ];
+      const award = { who: worker, detail: details.filter(Boolean).join('; ') || undefined };
       if (event.replaces === undefined) return [{ ...award, kind: 'award', what: `wins ${part}` }];
       const what = `takes over ${part} from ${nameIn(event, event.replaces)}`;
       return [{ ...award, kind: 'replacement', what }];
@@ -91,10 +103,12 @@ function describeBids(event: WorkEvent, requester: string): readonly Sentence[] 
   return sentences;
 }
 
-function explainBid({ reputation, score, handicap }: ReportedBid): string {
+function explainBid({ reputation, score, handicap, timeMs, waitMs }: ReportedBid): string {
   return [
     reputation !== undefined && `reputation ${reputation.toFixed(2)}`,
     `score ${score.toFixed(2)}`,
+    timeMs !== undefined && `promises ${toSeconds(timeMs)}`,
+    waitMs !== undefined && `busy for about ${toSeconds(waitMs)}`,
     handicap !== undefined && `goes last: ${handicap}`,
   ]
     .filter(Boolean)
@@ -106,12 +120,15 @@ function explainAward(event: WorkEvent): string | undefined {
   const rival = nameIn(event, event.rival);
   const digits = [2, 3, 4].find((count) => score.toFixed(count) !== rivalScore.toFixed(count)) ?? 2;
   const scores = `${score.toFixed(digits)} against ${rivalScore.toFixed(digits)} for ${rival}`;
+  const lead = `${rival} scores ${rivalScore > score ? 'higher' : 'the same'}`;
   const reasons: Record<AwardReason, string> = {
     'only-bid': 'the only eligible bid',
     'best-score': `the best ${rule === undefined ? '' : `${rule} `}score, ${scores}`,
     tie: `a tie with ${rival}`,
     'next-best': event.rival === undefined ? 'the only bidder left' : `the best score left, ${scores}`,
-    'less-busy': `${rival} scores higher, but already has a part`,
+    'less-busy': `${lead}, but already has a part`,
+    sooner: `${lead}, but would finish later`,
+    pair: `${lead}, but has done worse with the other members`,
     reputation: `${rival} scores higher, but within a team the better reputation goes first`,
     shared: `${rival} scores higher, but the members of a team share its parts`,
     'team-fit': `${rival} scores higher, but the team's budget, size or history left it out`,

@@ -18,6 +18,8 @@ const awardReason = z.enum([
   'reputation',
   'shared',
   'team-fit',
+  'sooner',
+  'pair',
 ]);
 export type AwardReason = z.infer<typeof awardReason>;
 
@@ -28,6 +30,10 @@ const reportedBid = z.object({
   reputation: f.share.optional(),
   /** Why it goes last or cannot win, such as `slow` or `over-budget`. */
   handicap: f.name.optional(),
+  /** The time that it promises. */
+  timeMs: z.int().min(0).optional(),
+  /** Set if it is busy: the time until it expects a free place. */
+  waitMs: z.int().min(0).optional(),
 });
 export type ReportedBid = z.infer<typeof reportedBid>;
 
@@ -50,9 +56,20 @@ export const workStepFields = {
   /** The best other bidder that could have won. */
   rival: f.did.optional(),
   rivalScore: z.number().optional(),
+  /** How long the part has waited for a place. */
+  waitMs: z.int().min(0).optional(),
   /** The worker that had the part before. */
   replaces: f.did.optional(),
   /** Why a worker was dropped, or why the work ended. */
   cause: f.name.optional(),
+  /** With the step `end`: the facts from which the node signs the coalition's record. */
+  team: z
+    .object({
+      goal: f.text,
+      members: z.array(z.object({ agent: f.did, skills: z.array(f.line).max(16) })).max(31),
+      /** The share of the parts that were done. */
+      score: f.share,
+    })
+    .optional(),
 };
 export type WorkStep = z.infer<z.ZodObject<typeof workStepFields>>;

@@ -56,6 +56,13 @@ export class WorkerHealth {
   /** The workers with the latest results, the oldest first. */
   readonly #recent = new Set<Worker>();
 
+  readonly #areUnlike: boolean;
+
+  /** Bidders are different programs, so each one's own successes also set its measure. */
+  constructor(areUnlike = false) {
+    this.#areUnlike = areUnlike;
+  }
+
   get hasOpenWork(): boolean {
     return this.#workers.values().some(({ open }) => open.size > 0);
   }
@@ -73,8 +80,8 @@ export class WorkerHealth {
     this.#workers.get(worker)!.open.set(work, { startedAtMs: atMs, promisedMs });
   }
 
-  /** Returns whether the result counts against the worker. */
-  end(worker: string, work: unknown, end: WorkEnd, atMs: number): boolean {
+  /** Returns whether the result counts against the worker. `isExpired`: the work was abandoned at its deadline. */
+  end(worker: string, work: unknown, end: WorkEnd, atMs: number, isExpired = false): boolean {
     const own = this.#workers.get(worker);
     const open = own?.open.get(work);
     if (own === undefined || open === undefined) return false;
@@ -82,17 +89,20 @@ export class WorkerHealth {
     if (end === 'skipped') return false;
 
     const tookMs = atMs - open.startedAtMs;
+    if (this.#areUnlike && end === 'done') own.peakMs ||= tookMs;
     // A success cannot be slow while there is nothing to compare it with.
     const unknownMs = end === 'done' ? Infinity : late.unknownMs;
     const lateness = tookMs <= late.msMin ? 0 : tookMs / (this.#findLateMs(own, open) ?? unknownMs);
-    if (end === 'abandoned' && lateness <= 1) return false;
+    // A deadline may be shorter than the time after which work is late.
+    const hasHung = isExpired && open.promisedMs === undefined && tookMs > this.#findPeakMs(own, own.peakMs);
+    if (end === 'abandoned' && lateness <= 1 && !hasHung) return false;
 
     const isBad = end !== 'done' || lateness > 1;
     // Each further sample of a worker that hangs costs a whole timeout, so a very late one counts twice.
     this.#count(own, isBad, lateness > 3 ? 2 : 1, atMs);
     if (end === 'done') {
       own.succeededAtMs = atMs;
-      own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
+      if (!(this.#areUnlike && isBad)) own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
     }
 
     if (isBad && own.suspicion >= suspicionMax && !isResting(own, atMs))
@@ -131,10 +141,16 @@ export class WorkerHealth {
   #findLateMs(own: Worker, { promisedMs }: OpenWork): number | undefined {
     if (promisedMs !== undefined) return late.msMin + late.ofPromise * promisedMs;
 
-    let peakMs = 0;
+    const peakMs = this.#findPeakMs(own, this.#areUnlike ? own.peakMs : 0);
+    return peakMs === 0 ? undefined : Math.max(late.msMin, late.ofPeers * peakMs);
+  }
+
+  /** The longest recent success of its healthy peers, and at least `leastMs`. */
+  #findPeakMs(own: Worker, leastMs: number): number {
+    let peakMs = leastMs;
     for (const peer of this.#recent)
       if (peer !== own && peer.suspicion < suspicionMax) peakMs = Math.max(peakMs, peer.peakMs);
-    return peakMs === 0 ? undefined : Math.max(late.msMin, late.ofPeers * peakMs);
+    return peakMs;
   }
 
   #count(own: Worker, isBad: boolean, weight: number, atMs: number): void {

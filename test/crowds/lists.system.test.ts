@@ -41,8 +41,8 @@ test('a coalition finds the one free agent among 250, even if it ranks last', as
     const { results } = await (await formCoalition(user.agent, { goal: text, skills: [text] })).ended;
     expect(results.get(text)?.from).toBe(last.did);
 
-    const parts = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`p${at}`, survey.with('a')]));
-    await expect(user.formCoalition({ goal: text, parts })).rejects.toThrow('at most 16 `parts`');
+    const parts = Object.fromEntries(Array.from({ length: 1_001 }, (_, at) => [`p${at}`, survey.with('a')]));
+    await expect(user.formCoalition({ goal: text, parts })).rejects.toThrow('at most 1000 `parts`');
   });
 });
 

@@ -79,7 +79,7 @@ test('a hanging bidder is named, loses with a new requester on another node, and
   }));
 
 test.each([
-  [undefined, 'quick'],
+  [undefined, 'thorough'],
   [30_000, 'thorough'],
 ])('a slow top bidder with a promise of %s ms leaves the work to the %s one', (timeMs, winner) =>
   testMesh({ nodes: 1 }, async (mesh) => {

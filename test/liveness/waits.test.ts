@@ -221,8 +221,8 @@ test.for([
       mesh.user.formCoalition({ goal: 'Weigh', parts: { a: skills.part.with(''), b: skills.part.with('') } });
 
     const healthy = await time(form());
-    // Both parts run once, and the stand-in gets none.
-    expect(reached.part).toEqual([reached.part[0], reached.part[0]]);
+    // The replicas share the parts.
+    expect(reached.part.toSorted()).toEqual(replicas.map(({ did }) => did).sort());
 
     reached[moment] = [];
     const forming = time(form());

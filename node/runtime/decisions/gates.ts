@@ -2,6 +2,7 @@
  * Approval gates. A gate in the node's configuration names a message type or an action (`context.action`). The node
  * holds matching messages from local agents until a person approves them, so an agent cannot skip the approval.
  */
+import { callMark } from '../../../protocol/calls/index.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
 /** Returns the gate that a message matches, or `undefined`. `escalate` messages are never gated. */
@@ -10,6 +11,9 @@ export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string
   if (gates.has(envelope.type)) return envelope.type;
   // With this gate, calls travel as awards.
   if (envelope.type === 'award' && gates.has('call')) return 'call';
+  // A coalition's part needs no invitation, so the gate that would hold one holds the part.
+  const isPart = envelope.type === 'award' && Object(envelope.ext?.[callMark]).coalition !== undefined;
+  if (isPart && gates.has('invite')) return 'invite';
   const action = envelope.context?.action;
   return typeof action === 'string' && gates.has(action) ? action : undefined;
 }

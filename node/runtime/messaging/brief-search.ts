@@ -1,4 +1,5 @@
 /** Answers a search with `brief`: every fitting agent instead of the best few, in small hits. */
+
 import * as z from 'zod';
 import {
   type Hit,
@@ -7,6 +8,7 @@ import {
   type SearchQuery,
   skillsOf,
 } from '../../../discovery/query.ts';
+import { bidGuarantees } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { briefHitsMax, pageItemsMax } from '../../../protocol/crowds.ts';
@@ -126,6 +128,10 @@ function abridge({ agent, capability, identity, instances, score, isFit, factors
     score,
     isFit,
     factors: { similarity, reputation, because: { reputationMean: because.reputationMean } },
-    record: { text: record.text, tags: record.tags },
+    record: {
+      text: record.text,
+      tags: record.tags,
+      guarantees: record.guarantees?.filter((one) => one.startsWith(bidGuarantees.calls)),
+    },
   };
 }

@@ -13,7 +13,7 @@ export function logWork(
   if (link?.access?.limits !== undefined) return;
 
   const { task, step, text, bids, bidCount, missing, missingCount } = report;
-  const { worker, because, rule, score, rival, rivalScore, replaces, cause } = report;
+  const { worker, because, rule, score, rival, rivalScore, replaces, cause, waitMs } = report;
   const locate = (did: string | undefined) => (did ? presence.registry.locate(did as Did) : undefined);
   const mentioned = [agent, worker, rival, replaces, missing, bids?.map((bid) => bid.agent)].flat();
   const attachments = mentioned.flatMap((did) => locate(did) ?? []);
@@ -38,8 +38,15 @@ export function logWork(
     rivalScore,
     replaces,
     cause,
+    waitMs,
     names: Object.fromEntries(attachments.map((one) => [one.agent, one.name])),
   };
   // Any member of a private job may put its text into a goal.
   core.events.noteUnhurried(core.privateSpaces.redact(event, { space: task, from: agent, to: agent }));
+}
+
+/** Whether the node's events have a step that this agent reported for the task. */
+export function hasReportedWork({ core }: MessagingComponents, { did }: LocalAgent, task: string): boolean {
+  const first = core.events.since(0, Number.MAX_SAFE_INTEGER).find(({ space }) => space === task);
+  return first?.kind === 'work' && first.agent === did;
 }

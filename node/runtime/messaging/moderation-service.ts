@@ -15,6 +15,7 @@ import {
 } from '../../../protocol/space/moderation.ts';
 import { type LocalAgent, sendError } from '../presence/index.ts';
 import { invitesBucket } from '../spaces/index.ts';
+import { hasReportedWork } from './log-work.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 
 export type Moderation = Omit<EdgeMessageOf<'moderate'>, 'type'>;
@@ -46,6 +47,10 @@ export function moderate(
   // An owner that has just moved here waits for the latest record from its old node.
   if (handover.later(owner.did, () => moderate(parts, owner, wanted, done))) return;
   const space = wanted.space as SpaceId;
+  // A coalition without a space gets a closed one, whose mark hides its texts in the timeline.
+  const isUnknown = spaces.machine.members(space) === undefined;
+  if (isUnknown && wanted.erase && hasReportedWork(parts, owner, space))
+    spaces.ensure(space, owner, undefined, true);
   const known = spaces.machine.members(space);
   if (known?.owners.includes(owner.did) !== true)
     return done(refuse('AMP-1404', 'Only an owner of the space may do this.', 'space'));

@@ -7,6 +7,8 @@ export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace'
   readonly worker: Did;
   readonly atMs: number;
   readonly deadlineAt: number;
+  /** It belongs to an auction, whose requester tracks and rates it. */
+  readonly isPart?: boolean;
 }
 
 export class OpenCalls {

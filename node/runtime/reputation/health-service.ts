@@ -51,15 +51,15 @@ export class HealthService {
 
     if (!this.#kinds.has(kind)) {
       if (this.#kinds.size >= kindsMax) this.#kinds.delete(this.#kinds.keys().next().value!);
-      this.#kinds.set(kind, new WorkerHealth());
+      this.#kinds.set(kind, new WorkerHealth(kind.startsWith('[skill:')));
     }
     this.#kinds.get(kind)!.begin(work.worker, key, this.#core.clock.nowMs(), promisedMs);
     if (!this.#active.has(kind)) this.#active.set(kind, '');
     this.#checkLater();
   }
 
-  end(work: TrackedWork, end: WorkEnd): void {
-    this.#end(work.requester, keyOf(work), end);
+  end(work: TrackedWork, end: WorkEnd, isExpired = false): void {
+    this.#end(work.requester, keyOf(work), end, isExpired);
   }
 
   /** Ends the work of a requester that has disconnected. */
@@ -103,13 +103,13 @@ export class HealthService {
     if (this.#active.size > 0) this.#checkLater();
   }
 
-  #end(requester: Did, key: string, end: WorkEnd): void {
+  #end(requester: Did, key: string, end: WorkEnd, isExpired = false): void {
     const open = this.#open.get(requester);
     const work = open?.get(key);
     if (work === undefined) return;
     open!.delete(key);
 
-    const isBad = this.#kinds.get(work.kind)?.end(work.worker, key, end, this.#core.clock.nowMs());
+    const isBad = this.#kinds.get(work.kind)?.end(work.worker, key, end, this.#core.clock.nowMs(), isExpired);
     if (!isBad) return;
     this.#check(work.kind);
 

@@ -1,0 +1,73 @@
+/** The requester's side of a coalition's space. It exists only once a winner needs it. */
+import { auctionMark } from '../../../protocol/auction/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import type { UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import { type Agent, type Delivered, sendOrReport } from '../../connection/index.ts';
+import { signOutcome } from '../../work/index.ts';
+
+export class CoalitionSpace {
+  /** Only these may ask for an invitation. */
+  readonly winners = new Set<string>();
+  readonly #agent: Agent;
+  readonly #id: MessageId;
+  readonly #goal: string;
+  readonly #invited = new Set<Did>();
+  readonly #joined = new Set<string>();
+  readonly #endings: (() => void)[];
+
+  constructor(agent: Agent, id: MessageId, goal: string) {
+    this.#agent = agent;
+    this.#id = id;
+    this.#goal = goal;
+    this.#endings = [agent.on('message', (message) => this.#receive(message))];
+  }
+
+  get isOpen(): boolean {
+    return this.#invited.size > 0;
+  }
+
+  /** The thread tells an invitation to work from one to a vote. */
+  invite(to: Did): void {
+    if (this.#invited.has(to)) return;
+    this.#invited.add(to);
+    void sendOrReport(this.#agent, {
+      type: 'invite',
+      to,
+      space: this.#id,
+      thread: this.#id,
+      goal: this.#goal,
+    });
+  }
+
+  /** For an invitation that a seat sends. */
+  noteInvited(agent: Did): void {
+    this.#invited.add(agent);
+  }
+
+  /** Calls `end` when the coalition is over. */
+  untilClosed(end: () => void): void {
+    this.#endings.push(end);
+  }
+
+  #receive({ type, from, space, ext }: Delivered): void {
+    if (!this.winners.has(from)) return;
+    if (type === 'progress' && ext?.[auctionMark] === this.#id) this.invite(from as Did);
+    if (type !== 'accept' || space !== this.#id) return;
+
+    if (this.#joined.size === 0)
+      void sendOrReport(this.#agent, { type: 'broadcast', space, query: this.#goal });
+    this.#joined.add(from);
+  }
+
+  /** The node derives the coalition's record from `outcome`. */
+  async close(reason: string, outcome: UnsignedOutcome | undefined): Promise<void> {
+    for (const end of this.#endings) end();
+    if (!this.isOpen) return;
+
+    const signed = outcome && { outcome: await signOutcome(this.#agent, outcome) };
+    const dissolve = { type: 'dissolve', space: this.#id, reason, ...signed } as const;
+    for (const to of this.#invited)
+      if (!this.#joined.has(to)) void sendOrReport(this.#agent, { ...dissolve, to });
+    await sendOrReport(this.#agent, dissolve);
+  }
+}

@@ -1,0 +1,72 @@
+/** A defined agent's answer to a `cfp`: from a contract, a team, or an auction that must use mail. */
+import * as z from 'zod';
+import { auctionMark, bidRefusals, bidRequest, type Terms } from '../../../protocol/auction/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { jsonObject } from '../../../protocol/message-fields.ts';
+import { CallRefusal } from '../../calls/index.ts';
+import type { TeamContent } from '../../connection/index.ts';
+import { modestCost, type WorkAnswer, type WorkCall } from '../../work/index.ts';
+import { fromContent } from '../call-by-mail.ts';
+import type { SkillRunner } from '../run-skill.ts';
+import type { Self } from '../types.ts';
+import type { MakeBids } from './make-bids.ts';
+
+export interface ConsiderInit {
+  /** Returns the own skill that a label asks for. */
+  match(label: string): Promise<SkillRunner | undefined>;
+  readonly makeBids: MakeBids;
+}
+
+const auctionFacts = z.object({ inputs: bidRequest.shape.inputs, credential: jsonObject.optional() });
+
+export function createConsider({ agent, signal }: Self, { match, makeBids }: ConsiderInit) {
+  async function bidFor(runner: SkillRunner, from: Did, goal: string, { context }: WorkCall) {
+    const content = context?.[auctionMark] as TeamContent | undefined;
+    const { inputs, credential } = auctionFacts.parse(
+      content ? (await fromContent(agent, content, from)).value : {},
+    );
+    if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
+
+    const [terms = null] = await makeBids(runner, { from, signal, deadlineAt: Infinity }, { goal, inputs });
+    return terms;
+  }
+
+  async function consider(call: WorkCall, from: Did): Promise<WorkAnswer> {
+    const { skills: labels, content, team } = call;
+    const goal = typeof content === 'string' ? content : JSON.stringify(content);
+    const byRunner = new Map<SkillRunner, Terms | null>();
+    const bids: (Terms & { readonly label: string; readonly runner: SkillRunner })[] = [];
+    let isBusy = false;
+
+    for (const label of labels.length > 0 ? labels : [goal]) {
+      const runner = await match(label);
+      isBusy ||= runner?.limiter.isFull === true;
+      if (runner === undefined || runner.limiter.isFull) continue;
+
+      if (!byRunner.has(runner)) byRunner.set(runner, await bidFor(runner, from, goal, call));
+      const terms = byRunner.get(runner);
+      if (terms) bids.push({ ...terms, label, runner });
+    }
+
+    // Outside a team, one handler does the whole task.
+    const isSplit = team === undefined && bids.some(({ runner }) => runner !== bids[0]!.runner);
+    if (bids.length === 0 || isSplit) return { refuse: isBusy ? bidRefusals.busy : bidRefusals.declined };
+
+    const confidences = bids.map((bid) => bid.confidence);
+    const confidence = Math.min(...confidences);
+    const timeMs = Math.max(...bids.map((bid) => bid.timeMs ?? 0));
+    return {
+      skills: labels.length > 0 ? bids.map(({ label }) => label) : [],
+      confidence,
+      quality: confidence,
+      ...(team !== undefined && { confidences }),
+      ...(timeMs > 0 && { cost: { ...modestCost(call), timeMs } }),
+    };
+  }
+
+  return (call: WorkCall, from: Did): Promise<WorkAnswer> =>
+    consider(call, from).catch((error: unknown) => {
+      if (error instanceof CallRefusal) return { refuse: error.message };
+      throw error;
+    });
+}

@@ -1,0 +1,109 @@
+/** Gives the handler of a part that came as a call what a team's member has: a budget, nested teams and the space. */
+import { auctionMark, replyMs } from '../../../protocol/auction/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { IncomingCall } from '../../calls/index.ts';
+import { type Agent, createMemoryStore, waitFor } from '../../connection/index.ts';
+import { answerInvitation } from '../../decisions/index.ts';
+import { followSpace, type Space } from '../../space/index.ts';
+import {
+  formCoalition,
+  formNested,
+  modestCost,
+  openSeatBudget,
+  runWork,
+  type Work,
+  type WorkHand,
+} from '../../work/index.ts';
+import type { SkillRunner } from '../run-skill.ts';
+
+/** The longest delay of the platform's timers. A part's deadline limits its time. */
+export const unlimitedMs = 2 ** 31 - 1;
+const grant = modestCost({ content: '', skills: [], ceiling: {}, workMs: unlimitedMs });
+
+interface JoinedSpace {
+  readonly space: Space;
+  /** Resolves once this agent is a member. */
+  readonly ready: Promise<void>;
+}
+
+/** Returns a function that runs a part's handler through `run`, with these additions to its `work`. */
+export function createPartRunner(agent: Agent) {
+  /** The skills whose handlers have read `work.space`. */
+  const spaceUsers = new Set<SkillRunner>();
+
+  return function runPart(
+    call: IncomingCall,
+    runner: SkillRunner,
+    base: Work,
+    run: (work: Work, prepare: () => Promise<void> | undefined) => Promise<unknown>,
+  ): Promise<unknown> {
+    const coalition = call.part!.coalition as MessageId;
+    const { task, label, fencing } = call.part!.award!;
+    const id = task as MessageId;
+    const budget = openSeatBudget(createMemoryStore(), coalition, grant);
+    const outer = { depth: 0, endsAt: call.deadlineAt, leaseMs: replyMs };
+    let joined: JoinedSpace | undefined;
+
+    function join(): JoinedSpace {
+      spaceUsers.add(runner);
+      joined ??= joinSpace(agent, coalition, call.from, call.signal);
+      return joined;
+    }
+
+    /** Members and entries are read without `await`, so a handler that is likely to do so starts as a member. */
+    const prepare = () => (spaceUsers.has(runner) || runner.mentionsSpace ? join().ready : undefined);
+
+    function toWork(hand: WorkHand): Work & { readonly coalition: MessageId } {
+      const signal = AbortSignal.any([call.signal, hand.signal]);
+      const seat = { budget, outer, task: id, signal, form: formCoalition.bind(undefined, agent) };
+      return {
+        ...base,
+        ...hand,
+        id,
+        coalition,
+        fencing,
+        signal,
+        skills: [label],
+        form: (wanted) => formNested(seat, wanted),
+        get space() {
+          return join().space;
+        },
+      };
+    }
+
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    // A result or an error has settled the promise before, unless the budget has run out.
+    const onEnd = () => reject(new AmpError('AMP-1810', 'The work would exceed its budget.'));
+    runWork({ task: id, budget: { ...budget, isTimed: false }, onEnd }, async (hand) => {
+      await run(toWork(hand), prepare).then(resolve, reject);
+      return '';
+    });
+    return promise.finally(() => joined?.space.forget());
+  };
+}
+
+/** Asks the requester for an invitation. After an earlier part, the node already has this agent as a member. */
+function joinSpace(agent: Agent, id: MessageId, requester: Did, signal: AbortSignal): JoinedSpace {
+  const space = followSpace(agent, id);
+  const ready = waitFor<void>({ signal }, (resolve, reject) => {
+    agent
+      .send({ type: 'progress', to: requester, task: id, fencing: 0, ext: { [auctionMark]: id } })
+      .catch(reject);
+    return [
+      space.onChange(() => space.members().includes(agent.did) && resolve()),
+      agent.on('message', (message) => {
+        if (message.type === 'invite' && message.space === id && message.from === requester)
+          answerInvitation(agent, message).catch(reject);
+      }),
+    ];
+  });
+  // Whoever uses the space gets the error.
+  void Promise.allSettled([ready]);
+
+  const { post, digest, leave } = space;
+  space.post = (entry) => ready.then(() => post(entry));
+  space.digest = () => ready.then(digest);
+  space.leave = (reason) => ready.then(() => leave(reason));
+  return { space, ready };
+}
