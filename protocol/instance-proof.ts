@@ -45,6 +45,8 @@ interface Signer {
 /** The name of the capability that carries an agent's own proof. */
 export const instanceCapability = 'amp:instance';
 
+/** The entry of an instance's log that holds its proof. A node that joins later gets no capability record of it. */
+export const instanceProofKey = 'i/proof';
 export const isProofCapability = (name: string | undefined) => name?.startsWith(instanceCapability) === true;
 
 /** 120 bits of the hash, so that a hundred issuers fit into a capability record. */

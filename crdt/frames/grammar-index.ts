@@ -8,6 +8,7 @@
  * @see the write grammar in crdt/README.md, with the attack that each rule prevents
  */
 import { Refused } from './byte-reader.ts';
+import { markOfWrite } from './copy-times.ts';
 import type { EntryValue } from './entry-value.ts';
 import type { ParsedStruct, ParsedUpdate } from './update-parser.ts';
 import type { WriteState } from './update-writer.ts';
@@ -200,7 +201,8 @@ export class GrammarIndex extends ChainIndex {
   apply(checked: CheckedUpdate, mark: FrameMark): Slot[] {
     const changed: number[] = [];
     const { structs, deletes } = checked.update;
-    for (let i = 0; i < structs.length; i++) this.write(checked.keys[i]!, structs[i]!, mark, changed);
+    for (let i = 0; i < structs.length; i++)
+      this.write(checked.keys[i]!, structs[i]!, markOfWrite(checked, i, mark), changed);
     this.endClock = checked.endClock;
     for (let i = 0; i < deletes.length; i += 2) this.delete(deletes[i]!, deletes[i + 1]!, mark, changed);
     if (this.table !== undefined && this.table.length > 2 * this.count + 64)

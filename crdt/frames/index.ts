@@ -6,6 +6,7 @@
  * if (read.ok && checkSignature(keys, frameSignature(read.value))) replica.step({ type: 'frame-received', … });
  * ```
  */
+
 export { Refused } from './byte-reader.ts';
 export { ByteWriter } from './byte-writer.ts';
 export {
@@ -14,7 +15,9 @@ export {
   checkpointSigningBytes,
   readCheckpoint,
   sealCheckpoint,
+  supersededMax,
 } from './checkpoint.ts';
+export { copyTimesKey, isCheckedCopy, timedCopiesFeature, toCopyEpoch } from './copy-times.ts';
 export {
   type ForkProof,
   forkProofSignatures,

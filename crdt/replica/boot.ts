@@ -30,17 +30,17 @@ import { touch } from './sync.ts';
 const bootRows = 2_000;
 /** With an index on disk, the decoded rows are most of the memory that a start needs. */
 const storedBootRows = 128;
-const smallRows = 100_000;
+const allRows = Number.MAX_SAFE_INTEGER;
 
 /** Read the store, then call `ready`. */
 export function loadAll(state: ReplicaState, ready: () => undefined): undefined {
   const range = spaceRange(state.settings.space);
   restoreChains(state);
-  state.load(proofBucket, range, smallRows, (proofs) => {
+  state.load(proofBucket, range, allRows, (proofs) => {
     for (const row of proofs) loadProof(state, row);
-    state.load(checkpointBucket, range, smallRows, (checkpoints) => {
+    state.load(checkpointBucket, range, allRows, (checkpoints) => {
       for (const row of checkpoints) loadCheckpoint(state, row);
-      state.load(writerBucket, range, smallRows, (markers) => {
+      state.load(writerBucket, range, allRows, (markers) => {
         for (const row of markers) loadMarker(state, row);
         loadFrames(state, range, state.components.chains === undefined ? bootRows : 1, ready);
       });
@@ -53,10 +53,17 @@ function restoreChains(state: ReplicaState): undefined {
   if (chains === undefined) return;
 
   for (const stored of chains.list()) {
-    const { author, epoch, key, lastAt } = stored.state!;
+    const { author, epoch, key, lastAt, isSuperseded } = stored.state!;
+    const known = state.author(author);
+    if (isSuperseded) {
+      known.replaced ??= new Set();
+      known.replaced.add(epoch);
+      continue;
+    }
+
     const log = new EpochLog(author, epoch, key, stored);
     log.cutAt = membership.cutAt(author, epoch);
-    state.author(author).epochs.set(epoch, log);
+    known.epochs.set(epoch, log);
     state.lastAt = Math.max(state.lastAt, lastAt);
   }
 
@@ -85,7 +92,7 @@ function loadFrames(
       );
 
     for (const author of state.authors.values()) {
-      applyCheckpoints(state, author);
+      for (const epoch of [...(author.unapplied?.keys() ?? [])]) applyCheckpoints(state, author, epoch);
       for (const log of author.epochs.values()) shortenChain(state, log);
     }
     ready();
@@ -97,9 +104,9 @@ function skipIndexed(state: ReplicaState, row: StoredRow): string | undefined {
   const { space } = state.settings;
   const { author, epoch, seq } = readRowKey(row.key);
   const log = state.log(author, epoch);
+  if (log?.isSuperseded) return spaceRange(`${space}/${author}/${epoch}`)[1];
   if (log?.stored === undefined) return undefined;
 
-  if (log.isSuperseded) return spaceRange(`${space}/${author}/${epoch}`)[1];
   return seq <= log.seq ? frameRowKey(space, author, epoch, log.seq + 1) : undefined;
 }
 

@@ -3,6 +3,7 @@
  * index is in memory. Everything here is derived from the log.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { markOfWrite } from '../frames/copy-times.ts';
 import { ChainIndex, type CheckedUpdate, type FrameMark, type Slot } from '../frames/grammar-index.ts';
 
 /** How far a chain has been indexed. */
@@ -40,8 +41,6 @@ export interface ChainStore {
   create(author: Did, epoch: string): StoredChain;
   /** The slot of a key in each epoch that is not superseded. */
   slotsOf(author: Did, key: string): readonly Slot[];
-  /** Counts an author's keys that have a value, up to `max`. */
-  countKeys(author: Did, max: number): number;
   /** The slots with a value for which `isResident` holds. */
   residentSlots(): Iterable<Slot & { readonly author: Did }>;
   /** Makes the next start rebuild everything from the log. */
@@ -83,11 +82,13 @@ export class StoredIndex extends ChainIndex {
     return slot?.key;
   }
 
-  apply({ update, keys, endClock }: CheckedUpdate, mark: FrameMark): Slot[] {
+  apply(checked: CheckedUpdate, mark: FrameMark): Slot[] {
+    const { update, keys, endClock } = checked;
     const changed = new Map<string, Slot>();
     for (const [at, struct] of update.structs.entries()) {
       const key = keys[at]!;
-      changed.set(key, { key, tail: struct.clock + struct.length - 1, value: struct.value, mark });
+      const tail = struct.clock + struct.length - 1;
+      changed.set(key, { key, tail, value: struct.value, mark: markOfWrite(checked, at, mark) });
       if (struct.key !== undefined) this.count += 1;
     }
 

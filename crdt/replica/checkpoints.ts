@@ -1,16 +1,11 @@
 /** Applies checkpoints. Earlier epochs are dropped once the replica has their successor up to the named head. */
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
-import { GrammarIndex } from '../frames/grammar-index.ts';
-import type { EpochLog } from './epoch-log.ts';
 import { checkpointBucket } from './frame-rows.ts';
-import type { AuthorState, ReplicaState } from './replica-state.ts';
+import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-state.ts';
 import { touch } from './sync.ts';
 
-/** Maximum number of checkpoints retained per author. The newest ones cover everything that matters. */
-const checkpointsMax = 64;
-
-export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): undefined {
+export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint, isOwn = false): undefined {
   const { mesh, space } = state.settings;
   if (checkpoint.mesh !== mesh || checkpoint.space !== space) return state.ignore('wrong-space');
   if (!state.components.membership.isKnown(checkpoint.author)) return state.ignore('unknown-author');
@@ -19,8 +14,8 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): un
     return state.ignore('not-a-writer');
   }
   const known = state.author(author);
-  if (known.checkpoints.some((one) => one.sig === checkpoint.sig)) return state.ignore('duplicate');
-  if (known.checkpoints.length >= checkpointsMax) return state.ignore('over-quota');
+  if (isKnown(known, checkpoint)) return state.ignore('duplicate');
+  if (!isOwn && !state.spend(known, epochCostBytes, true)) return state.ignore('over-quota');
   storeCheckpoint(known, checkpoint);
   const value = toCanonicalJson(checkpoint);
   state.effects.push({
@@ -29,34 +24,61 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): un
     key: `${space}/${author}/${next.epoch}/${next.head}`,
     value,
   });
-  applyCheckpoints(state, known);
+  applyCheckpoints(state, known, next.epoch);
+}
+
+function isKnown(author: AuthorState, { sig, next, supersedes }: Checkpoint): boolean {
+  const isWaiting = author.unapplied?.get(next.epoch)?.some((one) => one.sig === sig) === true;
+  return isWaiting || supersedes.every(({ epoch }) => author.replaced?.has(epoch));
 }
 
 export function storeCheckpoint(author: AuthorState, checkpoint: Checkpoint): undefined {
-  // Sort, so that the order is the same on every replica regardless of arrival.
-  author.checkpoints = [...author.checkpoints, checkpoint].sort(
-    (a, b) => a.at - b.at || (a.next.head < b.next.head ? -1 : 1),
-  );
+  const { epoch } = checkpoint.next;
+  author.unapplied ??= new Map();
+  author.unapplied.set(epoch, [...(author.unapplied.get(epoch) ?? []), checkpoint]);
 }
 
-/** Supersedes the epochs whose successor is complete. */
-export function applyCheckpoints(state: ReplicaState, author: AuthorState): undefined {
-  for (const { supersedes, next } of author.checkpoints) {
-    if (supersedes.every(({ epoch }) => author.epochs.get(epoch)?.isSuperseded)) continue;
-    const successor = author.epochs.get(next.epoch);
-    if (successor === undefined || !successor.hasName(next.seq, next.head)) continue;
-    for (const { epoch } of supersedes) {
-      const log = author.epochs.get(epoch) ?? state.addLog(author.author, epoch, undefined);
-      if (!log.isSuperseded) supersede(state, author, log);
+/** Applies the checkpoints whose copy in `epoch` is complete, and then those whose copies they replace. */
+export function applyCheckpoints(state: ReplicaState, author: AuthorState, epoch: string): undefined {
+  const { unapplied } = author;
+  if (!unapplied?.has(epoch)) return;
+
+  // Nobody serves a copy that was replaced in turn.
+  const isComplete = ({ next }: Checkpoint) =>
+    author.replaced?.has(next.epoch) || author.epochs.get(next.epoch)?.hasName(next.seq, next.head);
+
+  const due = [epoch];
+  for (const copy of due) {
+    const { complete = [], waiting } = Object.groupBy(unapplied.get(copy) ?? [], (one) =>
+      isComplete(one) ? 'complete' : 'waiting',
+    );
+    if (waiting === undefined) unapplied.delete(copy);
+    else unapplied.set(copy, waiting);
+
+    for (const checkpoint of complete) {
+      supersede(state, author, checkpoint);
+      due.push(...checkpoint.supersedes.map((head) => head.epoch));
     }
   }
 }
 
-function supersede(state: ReplicaState, author: AuthorState, log: EpochLog): undefined {
-  touch(state, log);
-  log.isSuperseded = true;
-  const slots = [...log.index.entries()];
-  log.stored?.supersede();
-  log.index = new GrammarIndex(log.index.client);
+function supersede(state: ReplicaState, author: AuthorState, checkpoint: Checkpoint): undefined {
+  author.replaced ??= new Set();
+  author.checkpoints ??= new Map();
+  for (const { epoch } of checkpoint.supersedes) {
+    author.replaced.add(epoch);
+    if (!author.checkpoints.has(epoch)) author.checkpoints.set(epoch, checkpoint);
+  }
+
+  // All epochs end before any change is reported, so that no overwritten value shows in between.
+  const logs = checkpoint.supersedes.flatMap(({ epoch }) => author.epochs.get(epoch) ?? []);
+  const slots = logs.flatMap((log) => [...log.index.entries()]);
+  for (const log of logs) {
+    touch(state, log);
+    log.isSuperseded = true;
+    log.stored?.supersede();
+  }
+
   state.reportChanges(author, slots);
+  for (const { epoch } of logs) author.epochs.delete(epoch);
 }

@@ -3,6 +3,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { Refused } from '../frames/byte-reader.ts';
+import { copyTimesKey } from '../frames/copy-times.ts';
 import { clientOfEpoch, type Frame } from '../frames/frame.ts';
 import { type ChainIndex, type FrameMark, GrammarIndex, type Slot } from '../frames/grammar-index.ts';
 import { parseUpdate } from '../frames/update-parser.ts';
@@ -46,6 +47,8 @@ export class EpochLog {
   isRebuilding = false;
   /** The epoch's bucket in anti-entropy summaries; see `sync.ts`. */
   bucket: number | undefined;
+  /** The highest seq that a peer has reported. */
+  offeredSeq = -1;
   private members = '';
   private hashes = new Uint8Array(4 * hashBytesKept);
 
@@ -69,6 +72,11 @@ export class EpochLog {
   /** The highest seq that can be valid. */
   get limit(): number {
     return Math.min(this.frozenAt ?? Number.POSITIVE_INFINITY, this.cutAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Its frames or its keys, whichever are more. */
+  get writeCount(): number {
+    return Math.max(this.seq + 1, this.index.count - Number(this.index.has(copyTimesKey)));
   }
 
   hasHash(seq: number, hash: Uint8Array): boolean {

@@ -52,7 +52,8 @@ export function admitForkProof(state: ReplicaState, proof: ForkProof, isNews: bo
   if (mesh !== state.settings.mesh || space !== state.settings.space) return state.ignore('wrong-space');
   if (!state.components.membership.isKnown(author)) return state.ignore('unknown-author');
   let log = state.log(author, epoch);
-  if (log?.frozenAt !== undefined && log.frozenAt <= seq - 1) return state.ignore('known-fork');
+  const known = state.authors.get(author)?.proofs?.get(epoch);
+  if (known !== undefined && known.left.seq <= seq) return state.ignore('known-fork');
   if (log === undefined) {
     if (!state.spend(state.author(author), epochCostBytes)) return state.ignore('over-quota');
     log = state.addLog(author, epoch, key);

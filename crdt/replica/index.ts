@@ -8,6 +8,7 @@
  */
 
 export { type ChainState, type ChainStore, isResident, type StoredChain } from './chain-store.ts';
+export { copyBytesMax, measureEntry } from './copies.ts';
 export {
   checkpointBucket,
   frameBucket,
@@ -21,7 +22,10 @@ export {
 } from './frame-rows.ts';
 export { createReplica, type Replica } from './replica.ts';
 export type {
+  Compaction,
+  Copy,
   EntryChange,
+  EpochFacts,
   Head,
   Membership,
   ReplicaEffect,
@@ -30,4 +34,4 @@ export type {
 } from './replica-types.ts';
 export { isIndexOfLog, readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
 export { readRanges, readSummary } from './summary-form.ts';
-export { normalizeEdits } from './writer.ts';
+export { clockLeadMaxMs, normalizeEdits } from './writer.ts';

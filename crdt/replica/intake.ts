@@ -94,7 +94,7 @@ function append(
   state.lastAt = Math.max(state.lastAt, frame.at);
   touch(state, log);
   state.reportChanges(author, slots);
-  applyCheckpoints(state, author);
+  applyCheckpoints(state, author, log.epoch);
   return author;
 }
 

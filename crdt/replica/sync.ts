@@ -28,6 +28,8 @@ export const headsMax = 64;
 const offerLifeMs = 15_000;
 /** Rows read for one page. */
 const pageRowsMax = 512;
+/** Checkpoints sent in reply to one head. */
+const pageCheckpointsMax = 64;
 
 /** Invalidates the digests that cover a changed chain, and schedules a summary soon. */
 export function touch(state: ReplicaState, log: EpochLog): undefined {
@@ -261,7 +263,8 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
     return fetchChain(state, from, author, epoch, seq);
   }
   if (log.isRebuilding) return;
-  if (log.isSuperseded) return sendCheckpoint(state, log, from);
+  if (log.isSuperseded) return sendCheckpoints(state, log, from);
+  log.offeredSeq = Math.max(log.offeredSeq, seq);
   const proof = state.author(author).proofs?.get(epoch);
   if (proof !== undefined && (seq > log.limit || head.isFrozen === undefined)) {
     state.effects.push({ type: 'publish-proof', proof, to: from });
@@ -294,11 +297,29 @@ export function countMissing(state: ReplicaState): number {
   return count;
 }
 
-function sendCheckpoint(state: ReplicaState, log: EpochLog, to: NodeId): undefined {
-  const checkpoint = state
-    .author(log.author)
-    .checkpoints.find((one) => one.supersedes.some((head) => head.epoch === log.epoch));
-  if (checkpoint !== undefined) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
+/**
+ * A peer that has missed several compactions needs every checkpoint up to an epoch that is still served. It names the same
+ * head until it has them all, and gets the next page each time.
+ */
+function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefined {
+  const { checkpoints } = state.author(log.author);
+  const cursors = state.checkpointCursors;
+  const name = `${to} ${logId(log.author, log.epoch)}`;
+  const sent = new Set(
+    state.effects.flatMap((one) => (one.type === 'send-checkpoint' ? one.checkpoint : [])),
+  );
+
+  let epoch = cursors.get(name) ?? log.epoch;
+  cursors.delete(name);
+  for (let count = 0; count < pageCheckpointsMax; count++) {
+    const checkpoint = checkpoints?.get(epoch);
+    if (checkpoint === undefined) return;
+    if (!sent.has(checkpoint)) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
+    epoch = checkpoint.next.epoch;
+  }
+
+  cursors.set(name, epoch);
+  if (cursors.size > wantedMax) cursors.delete(cursors.keys().next().value!);
 }
 
 /** Requests frames in search of a fork, unless that request is pending. After half its timeout, other peers may be asked too. */

@@ -19,6 +19,7 @@ export {
 export {
   digestText,
   erasableFeature,
+  hasExpired,
   readSeal,
   type Seal,
   saltBytes,

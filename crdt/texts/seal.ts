@@ -40,6 +40,8 @@ export function sealOf(value: unknown): Seal | undefined {
   return readSeal(fields?.sealed ?? fields?.body?.sealed);
 }
 
+export const hasExpired = (value: unknown, nowMs: number) => (sealOf(value)?.expiresAt ?? Infinity) <= nowMs;
+
 export function sealsIn({ update }: Pick<Frame, 'update'>): readonly Seal[] {
   const parsed = parseUpdate(update);
   return parsed instanceof Refused ? [] : parsed.structs.flatMap(({ value }) => sealOf(value) ?? []);

@@ -199,8 +199,13 @@ export class TraceView {
     const key = traceKey(location, kind);
     const own = this.byAuthor.get(author);
     const old = own?.get(key)?.body;
-    if (old === undefined && (own?.size ?? 0) >= tracesPerAuthorMax) {
-      return refuse('AMP-1707', `An author can have at most ${tracesPerAuthorMax} traces in a space.`);
+    const isFull = old === undefined && (own?.size ?? 0) >= tracesPerAuthorMax;
+    // The same frame deletes traces that have faded.
+    if (isFull && this.collect(author, nowMs).length === 0) {
+      return refuse(
+        'AMP-1707',
+        `An author can have at most ${tracesPerAuthorMax} traces in a space that have not faded. Use fewer locations, or a shorter half-life.`,
+      );
     }
     const left = old === undefined ? 0 : this.strengthAt(old, nowMs);
     const sum = Math.max(-traceAmountMax, Math.min(traceAmountMax, left + amount));
@@ -212,9 +217,19 @@ export class TraceView {
   /** Returns the edits that delete an author's expired traces. */
   collect(author: Did, nowMs: number): Edit[] {
     return [...(this.byAuthor.get(author)?.values() ?? [])]
-      .filter(({ body }) => Math.abs(this.strengthAt(body, nowMs)) < vanishedBelow)
+      .filter(({ body }) => this.isFaded(body, nowMs))
       .map(({ key }) => ({ key, value: undefined }))
       .sort((a, b) => compareText(a.key, b.key));
+  }
+
+  /** Whether one of an author's traces had expired at that time. */
+  hasFaded(author: Did, key: string, atMs: number): boolean {
+    const mark = this.byAuthor.get(author)?.get(key);
+    return mark !== undefined && this.isFaded(mark.body, atMs);
+  }
+
+  private isFaded(body: TraceBody, nowMs: number): boolean {
+    return Math.abs(this.strengthAt(body, nowMs)) < vanishedBelow;
   }
 
   /** One location, or with `isPrefix` all that begin with it; strongest first. */

@@ -1,11 +1,13 @@
 /** Frames are compacted automatically. No live entry is lost, agents do not notice, and crashes are harmless. */
 import { expect, test } from 'vitest';
 import { readStoredLog } from '../../crdt/index.ts';
-import { compactionFramesMin } from '../../node/runtime/graph/memory-compaction.ts';
+import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import { replayChanges } from '../../node/runtime/graph/memory-history.ts';
 import { readOwners, readVouchers } from '../../node/runtime/graph/memory-vouchers.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { claim, convergeMs, createTeam, look, space, viewsOf } from './team.ts';
+
+const compactionFramesMin = defaultThresholds.writesMin;
 
 /** Ann rewrites the same claim until her frames are compacted, and a few times more. */
 function createTalkativeTeam() {
@@ -15,8 +17,11 @@ function createTalkativeTeam() {
   const memory = mesh.peers[0]!.memory.space(space)!;
   for (let i = 0; i < compactionFramesMin + 100; i++) {
     const value = { type: 'hypothesis', text: `Version ${i}`, at: 1 };
-    memory.edit(ann.did, undefined, '3', [{ key: 'e/rewritten', value }], (outcome) =>
-      expect(outcome.ok).toBe(true),
+    memory.writers.edit(
+      ann.did,
+      { key: undefined, members: '3' },
+      [{ key: 'e/rewritten', value }],
+      (outcome) => expect(outcome.ok).toBe(true),
     );
     if (i % 64 === 0) mesh.run(20);
   }

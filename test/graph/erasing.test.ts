@@ -67,7 +67,9 @@ test('another agent cannot erase a claim, whatever its node writes', () => {
       value: { space: commons, entity, operator: { node: mesh.peers[0]!.self, sig: 'A'.repeat(86) } },
     },
   ];
-  mesh.spaceAt(1).edit(ben.did, undefined, '0', edits, ({ ok }) => expect(ok).toBe(true));
+  mesh
+    .spaceAt(1)
+    .writers.edit(ben.did, { key: undefined, members: '0' }, edits, ({ ok }) => expect(ok).toBe(true));
   mesh.run(15_000);
 
   expect(countTexts()).toEqual([2, 2, 2]);

@@ -110,7 +110,9 @@ test('an author whose epoch is full continues in another', () => {
 
   for (let frame = 0; frame < 132; frame++) {
     const edits = Array.from({ length: 1_000 }, (_, n) => ({ key: `${frame}.${n}`, value: 1 }));
-    mesh.spaceAt(0).edit(ann.did, undefined, '0', edits, ({ ok }) => expect(ok).toBe(true));
+    mesh
+      .spaceAt(0)
+      .writers.edit(ann.did, { key: undefined, members: '0' }, edits, ({ ok }) => expect(ok).toBe(true));
   }
 
   expect(mesh.spaceAt(0).replica.heads()).toHaveLength(2);

@@ -44,7 +44,12 @@ test('writes outside an agent’s blocks are ignored by every replica, even if i
   look(mesh, ben);
   const own = mesh.peers[1]!.memory.space(space)!;
   const body = { type: 'fact', text: 'The valve is fine', at: 1 };
-  own.edit(ben.did, undefined, '3', [{ key: 'e/valve.1', value: body }], () => undefined);
+  own.writers.edit(
+    ben.did,
+    { key: undefined, members: '3' },
+    [{ key: 'e/valve.1', value: body }],
+    () => undefined,
+  );
   const id = claim(mesh, ben, { id: 'pump.2', text: 'Written after it' });
   mesh.run(convergeMs);
   for (const agent of team.slice(0, 2)) expect(look(mesh, agent).items.map((one) => one.id)).toEqual([id]);
@@ -117,8 +122,11 @@ test('a read-only member reads the whole graph of a space and cannot write to it
   // A node that asks its own replica directly, past its service, is refused as well.
   const outcomes: boolean[] = [];
   const entry = { key: 'e/own', value: { type: 'fact', text: 'Mine', at: 1 } };
-  mesh.peers[1]!.memory.space(space)!.edit(reader.did, undefined, '3', [entry], ({ ok }) =>
-    outcomes.push(ok),
+  mesh.peers[1]!.memory.space(space)!.writers.edit(
+    reader.did,
+    { key: undefined, members: '3' },
+    [entry],
+    ({ ok }) => outcomes.push(ok),
   );
   expect(outcomes).toEqual([false]);
   mesh.run(convergeMs);

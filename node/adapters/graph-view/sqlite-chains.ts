@@ -1,6 +1,6 @@
 /** The index of a space's log: each chain's head and hashes, and every write of every key. */
 import type { SQLInputValue } from 'node:sqlite';
-import type { Slot } from '../../../crdt/frames/index.ts';
+import { copyTimesKey, type Slot } from '../../../crdt/frames/index.ts';
 import type { EditHistory, EntryPlace } from '../../../crdt/graph/index.ts';
 import {
   type ChainState,
@@ -172,8 +172,9 @@ export class SqliteChains implements ChainStore, EditHistory {
     this.#database.run('DELETE FROM edits WHERE author = ? AND chain = ?', this.#numberOf(author), id);
   }
 
-  dropSuperseded(): void {
-    for (const chain of this.#chains.values()) if (chain.state?.isSuperseded) this.#deleteEdits(chain);
+  dropSuperseded(isKept?: (author: string, epoch: string) => boolean): void {
+    for (const chain of this.#chains.values())
+      if (chain.state?.isSuperseded && !isKept?.(chain.author, chain.epoch)) this.#open(chain).delete();
   }
 
   slotsOf(author: Did, key: string): readonly Slot[] {
@@ -182,11 +183,6 @@ export class SqliteChains implements ChainStore, EditHistory {
       this.#numberOf(author),
       escapeKey(key),
     );
-  }
-
-  countKeys(author: Did, max: number): number {
-    const keys = `SELECT DISTINCT key FROM edits WHERE author = ? AND isCurrent = 1 AND value != 'null' LIMIT ?`;
-    return this.#database.value<number>(`SELECT count(*) FROM (${keys})`, this.#numberOf(author), max)!;
   }
 
   residentSlots(): Iterable<Slot & { readonly author: Did }> {
@@ -206,8 +202,11 @@ export class SqliteChains implements ChainStore, EditHistory {
   }
 
   latest(limit: number): ReturnType<EditHistory['latest']> {
-    const changes = this.#read('ORDER BY at DESC, rowid DESC LIMIT ?', limit).map(toChange).reverse();
-    return { changes, total: this.#database.value<number>('SELECT count(*) FROM edits')! };
+    const shown = `WHERE key != '${copyTimesKey}'`;
+    const changes = this.#read(`${shown} ORDER BY at DESC, rowid DESC LIMIT ?`, limit)
+      .map(toChange)
+      .reverse();
+    return { changes, total: this.#database.value<number>(`SELECT count(*) FROM edits ${shown}`)! };
   }
 
   #read(clauses: string, ...values: readonly SQLInputValue[]): (Slot & { readonly author: Did })[] {

@@ -12,7 +12,7 @@ import { SqliteTexts, textSchema } from './sqlite-texts.ts';
 import { ViewDatabase } from './view-database.ts';
 
 /** Raise it whenever the schema, the words of a text or the rules for a status change. Other versions are rebuilt. */
-const version = 1;
+const version = 2;
 /** Beside a view, this file makes the next start rebuild it. */
 const distrustSuffix = '-distrusted';
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
@@ -65,7 +65,7 @@ export function openViewFolder(folder: string, onFatal: (error: unknown) => void
       commit: () => database.commit(),
       scrub: () => commitAnd('PRAGMA wal_checkpoint(TRUNCATE)'),
       compact: () => commitAnd('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)'),
-      dropSuperseded: () => chains.dropSuperseded(),
+      dropSuperseded: (isKept) => chains.dropSuperseded(isKept),
       close: () => close(space),
     };
   }

@@ -40,7 +40,7 @@ interface InstanceTableComponents {
 }
 
 const buckets = { instances: 'instance', grants: 'instance-grant' } as const;
-/** Of each bucket. The row that was seen longest ago makes room. */
+/** Of each bucket. The row that was seen longest ago makes room, unless it belongs to an author of the graph. */
 const rowsMax = 20_000;
 
 export const readInstances = (store: Pick<Store, 'scan'>) => readRows<InstanceRow>(store, buckets.instances);
@@ -49,6 +49,8 @@ export class InstanceTable {
   readonly #parts: InstanceTableComponents;
   readonly #instances: Map<string, InstanceRow>;
   readonly #grants: Map<string, GrantRow>;
+  readonly #proofs = new WeakMap<InstanceRow, object>();
+  readonly #authors = new Set<string>();
   /** Called when an agent becomes an instance, or stops being one. */
   onChange: ((agent: Did) => void) | undefined;
 
@@ -69,6 +71,11 @@ export class InstanceTable {
     return row?.endedAtMs === undefined || atMs < row.endedAtMs ? row : undefined;
   }
 
+  /** The proof of an instance, if this node has seen it since its start. */
+  proofOf(agent: string): object | undefined {
+    return this.#proofs.get(this.#instances.get(agent)!);
+  }
+
   /** The DID under which an agent counts: its lasting identity, or else its own. */
   identityOf(agent: string, atMs?: number): Did {
     return this.find(agent, atMs)?.identity ?? (agent as Did);
@@ -82,6 +89,18 @@ export class InstanceTable {
 
   /** Takes a proof from a record that `agent` has signed. Returns false if it is invalid or outdated. */
   admit(agent: Did, given: unknown): boolean {
+    return this.#admit(agent, given, false);
+  }
+
+  /**
+   * Takes a proof from the log of `agent`. If its issuer was dismissed at an unknown time, the instance cannot act for
+   * its identity, but later instances still replace its claims.
+   */
+  admitAuthor(agent: Did, given: unknown): void {
+    if (this.#instances.has(agent) || this.#admit(agent, given, true)) this.#authors.add(agent);
+  }
+
+  #admit(agent: Did, given: unknown, mayHaveEnded: boolean): boolean {
     const { mesh, keys, clock } = this.#parts;
     const proof = instanceProofSchema.safeParse(given).data;
     if (proof?.grant.mesh !== mesh) return false;
@@ -92,7 +111,8 @@ export class InstanceTable {
     if (instance === undefined) return true;
 
     const issuer = digestIssuer(instance.issuer);
-    if (!issuers.includes(issuer)) return false;
+    const hasEnded = !issuers.includes(issuer);
+    if (hasEnded && !(mayHaveEnded && grant.issuers.includes(issuer))) return false;
 
     const identity = deriveIdentity(grant, instance.name);
     const isNews = this.identityOf(agent) !== identity;
@@ -102,7 +122,9 @@ export class InstanceTable {
       scope: scopeOf(grant),
       issuer,
       atMs: clock.nowMs(),
+      ...(hasEnded && { endedAtMs: 0 }),
     };
+    this.#proofs.set(row, proof);
     this.#save(buckets.instances, this.#instances, agent, row);
     if (isNews) this.onChange?.(agent);
     return true;
@@ -130,9 +152,9 @@ export class InstanceTable {
     rows.delete(key);
     rows.set(key, row);
     this.#parts.turn.persist(bucket, key, JSON.stringify(row));
-    if (rows.size <= rowsMax) return;
+    if (rows.size <= rowsMax + this.#authors.size) return;
 
-    const oldest = rows.keys().next().value!;
+    const oldest = rows.keys().find((one) => !this.#authors.has(one))!;
     rows.delete(oldest);
     this.#parts.turn.persist(bucket, oldest, null);
   }
@@ -143,7 +165,7 @@ function readRows<Row extends { readonly atMs: number }>(
   bucket: string,
 ): Map<string, Row> {
   const rows = store
-    .scan(bucket, '', '', rowsMax)
+    .scan(bucket, '', '', Number.MAX_SAFE_INTEGER)
     .map(({ key, value }) => [key, JSON.parse(value as string) as Row] as const);
   return new Map(rows.sort(([, a], [, b]) => a.atMs - b.atMs));
 }

@@ -12,8 +12,6 @@ import type { InstanceRow, PeerCore } from '../core/index.ts';
 
 /** Attachment records stay here after they expire, because old frames still need them for verification. */
 export const voucherBucket = 'memory-voucher';
-/** Maximum number of stored attachment records per author; the oldest is evicted first. */
-const vouchersPerAuthorMax = 1_024;
 
 /** Returns each agent's owner, which is the owner of the node in the agent's latest attachment record. */
 export function readOwners(
@@ -40,6 +38,8 @@ export interface Vouchers extends KnownAttachments {
   admitAttachments(attachments: readonly Attachment[]): boolean;
   /** Lists the stored records of one author, or of all authors. */
   list(author?: Did): readonly Attachment[];
+  /** The author's latest stored record, at one node or at any. */
+  findLatest(author: Did, node?: NodeId): Attachment | undefined;
   drop(isUnneeded: (attachment: Attachment) => boolean): void;
 }
 
@@ -50,16 +50,18 @@ export function createVouchers(
   onAuthor: (author: Did) => void,
 ): Vouchers {
   const byAuthor = new Map<Did, Map<string, Attachment>>();
+  /** By author and node. */
+  const latest = new Map<Did, Map<string, Attachment>>();
   for (const attachment of readVouchers(core.store)) keep(attachment);
 
   function keep(attachment: Attachment): void {
     const author = attachment.agent as Did;
     const known = byAuthor.get(author) ?? new Map<string, Attachment>();
     byAuthor.set(author, known.set(attachment.sessionKey, attachment));
-    if (known.size <= vouchersPerAuthorMax) return;
-    const oldest = [...known.values()].reduce((a, b) => (a.at <= b.at ? a : b));
-    known.delete(oldest.sessionKey);
-    core.turn.persist(voucherBucket, `${author}/${oldest.sessionKey}`, null);
+
+    const byNode = latest.get(author) ?? new Map<string, Attachment>();
+    const isLatest = attachment.seq >= (byNode.get(attachment.node)?.seq ?? 0);
+    if (isLatest) latest.set(author, byNode.set(attachment.node, attachment));
   }
 
   function admitAttachments(attachments: readonly Attachment[]): boolean {
@@ -79,12 +81,23 @@ export function createVouchers(
 
   return {
     admitAttachments,
+    findLatest(author, node) {
+      const byNode = latest.get(author);
+      if (node !== undefined) return byNode?.get(node);
+      return byNode?.values().reduce((a, b) => (a.seq < b.seq ? b : a));
+    },
     drop(isUnneeded) {
       for (const [author, known] of byAuthor) {
-        for (const { sessionKey } of [...known.values()].filter(isUnneeded)) {
+        const unneeded = [...known.values()].filter(isUnneeded);
+        if (unneeded.length === 0) continue;
+
+        for (const { sessionKey } of unneeded) {
           known.delete(sessionKey);
           core.turn.persist(voucherBucket, `${author}/${sessionKey}`, null);
         }
+
+        latest.delete(author);
+        for (const attachment of known.values()) keep(attachment);
         if (known.size === 0) byAuthor.delete(author);
       }
     },
