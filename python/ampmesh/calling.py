@@ -76,6 +76,10 @@ class SkillCaller:
         self._credential: tuple[str, int, Message] | None = None
         self._warned: dict[str, None] = {}
 
+    @property
+    def connection(self) -> Connection:
+        return self._connection
+
     async def call(self, skill: Skill[Any, Any] | str, input: Any, options: CallOptions) -> Any:
         if not isinstance(skill, Skill | str):
             raise misuse("`call` takes a Skill, or a description.")
@@ -227,7 +231,7 @@ class SkillCaller:
             known = await list_known_replicas(self._connection, skill, False)
         if not known or any(one.has_tag(AUDIENCE_TAG) for one in known):
             with self._before_start(request):
-                credential = request.head["credential"] = await self._read_credential()
+                credential = request.head["credential"] = await self.read_credential()
             if known and credential and options.delay and now_ms() + 1000 * options.delay > credential["expiresAt"]:
                 raise misuse(f"{skill.name} has an audience, and the caller's credential expires during the delay.")
 
@@ -247,7 +251,7 @@ class SkillCaller:
         async def list_replicas(is_retry: bool) -> list[Replica]:
             found = await find_replicas(connection, skill, options.to, is_retry)
             if any(not one.record or one.has_tag(AUDIENCE_TAG) for one in found):
-                request.head["credential"] = await self._read_credential()
+                request.head["credential"] = await self.read_credential()
             reasons = {one: find_mismatch(json_schema(skill.output), one.record.get("output", {})) for one in found}
             if all(reasons.values()):
                 listed = "; ".join(f"{one.name}: {why}" for one, why in reasons.items())
@@ -278,14 +282,14 @@ class SkillCaller:
         )
         facts = {name: one for name, one in {**request.head, "trace": request.traceparent}.items() if one is not None}
         result = await request_task(
-            connection, Peer(worker.did, worker.name), label, content, request.seconds, False, facts
+            connection, Peer(worker.did, worker.name), label, content, request.seconds, None, facts
         )
         value, error = await from_content(connection, result, worker.did)
         if error is not None:
             raise failure_of(worker.name, request.skill, error, value)
         return value
 
-    async def _read_credential(self) -> Message | None:
+    async def read_credential(self) -> Message | None:
         connection = self._connection
         if "privacy" not in connection.features:
             return None

@@ -193,18 +193,6 @@ async def find_by_meaning(connection: Connection, text: str, count: int = 1, pro
     return found
 
 
-async def find_by_skill(connection: Connection, skill: Skill[Any, Any]) -> list[Peer]:
-    async def search() -> list[Peer]:
-        description, tags = _describe_skill(skill)
-        wanted = {"tags": [skill_tag(skill.name)]}
-        return await _search(connection, description, wanted) or await _search(connection, tags, wanted)
-
-    found = await _poll(search, bool)
-    if not found:
-        raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
-    return found
-
-
 async def resolve(connection: Connection, ref: AgentRef) -> Peer:
     wanted = read_address(ref) if isinstance(ref, str) else getattr(ref, "did", None)
     if not isinstance(wanted, str):

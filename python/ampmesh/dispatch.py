@@ -1,7 +1,10 @@
 """Passes a call or a task to the typed skill that it names."""
 
+from dataclasses import replace
 from typing import Any
 
+from .auction_forms import BID_SKILL, TURN_SKILL
+from .bidding import Bidding
 from .connection import Connection
 from .incoming import Emit, Reported, describe_error
 from .limiter import Refusal, freeing_place
@@ -15,12 +18,23 @@ from .wire import CALL_MARK, Message, activity, new_id, now_ms, suggest
 
 
 async def take_call(
-    connection: Connection, handlers: list[SkillHandler], frame: Message, value: Any, emit: Emit | None
+    connection: Connection,
+    handlers: list[SkillHandler],
+    bidding: Bidding,
+    frame: Message,
+    value: Any,
+    emit: Emit | None,
 ) -> Any:
     name, names = frame["skill"], [one.skill.name for one in handlers]
-    id = frame["step"]["id"] if "step" in frame else new_id()
+    if name == BID_SKILL:
+        return await bidding.answer_bid_request(frame, value)
+    if name == TURN_SKILL and emit is not None:
+        return await bidding.answer_ticket(frame, value, emit)
+
+    award = frame.get("part", {}).get("award", {})
+    id = frame["step"]["id"] if "step" in frame else award.get("task") or new_id()
     terms = {"task": id, "fencing": 1, "deadlineAt": now_ms() + frame["timeoutMs"], "content": value}
-    ext = {"amp/skill": f"[skill:{name}]", CALL_MARK: frame}
+    ext = {"amp/skill": award.get("label", f"[skill:{name}]"), CALL_MARK: frame}
     request = SkillRequest(connection, Task(connection, {**frame, **terms, "ext": ext}), value, frame, emit)
     if name == TOOLS_SKILL and handlers:
         return await serve_tool(handlers, request)
@@ -30,7 +44,7 @@ async def take_call(
     if name not in names:
         has = f"It has {', '.join(names) or 'no typed skills'}"
         raise Refusal("no-skill", f"{connection.name} has no skill {name}.{suggest(name, names)} {has}")
-    return await handlers[names.index(name)].run(request)
+    return await handlers[names.index(name)].run(replace(request, take_place=bidding.take_place) if award else request)
 
 
 async def take_tool_task(connection: Connection, handlers: list[SkillHandler], task: Task, asked: Any) -> str:

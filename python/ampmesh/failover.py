@@ -101,7 +101,7 @@ async def call_replicas(
         left = ends_at - time.monotonic()
         if not replicas or (left <= 0 and tried):
             kinds = {error["kind"] for one, error in tried.items() if not outgoing.is_silent_too_long(one.did, request)}
-            may_wait = bool(kinds & PASSING) and "overloaded" not in kinds
+            may_wait = request.waits and bool(kinds & PASSING) and "overloaded" not in kinds
             if not may_wait or left <= pause:
                 raise _summarize(request, tried, may_wait, may_have_run)
             await asyncio.sleep(pause)

@@ -10,8 +10,6 @@ from .liveness import Liveness, watch_after
 from .values import encode, invalid, pack, to_json, unpack
 from .wire import CALL_MARK, AmpError, Content, Message, new_id, now_ms
 
-# A member that is offline for longer loses its part.
-LEASE_SECONDS = 5
 # As text, with its escapes, it stays below the 64 KiB of a message's string.
 INLINE_BYTES_MAX = 24 * 1024
 
@@ -59,10 +57,12 @@ async def request_task(
     label: str,
     content: Content,
     seconds: float,
-    has_lease: bool = False,
+    lease: float | None = None,
     facts: Message | None = None,
+    task: str = "",
 ) -> Any:
-    task, award, ms = new_id(), new_id(), round(1000 * seconds)
+    """With `lease`, it gives up on a worker that is offline for so many seconds."""
+    task, award, ms = task or new_id(), new_id(), round(1000 * seconds)
     task = (facts or {}).get("step", {}).get("id", task)
     late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.", {"outcome": "unknown"})
     if ms <= 0:
@@ -80,7 +80,7 @@ async def request_task(
             "ext": {"amp/skill": label, **({} if facts is None else {CALL_MARK: facts})},
         }
         await connection.send(type="award", id=award, to=worker.did, task=task, fencing=1, content=content, **terms)
-        return await (_read_while_online(connection, worker, inbox) if has_lease else inbox.get())
+        return await (_read_while_online(connection, worker, inbox, lease) if lease else inbox.get())
 
     with connection.inbox(is_end) as inbox:
         try:
@@ -105,7 +105,9 @@ async def request_task(
     )
 
 
-async def _read_while_online(connection: Connection, worker: Peer, inbox: asyncio.Queue[Message]) -> Message:
+async def _read_while_online(
+    connection: Connection, worker: Peer, inbox: asyncio.Queue[Message], lease: float
+) -> Message:
     timer: asyncio.TimerHandle | None = None
     gone = {"type": "gone", "reason": ""}
 
@@ -113,7 +115,7 @@ async def _read_while_online(connection: Connection, worker: Peer, inbox: asynci
         nonlocal timer
         gone["reason"] = "" if event.verdict == "alive" else f": {event.describe_silence()}"
         if not event.is_online:
-            timer = timer or connection.loop.call_later(LEASE_SECONDS, inbox.put_nowait, gone)
+            timer = timer or connection.loop.call_later(lease, inbox.put_nowait, gone)
         elif timer:
             timer.cancel()
             timer = None
@@ -121,7 +123,7 @@ async def _read_while_online(connection: Connection, worker: Peer, inbox: asynci
     stop = watch_after(connection, [worker.did], on_event)
     try:
         if (message := await inbox.get()) is gone:
-            raise AmpError("AMP-1408", f"{worker.name} went offline{gone['reason']}.")
+            raise AmpError("AMP-1408", f"{worker.name} went offline{gone['reason']}.", {"outcome": "unknown"})
         return message
     finally:
         stop()

@@ -48,6 +48,10 @@ class Request:
     on_item: Callable[[Any], Awaitable[object]] | None = None
     silence: float | None = None
     """How long to wait for a silent machine. By default an instance's until it is lost, else until the deadline."""
+    offline_seconds: float | None = None
+    """How long a worker may be offline during the call. By default, 5 seconds."""
+    waits: bool = True
+    """Before the call, it waits for a worker that is offline."""
 
 
 @dataclass(eq=False)
@@ -274,7 +278,8 @@ class OutgoingCalls:
         for one in [*worker.unsent, *worker.sent.values()]:
             can_move = (not one.id or (one.is_idempotent and one.received == 0)) and one.has_alternative()
             is_over = is_replaced if one.request.silence is None else self.is_silent_too_long(worker.did, one.request)
-            if can_move or is_over or worker.away_ticks >= OFFLINE_TICKS:
+            ticks_max = (one.request.offline_seconds or 0) / TICK_SECONDS or OFFLINE_TICKS
+            if can_move or is_over or worker.away_ticks >= ticks_max:
                 unknown = failure("unknown", f"{why}, so the outcome is unknown")
                 self._give_up(worker, one, unknown if one.id else failure("offline", why))
 

@@ -10,12 +10,13 @@ from contextlib import aclosing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
+from .auction_forms import CALLS_GUARANTEE, INPUT_GUARANTEE
 from .connection import Connection
 from .environment import skill_tag
 from .idle import APPROVALS_CHARS_MAX
 from .incoming import Emit, Reported, describe_error
 from .journal import read_journal
-from .limiter import Context, Limiter, Refusal, waiting
+from .limiter import Claim, Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
 from .sources import OPERATION_TAGS, SOURCE_PREFIX, SOURCE_TAG
@@ -60,6 +61,8 @@ class SkillRequest:
     on_wait: Callable[[int], object] | None = None
     on_item: Callable[[Any], None] | None = None
     """Gets each item of a live stream."""
+    take_place: Callable[[Message, Limiter], Claim | None] | None = None
+    """For a part: returns the place that is held for it."""
 
 
 class SkillHandler:
@@ -85,6 +88,11 @@ class SkillHandler:
         names = [identity["agent"], identity.get("signer"), identity.get("person"), *identity["groups"]]
         is_listed = "signer" in identity and any(one in self.options.get("audience", []) for one in names)
         return "limits" not in identity and ("audience" not in self.options or is_listed)
+
+    async def authorize(self, connection: Connection, sender: str, credential: Message | None) -> None:
+        """Raises `Refusal` if the skill would refuse a call of the sender."""
+        if "audience" in self.options and not self.admits(await _identify_sender(connection, sender, credential)):
+            raise Refusal("denied", "the caller is not in its audience")
 
     async def run(self, request: SkillRequest) -> Any:
         try:
@@ -129,7 +137,8 @@ class SkillHandler:
                 await self._await_approval(request, task.caller)
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
         context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate, self.approvers)
-        async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
+        held = request.take_place(request.head, self.limiter) if request.take_place else None
+        async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT), held):
             if task.key is not None and (journal := read_journal()):
                 journal.began.set_result(None)
                 journal.idle.on_deadline = lambda at: setattr(task, "deadline_at", at)
@@ -201,7 +210,7 @@ class SkillHandler:
             data = None
         return Reported((declared or type(error)).__name__, mask_secrets(str(error)), data)
 
-    def describe(self) -> Message:
+    def describe(self, needs_mail: bool) -> Message:
         """The fields that a typed skill adds to its capability."""
         models = {"input": self.skill.input, "output": self.skill.output}
         schemas = {name: json_schema(model) for name, model in models.items() if model is not str}
@@ -221,8 +230,9 @@ class SkillHandler:
         audience = [f"with:{name}" for name in self.options.get("audience") or []]
         if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
             tags += audience
-        guarantees = {"guarantees": OPERATION_TAGS} if marks[SOURCE_TAG] else {}
-        return {"tags": tags, **guarantees, **(schemas if fits else {})}
+        bidding = {CALLS_GUARANTEE: not needs_mail, INPUT_GUARANTEE: self.options.get("bids_see_input")}
+        guarantees = OPERATION_TAGS if marks[SOURCE_TAG] else [one for one, is_set in bidding.items() if is_set]
+        return {"tags": tags, "guarantees": guarantees, **(schemas if fits else {})}
 
 
 async def _iterate(made: Any, task: Task) -> AsyncGenerator[Any, None]:
@@ -245,11 +255,12 @@ async def _iterate(made: Any, task: Task) -> AsyncGenerator[Any, None]:
 
 
 async def identify(request: SkillRequest) -> Message:
-    caller = {
-        "agent": request.task.sender,
-        **({"credential": request.head["credential"]} if request.head.get("credential") else {}),
-    }
-    reply = await request.connection.request(type="query", what="identify", filter={"agents": [caller]})
+    return await _identify_sender(request.connection, request.task.sender, request.head.get("credential"))
+
+
+async def _identify_sender(connection: Connection, sender: str, credential: Message | None) -> Message:
+    caller = {"agent": sender, **({"credential": credential} if credential else {})}
+    reply = await connection.request(type="query", what="identify", filter={"agents": [caller]})
     identities: list[Message] = reply["items"]
     return identities[0]
 

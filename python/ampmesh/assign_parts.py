@@ -1,0 +1,173 @@
+"""Decides who gets which part of a coalition. `protocol/auction/assign-parts.ts` is the same, and states the rules."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+STRANGER_TRUST = 0.5
+# The time of a task while nobody has promised or measured one.
+UNKNOWN_TASK_MS = 1000
+# Puts a bid behind all others, and keeps the order among those that go last.
+LAST_SHARE = 1e-12
+# A bid of 0 still prefers the shorter wait.
+SCORE_MIN = 1e-6
+# These only bound the cost. Later parts are assigned when earlier ones have started.
+AWARDS_PER_LOT_MAX = 32
+BACKUPS_MAX = 16
+
+
+@dataclass(frozen=True)
+class Capacity:
+    """The places of a bidder. Its skills may share them."""
+
+    place_count: int
+    free_count: int
+    wait_ms: float
+    usual_ms: float
+    idle_ms: float
+
+
+@dataclass(frozen=True)
+class Bid:
+    bidder: str
+    pool: str
+    capacity: Capacity
+    confidence: float
+    time_ms: int | None
+    trust: float
+    handicap: str | None
+
+    @property
+    def score(self) -> float:
+        score = max(SCORE_MIN, 2 * (self.confidence * self.trust) ** 2)
+        return score if self.handicap is None else LAST_SHARE * score
+
+
+@dataclass(frozen=True)
+class Lot:
+    """Parts that have the same bids."""
+
+    count: int
+    bids: Sequence[Bid]
+
+
+@dataclass(frozen=True)
+class Pair:
+    a: str
+    b: str
+    synergy: float
+
+
+@dataclass(frozen=True)
+class Award:
+    lot: int
+    winner: Bid
+    backups: Sequence[Bid]
+    because: str
+    rival: Bid | None
+
+
+@dataclass(frozen=True)
+class _Option:
+    bid: Bid
+    time_ms: float
+    wait_ms: float
+    held_count: int
+    score: float
+    value: float
+
+
+def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequence[Pair], left_ms: float) -> list[Award]:
+    """Returns the awards in the order of their choice. `members` has the parts that each member is working on."""
+    held = Counter(members)
+    assigned: Counter[str] = Counter()
+
+    def weigh(bid: Bid, time_ms: float) -> _Option:
+        own_ms = bid.time_ms or bid.capacity.usual_ms or time_ms
+        wait_ms = _estimate_wait(bid.capacity, assigned[bid.pool], own_ms)
+        is_too_late = wait_ms > 0 and wait_ms + own_ms > left_ms
+
+        score = bid.score * (1 + _find_synergy(bid.bidder, held, pairs)) ** 2
+        value = (LAST_SHARE if is_too_late else 1) * score / (wait_ms + time_ms)
+        return _Option(bid, time_ms, wait_ms, held[bid.bidder], score, value)
+
+    timed = {at: _with_times(lot.bids) for at, lot in enumerate(lots) if lot.bids}
+    awards: list[Award] = []
+
+    for lot in sorted(timed, key=lambda at: -_find_regret([weigh(*one) for one in timed[at]])):
+        for _ in range(min(lots[lot].count, AWARDS_PER_LOT_MAX)):
+            award = _choose(lot, [weigh(*one) for one in timed[lot]])
+            assigned[award.winner.pool] += 1
+            held[award.winner.bidder] += 1
+            awards.append(award)
+    return awards
+
+
+def _with_times(bids: Sequence[Bid]) -> list[tuple[Bid, float]]:
+    """No bid counts as quicker than a more confident one. The order of the result breaks ties."""
+    usual = sorted(one.capacity.usual_ms for one in bids if one.capacity.usual_ms) or [UNKNOWN_TASK_MS]
+    common_ms = max(one.time_ms or 0 for one in bids) or usual[len(usual) // 2]
+
+    ranked = sorted(
+        bids, key=lambda one: (-one.confidence, one.time_ms or one.capacity.usual_ms, -one.capacity.idle_ms)
+    )
+    timed: list[tuple[Bid, float]] = []
+    floor_ms = 0.0
+    slowest_ms = 0.0
+
+    for bid in ranked:
+        if timed and bid.confidence != timed[-1][0].confidence:
+            floor_ms = slowest_ms
+        time_ms = max(floor_ms, bid.time_ms or common_ms)
+        if bid.handicap is None:
+            slowest_ms = max(slowest_ms, time_ms)
+        timed.append((bid, time_ms))
+    return timed
+
+
+def _estimate_wait(capacity: Capacity, assigned_count: int, task_ms: float) -> float:
+    ahead_count = assigned_count - capacity.free_count
+    if ahead_count < 0:
+        return 0
+
+    step_ms = task_ms / capacity.place_count
+    first_ms = step_ms if capacity.free_count > 0 else max(1, capacity.wait_ms)
+    return first_ms + ahead_count * step_ms
+
+
+def _find_synergy(bidder: str, members: Mapping[str, int], pairs: Sequence[Pair]) -> float:
+    own = [one for one in pairs if (one.a == bidder and one.b in members) or (one.b == bidder and one.a in members)]
+    return sum(one.synergy / len(own) for one in own)
+
+
+def _find_regret(options: Sequence[_Option]) -> float:
+    """The share of its value that a part loses with its second bidder."""
+    values = sorted([0, *(one.value for one in options)], reverse=True)
+    return 1 - values[1] / values[0]
+
+
+def _choose(lot: int, options: Sequence[_Option]) -> Award:
+    winner = max(options, key=lambda one: one.value)
+    if winner.wait_ms == 0:
+        free = (one for one in options if one.wait_ms == 0)
+        winner = max(free, key=lambda one: one.value / (1 + one.held_count))
+
+    others = [one for one in options if one is not winner]
+    busy = [one for one in others if winner.wait_ms > 0 and one.bid.capacity.free_count == 0]
+    better = [one for one in busy if one.score / one.time_ms > winner.value]
+    backups = [one.bid for one in sorted(better, key=lambda one: -one.value)[:BACKUPS_MAX]]
+
+    rival = max(others, key=lambda one: one.bid.score, default=None)
+    return Award(lot, winner.bid, backups, _explain(winner, rival), rival.bid if rival else None)
+
+
+def _explain(winner: _Option, rival: _Option | None) -> str:
+    if rival is None:
+        return "only-bid"
+    if winner.bid.score > rival.bid.score:
+        return "best-score"
+    if winner.score > rival.score:
+        return "pair"
+    if winner.value > rival.value:
+        return "sooner"
+    return "less-busy" if winner.score < rival.score or winner.value < rival.value else "tie"

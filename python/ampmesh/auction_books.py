@@ -1,0 +1,245 @@
+"""What a requester knows about its bidders and tickets, as in `bid-book.ts` and `ticket-book.ts`. It does no I/O."""
+
+import itertools
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Literal
+
+from .assign_parts import STRANGER_TRUST, UNKNOWN_TASK_MS, Bid, Capacity, Pair
+from .auction_forms import HOLD_MS_MAX, REPLY_MS, Terms
+from .replies import crowd_delay
+
+RequestState = Literal["asked", "busy", "unreachable", "answered"]
+TicketEnd = Literal["expired", "interrupted", "refused"]
+
+# The pause before a bidder that could not be reached gets the next ticket.
+REST_MS = 1000
+# Tickets at one pool beyond its places, for different lots.
+SPARE_TICKETS_MAX = 3
+
+
+@dataclass(frozen=True)
+class Schedule:
+    """In ms."""
+
+    started_at: int
+    ends_at: int
+    travel_ms: float
+
+
+@dataclass(frozen=True)
+class Standing:
+    trust: float = STRANGER_TRUST
+    handicap: str | None = None
+
+
+@dataclass(eq=False)
+class Pool:
+    """The latest news about the places of a bidder."""
+
+    id: str
+    stated: Capacity
+    free_count: int
+    free_at: float
+    rests_until: float = 0
+    tickets: list["Ticket"] = field(default_factory=list)
+
+
+@dataclass(eq=False)
+class Offer:
+    bidder: str
+    skill: str
+    lot: str
+    pool: Pool
+    terms: Terms
+    may_repeat: bool
+    made_at: int
+    miss_count: int = 0
+
+
+@dataclass(eq=False)
+class Ticket:
+    id: int
+    offer: Offer
+    sent_at: int
+    share: float
+    hold_ms: float
+    state: Literal["sent", "queued", "held"] = "sent"
+
+
+@dataclass(frozen=True)
+class TakeTicket:
+    ticket: Ticket
+
+
+@dataclass(frozen=True)
+class LeaveTicket:
+    ticket: int
+
+
+class BidBook:
+    def __init__(self, schedule: Schedule) -> None:
+        self.offers: defaultdict[str, dict[str, Offer]] = defaultdict(dict)
+        """By lot and bidder."""
+        self.standings: dict[str, Mapping[str, Standing]] = {}
+        """By skill and bidder."""
+        self.verdicts: defaultdict[str, str] = defaultdict(lambda: "alive")
+        self.pairs: Sequence[Pair] = []
+        self._schedule = schedule
+        self._requests: dict[tuple[str, str], RequestState] = {}
+        self._called: set[str] = set()
+        self._pools: dict[str, Pool] = {}
+        self._answered_at = 0
+
+    def note_request(self, bidder: str, skill: str, state: RequestState, at: int) -> None:
+        self._called.add(bidder)
+        self._requests[bidder, skill] = state
+        if state == "answered":
+            del self._requests[bidder, skill]
+            self._answered_at = at
+
+    def find_pool(self, bidder: str, name: str, capacity: Capacity, at: int) -> Pool:
+        id = f"{bidder} {name}"
+        return self._pools.setdefault(id, Pool(id, capacity, capacity.free_count, at + capacity.wait_ms))
+
+    def standing_of(self, offer: Offer) -> Standing:
+        standing = self.standings.get(offer.skill, {}).get(offer.bidder, Standing())
+        if self.verdicts[offer.bidder] != "alive":
+            return Standing(standing.trust, "silent")
+
+        # A bidder with one place offers it only when its overdue task has ended.
+        is_excused = standing.handicap == "overdue" and offer.pool.stated.place_count == 1
+        return Standing(standing.trust) if is_excused else standing
+
+    @property
+    def closes_at(self) -> float:
+        """After this time, nobody is waited for if every part has a bid. A crowd gets longer."""
+        started_at = self._schedule.started_at
+        delay_ms = round(1000 * crowd_delay(len(self._called)))
+        since = max(started_at + delay_ms, self._answered_at) if delay_ms else started_at
+        return since + REPLY_MS + self._schedule.travel_ms
+
+    def is_any_awaited(self, at: int) -> bool:
+        asked = (bidder for (bidder, _), state in self._requests.items() if state == "asked")
+        return at < self.closes_at and any(self.verdicts[bidder] == "alive" for bidder in asked)
+
+    def may_get_bid(self, skill: str, at: int) -> bool:
+        """A silent agent gets half of the time, and a busy one all of it."""
+        is_early = at < max(self.closes_at, (self._schedule.started_at + self._schedule.ends_at) / 2)
+        return any(
+            is_early or state == "busy"
+            for (bidder, asked), state in self._requests.items()
+            if asked == skill and self.verdicts[bidder] != "lost"
+        )
+
+    def list_missing(self) -> list[str]:
+        return list(dict.fromkeys(bidder for (bidder, _), state in self._requests.items() if state != "busy"))
+
+
+class TicketBook:
+    def __init__(self, bids: BidBook, travel_ms: float) -> None:
+        self.open: dict[int, Ticket] = {}
+        self._bids = bids
+        self._answer_ms = REPLY_MS + travel_ms
+        self._ids = itertools.count()
+
+    def note_queued(self, ticket: Ticket, wait_ms: float, at: int) -> None:
+        if ticket.id in self.open:
+            ticket.state = "queued"
+            ticket.offer.pool.free_count = 0
+            ticket.offer.pool.free_at = at + wait_ms
+
+    def note_held(self, ticket: Ticket, terms: Terms, at: int) -> None:
+        if ticket.id in self.open:
+            ticket.state = "held"
+            ticket.offer.pool.free_count = ticket.offer.pool.free_count or 1
+            ticket.offer.terms = terms
+            ticket.offer.made_at = at
+
+    def note_ended(self, ticket: Ticket, end: TicketEnd, at: int) -> None:
+        if ticket.id not in self.open:
+            return
+        self._remove(ticket)
+        if end == "refused":
+            self._bids.offers[ticket.offer.lot].pop(ticket.offer.bidder, None)
+        if end == "interrupted":
+            ticket.offer.pool.rests_until = at + REST_MS
+
+    def to_bid(self, offer: Offer, at: int) -> Bid:
+        """Returns the offer with everything that is known about it now."""
+        pool = offer.pool
+        states = [one.state for one in pool.tickets]
+        may_be_free = pool.free_at < at and "queued" not in states
+        free_count = max(states.count("held"), pool.free_count, int(may_be_free))
+        # A place that is overdue is expected to take as long again.
+        capacity = replace(pool.stated, free_count=free_count, wait_ms=abs(pool.free_at - at))
+
+        standing = self._bids.standing_of(offer)
+        is_unanswered = any(one.state == "sent" and at - one.sent_at > self._answer_ms for one in pool.tickets)
+        handicap = "silent" if is_unanswered or at < pool.rests_until else standing.handicap
+        return Bid(
+            offer.bidder, pool.id, capacity, offer.terms.confidence, offer.terms.time_ms, standing.trust, handicap
+        )
+
+    def occupy(self, offer: Offer, at: int) -> int | None:
+        """Takes a place that is held for the offer, and returns its ticket."""
+        pool = offer.pool
+        ticket = next((one for one in pool.tickets if one.offer is offer and one.state == "held"), None)
+        if ticket is None:
+            return None
+
+        self._remove(ticket)
+        pool.free_count = max(0, pool.free_count - 1)
+        pool.free_at = at + (offer.terms.time_ms or pool.stated.usual_ms or UNKNOWN_TASK_MS) / pool.stated.place_count
+        return ticket.id
+
+    def vacate(self, pool: Pool) -> None:
+        """Notes that a part has left its place. A ticket at that pool will report who gets it."""
+        if not any(one.state == "queued" for one in pool.tickets):
+            pool.free_count = min(pool.stated.place_count, pool.free_count + 1)
+
+    def note_miss(self, offer: Offer, at: int) -> None:
+        """Notes that a part found its place gone. The next one is held for twice as long."""
+        offer.miss_count += 1
+        offer.pool.rests_until = at + REST_MS
+
+    def adjust(
+        self, demands: Mapping[Offer, Sequence[float]], open_lots: Collection[str], at: int
+    ) -> list[TakeTicket | LeaveTicket]:
+        """Takes the missing tickets, and gives up the useless ones. A demand lists each part's chance to come."""
+        closed = self._leave(lambda one: one.offer.lot not in open_lots)
+        taken = [one for offer, chances in demands.items() for one in self._take(offer, chances, at)]
+
+        # A bidder that only seems free may turn out busy, so a held place waits for its answer.
+        sent = (one for one in self.open.values() if one.state == "sent" and one.offer in demands)
+        is_answer_due = any(at - one.sent_at < REPLY_MS for one in sent)
+        return [*closed, *taken, *self._leave(lambda one: one.state == "held" and not is_answer_due)]
+
+    def _take(self, offer: Offer, chances: Sequence[float], at: int) -> list[TakeTicket]:
+        pool = offer.pool
+        if at < pool.rests_until:
+            return []
+
+        wanted_count = min(len(chances), pool.stated.place_count)
+        count = min(
+            wanted_count - sum(one.offer is offer for one in pool.tickets),
+            pool.stated.place_count + SPARE_TICKETS_MAX - len(pool.tickets),
+        )
+        share = min(1, sum(chances) / wanted_count)
+        hold_ms = min(HOLD_MS_MAX, self._answer_ms * 2**offer.miss_count)
+
+        added = [Ticket(next(self._ids), offer, at, share, hold_ms) for _ in range(count)]
+        pool.tickets += added
+        self.open.update((one.id, one) for one in added)
+        return [TakeTicket(one) for one in added]
+
+    def _leave(self, is_useless: Callable[[Ticket], bool]) -> list[LeaveTicket]:
+        useless = [one for one in self.open.values() if is_useless(one)]
+        for ticket in useless:
+            self._remove(ticket)
+        return [LeaveTicket(one.id) for one in useless]
+
+    def _remove(self, ticket: Ticket) -> None:
+        ticket.offer.pool.tickets.remove(ticket)
+        del self.open[ticket.id]

@@ -1,0 +1,134 @@
+"""Tells the requester's node how an auction goes: for the timeline, health, ratings and the signed record."""
+
+import json
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any
+
+from .assign_parts import Bid
+from .auction_forms import FEATURE, LISTED_PARTS_MAX
+from .auction_links import Auction, read_clock
+from .auction_machine import CloseBidding, OpenPart, StartPart
+from .texts import without_none
+from .timeline import LISTED_MAX, WorkReporter
+from .wire import Message
+
+MEMBERS_MAX = 31
+# Every node stores each rating, and more ratings of one worker in one coalition add little.
+RATINGS_MAX = 16
+
+
+class AuctionReport:
+    def __init__(self, auction: Auction, parts: Sequence[OpenPart]) -> None:
+        self.done: dict[str, tuple[str, Any]] = {}
+        """By part: the worker and the output."""
+        self.failures: dict[str, None] = {}
+        """Why parts have failed at a worker."""
+        self.missing: list[str] = []
+        self.winners: dict[str, None] = {}
+        self._auction = auction
+        self._timeline = WorkReporter(auction.connection, auction.id)
+        self._parts = parts
+        self._holders: dict[str, list[str]] = {one.key: [] for one in parts}
+        self._started_at: dict[int, int] = {}
+        self._rating_counts: Counter[tuple[str, int]] = Counter()
+        self._dropped: set[str] = set()
+        self._send("goal", auction.goal)
+
+    def close_bidding(self, closed: CloseBidding) -> None:
+        self.missing = closed.missing
+        lots = list(closed.bids_by_lot)[:LISTED_PARTS_MAX]
+
+        for lot in lots:
+            bids = sorted(closed.bids_by_lot[lot], key=lambda one: -one.score)
+            text = ", ".join(one.key for one in self._parts if one.lot == lot) if len(lots) > 1 else None
+            facts: Message = {"bids": [_describe_bid(one) for one in bids[:LISTED_MAX]], "bidCount": len(bids)}
+            if lot == lots[-1]:
+                facts |= {"missing": closed.missing[:LISTED_MAX], "missingCount": len(closed.missing)}
+            self._send("bids", text, **facts)
+
+    def award(self, order: StartPart) -> int:
+        """Returns the number of this attempt."""
+        award = order.award
+        worker = award.winner.bidder
+        holders = self._holders[order.part.key]
+        replaces = holders[-1] if holders and holders[-1] != worker else None
+        holders.append(worker)
+        self.winners[worker] = None
+        self._started_at[order.ticket] = read_clock()
+
+        is_next_best = replaces is not None and award.because in ("best-score", "only-bid")
+        facts: Message = {"because": "next-best" if is_next_best else award.because}
+        if award.rival is not None:
+            facts |= {"score": award.winner.score, "rival": award.rival.bidder, "rivalScore": award.rival.score}
+        if FEATURE in self._auction.connection.features:
+            facts["waitMs"] = order.wait_ms
+        elif award.because in ("sooner", "pair"):
+            # An older node refuses what it does not know.
+            del facts["because"]
+
+        self._send("award", order.part.key, worker=worker, replaces=replaces, **facts)
+        self.track(order, "started", kind=f"[skill:{order.offer.skill}]", promisedMs=award.winner.time_ms)
+        return len(holders)
+
+    def deliver(self, order: StartPart, output: Any) -> None:
+        self.done[order.part.key] = (order.offer.bidder, output)
+        self.track(order, "done")
+        self._send("result", order.part.key, worker=order.offer.bidder)
+        self._rate(order, 1)
+
+    def note_failure(self, order: StartPart, cause: str) -> None:
+        self.track(order, "failed")
+        if order.offer.bidder not in self._dropped:
+            self._send("drop", worker=order.offer.bidder, cause=cause)
+        self._dropped.add(order.offer.bidder)
+        self._rate(order, 0)
+
+    def note_lateness(self, order: StartPart) -> None:
+        name = self._auction.names[order.offer.bidder]
+        self.failures[f"{name} started {order.part.key}, and did not finish it in time"] = None
+        if read_clock() < self._auction.schedule.ends_at:
+            return self.note_failure(order, "late")
+
+        self.track(order, "abandoned")
+        # A part that spent most of the time waiting says little about its worker.
+        if read_clock() - self._started_at[order.ticket] > order.wait_ms:
+            self._rate(order, 0)
+
+    def track(self, order: StartPart, state: str, **facts: Any) -> None:
+        if "health" in self._auction.connection.features:
+            self._post(type="track_work", task=order.part.task, agent=order.offer.bidder, state=state, **facts)
+
+    def end(self, cause: str) -> None:
+        members = []
+        for worker in list(self.winners)[:MEMBERS_MAX]:
+            own = {one.skill.name for one in self._parts if one.key in self.done and self.done[one.key][0] == worker}
+            members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
+
+        team = {"goal": self._auction.goal, "members": members, "score": len(self.done) / len(self._parts)}
+        self._send("end", cause=cause, team=team if FEATURE in self._auction.connection.features else None)
+
+    def _rate(self, order: StartPart, score: int) -> None:
+        offer = order.offer
+        self._rating_counts[offer.bidder, score] += 1
+        if self._rating_counts[offer.bidder, score] <= RATINGS_MAX:
+            self._post(type="judge", task=order.part.task, agent=offer.bidder, score=score, capability=offer.skill)
+
+    def _send(self, step: str, text: str | None = None, **facts: Any) -> None:
+        self._timeline.send(step, text, **without_none(facts))
+
+    def _post(self, **message: Any) -> None:
+        self._auction.connection.post(json.dumps(without_none(message)))
+
+
+def _describe_bid(bid: Bid) -> Message:
+    described = {
+        "agent": bid.bidder,
+        "confidence": bid.confidence,
+        "score": bid.score,
+        "reputation": bid.trust,
+        "handicap": bid.handicap,
+        "timeMs": bid.time_ms,
+        "waitMs": None if bid.capacity.free_count else round(bid.capacity.wait_ms),
+    }
+    return without_none(described)
