@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakValueDictionary
 
-import websockets
 from websockets.exceptions import ConnectionClosed, WebSocketException
 
 from .keys import Key
@@ -28,6 +27,13 @@ JOIN_CAPABILITIES_MAX = 32
 BATCH_MAX, BATCH_CHARS_MAX = 64, 8192
 WARNINGS = ("AMP-1203", "AMP-1403")
 TAKEN_OVER = "AMP-1209"
+
+
+class Listeners(list[Callable[[Message], None]]):
+    """Unlike a set, it has the same order in every run."""
+
+    def add(self, listener: Callable[[Message], None]) -> None:
+        self.append(listener)
 
 
 class Connection:
@@ -50,12 +56,14 @@ class Connection:
         self._subscriptions: dict[str, tuple[str, Callable[[Message], object]]] = {}
         self._names: dict[str, str] = {}
         self.workload = Workload()
-        self.listeners: set[Callable[[Message], None]] = set()
+        self.listeners = Listeners()
         self._socket: Any = None
         # By id or request: the waiting future, and the text to resend if that is safe.
         self._waiting: dict[str, tuple[asyncio.Future[Message], str | None]] = {}
         self._vote_locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._running: set[asyncio.Task[Any]] = set()
+        self._shared: set[asyncio.Task[Any]] = set()
+        self._is_closed = False
         self.instance = new_id()[-17:]
         """Identifies this process to its callers."""
         self.features: list[str] = []
@@ -84,6 +92,14 @@ class Connection:
         await self.flush()
         await self._socket.close()
 
+        # Cancelled tasks start others while they clean up. Shared ones fail by themselves, which their callers see.
+        self._is_closed = True
+        self.is_up = False
+        late = [*self._running, *filter(None, [self._writing])]
+        for task in late:
+            task.cancel()
+        await asyncio.gather(*late, *self._shared, return_exceptions=True)
+
     def post(self, text: str) -> None:
         """Send a frame of a call. Without a connection it is lost, and a probe recovers it."""
         if self.is_up:
@@ -108,13 +124,31 @@ class Connection:
 
         def end(task: asyncio.Task[Any]) -> None:
             self._running.discard(task)
-            if not task.cancelled() and task.exception():
+            if not task.cancelled() and task.exception() and not self._is_due_to_close(task.exception()):
                 log.error("%s failed", self._join["name"], exc_info=task.exception(), extra={"agent": self.name})
 
         task = self.loop.create_task(work)
         self._running.add(task)
         task.add_done_callback(end)
+        if self._is_closed:
+            task.cancel()
         return task
+
+    def share(self, requests: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+        """Run requests to the node for several callers. A failure goes only to those that still wait."""
+
+        def end(task: asyncio.Task[Any]) -> None:
+            self._shared.discard(task)
+            if not task.cancelled() and task.exception():
+                log.debug("a shared request failed: %s", task.exception())
+
+        task = self.loop.create_task(requests)
+        self._shared.add(task)
+        task.add_done_callback(end)
+        return task
+
+    def _is_due_to_close(self, error: BaseException | None) -> bool:
+        return isinstance(error, AmpError) and error.code == "AMP-1211" and self.reading.cancelled()
 
     async def send(self, **message: Any) -> str:
         """Send a message to other agents. Returns its id once the node has it on disk."""
@@ -231,9 +265,8 @@ class Connection:
     async def _attach(self, node: Node) -> None:
         file = self._secret_file(node)
         resume = file.read_text() if file.exists() else ""
-        connect: Any = websockets.connect
         try:
-            socket = await connect(f"ws{node.origin[4:]}/amp/mesh", subprotocols=["amp.v1.json"], max_size=2**23)
+            socket = await node.connect()
             identity = {"did": self._key.did, "seq": self._key.seq} if self._key else {"resume": resume}
             terms = {
                 "token": node.token,

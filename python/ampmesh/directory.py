@@ -139,9 +139,11 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
         )
         reading = reading if time.monotonic() - read_at < lifetime else None
     if reading is None:
-        reading = connection.loop.create_task(load())
+        reading = connection.share(load())
         connection.directory[skill.name] = (time.monotonic(), reading)
-    replicas: list[Replica] = (reading.result() if reading.done() else await asyncio.shield(reading))[1]
+    if not reading.done():
+        await asyncio.wait([reading])
+    replicas: list[Replica] = reading.result()[1]
     return replicas
 
 
@@ -258,9 +260,8 @@ async def _search(connection: Connection, text: str, wanted: Message | None = No
     hits = [hit for some in found for hit in some]
     if not hits:
         return []
-    known = {
-        one["did"]: one for one in await list_agents(connection, [connection.did, *{hit["agent"] for hit in hits}])
-    }
+    dids = dict.fromkeys(hit["agent"] for hit in hits)
+    known = {one["did"]: one for one in await list_agents(connection, [connection.did, *dids])}
     own = known.get(connection.did, {}).get("identity", connection.did)
     hits = [hit for hit in hits if wanted or hit.get("identity") != own]
     hits = [hit for hit in hits if known.get(hit["agent"], {}).get("isOnline", True)]
