@@ -71,6 +71,13 @@ export function addSimCommand(program: Command): void {
   addAuthoring(sim);
   addReplicate(sim);
   addCalibrate(sim);
+  // Python's fixture `mesh` starts it for a test with a seed.
+  sim
+    .command('test-worker', { hidden: true })
+    .argument('<terms...>')
+    .action(async (terms: string[]) =>
+      (await import('../../testing/serve-python-test.ts')).servePythonTest(terms),
+    );
   for (const command of sim.commands) command.exitOverride();
 }
 

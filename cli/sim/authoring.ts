@@ -40,12 +40,14 @@ export function addAuthoring(sim: Command): void {
     .addOption(
       new Option(
         '--template <form>',
-        'steps: LLM agents in rounds on a graph. agents: defineAgent on full nodes. behaviour: event handlers',
+        'steps: LLM agents in rounds on a graph. agents: defineAgent on full nodes. python: the same in Python. behaviour: event handlers',
       )
         .choices(Object.keys(templates))
         .default('behaviour'),
     )
-    .action((name: string, { template }: { template: keyof typeof templates }) => {
+    .addOption(new Option('--python', 'the same as --template python').conflicts('template'))
+    .action((name: string, flags: { template: keyof typeof templates; python?: true }) => {
+      const template = flags.python ? 'python' : flags.template;
       for (const path of writeNewSwarm(name, template)) print(path);
       note(
         `Now: ampmesh sim sweep ${shellWord(`${name}.yaml`)}`,
@@ -53,6 +55,7 @@ export function addAuthoring(sim: Command): void {
         {
           steps: `It needs an LLM: set url and llm in ${name}.yaml. Add --estimate to see the tokens first.`,
           agents: `Then, on real nodes: ampmesh agent dev ${name}.ts`,
+          python: `Then, on real nodes: ampmesh agent dev ${name}.py`,
           behaviour: `Then, on real nodes: ampmesh agent run ${name}.ts --count 4`,
         }[template],
       );

@@ -1,15 +1,16 @@
 /** The scenario and behaviour that `ampmesh sim new` writes. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { AmpError } from '../../protocol/errors.ts';
-import { agentsTemplate, stepsTemplate } from './templates.ts';
+import { agentsTemplate, pythonTemplate, stepsTemplate } from './templates.ts';
 
 export const templates = {
   steps: stepsTemplate,
   agents: agentsTemplate,
+  python: pythonTemplate,
   behaviour: { scenario: scenarioOf, code: behaviourOf },
 };
 
-/** Write `<name>.yaml` and `<name>.ts` here. @throws AmpError AMP-1502 for a bad name or files that exist */
+/** Write `<name>.yaml` and the agents' code here. @throws AmpError AMP-1502 for a bad name or files that exist */
 export function writeNewSwarm(
   name: string,
   template: keyof typeof templates = 'behaviour',
@@ -21,7 +22,7 @@ export function writeNewSwarm(
     );
   const files = [
     [`${name}.yaml`, templates[template].scenario(name)],
-    [`${name}.ts`, templates[template].code(name)],
+    [`${name}.${template === 'python' ? 'py' : 'ts'}`, templates[template].code(name)],
   ] as const;
   const taken = files.find(([path]) => existsSync(path));
   if (taken !== undefined) throw new AmpError('AMP-1502', `${taken[0]} exists already.`, { path: taken[0] });

@@ -113,3 +113,60 @@ export const chair = defineAgent({
 });
 `,
 };
+
+export const pythonTemplate: Template = {
+  scenario: (name) => `name: ${name}
+question: How much does packet loss delay a vote?
+# "peers" runs agents that you write yourself.
+model: peers
+parameters: { loss: 0, reviewers: 3 }
+# Each value runs once per seed: ampmesh sim sweep ${name}.yaml
+sweep: { loss: [0, 0.2] }
+seeds: 1..6
+# The number of nodes. Each runs the real node code, and the agents are spread over them.
+peers: 4
+network: { latency: { kind: uniform, minMs: 10, maxMs: 150 }, lossShare: $loss }
+program: ./${name}.py
+settings: { reviewers: $reviewers }
+# Virtual ms: nodes start (bootMs), and agents work (runMs). Their on_start runs after 5 s.
+phases: { bootMs: 1000, runMs: 40000, settleMs: 0 }
+# With this line, or with study.script_llm(function), agents can call agent.llm(prompt):
+# languageModels: { default: { url: http://127.0.0.1:11434/v1, name: qwen3, temperature: 1 } }
+metrics: { voteMs: time until the outcome, approved: 1 when the outcome is yes }
+`,
+  code: (
+    name,
+  ) => `"""A chair finds reviewers and lets them vote. On real nodes, unchanged: ampmesh agent dev ${name}.py"""
+
+import random
+import time
+
+from ampmesh import Agent, study
+
+# The scenario's settings replace these defaults.
+settings = study.settings(reviewers=3)
+
+
+def define_reviewer(name):
+    reviewer = Agent(name, description="Reviews a proposal")
+    # In a simulation, random numbers come from the seed, and time is virtual.
+    reviewer.on_ballot(lambda ballot: "yes" if random.random() < 0.7 else "no")
+    return reviewer
+
+
+reviewers = [define_reviewer(f"reviewer{at}") for at in range(settings["reviewers"])]
+chair = Agent("chair")
+
+
+@chair.on_start
+async def hold_vote():
+    voters = await chair.find("reviews a proposal", count=len(reviewers))
+    began = time.time()
+    decision = await chair.decide("Release today?", ["yes", "no"], voters=voters)
+
+    # To see this line: ampmesh sim run ${name}.yaml --seed 1 --timeline
+    print("The outcome is", decision.outcome)
+    study.measure("voteMs", 1000 * (time.time() - began))
+    study.measure("approved", decision.outcome == "yes")
+`,
+};

@@ -1,4 +1,4 @@
-"""The pytest fixture `mesh`: real nodes on loopback that only this test uses. It also runs `async` tests.
+"""The pytest fixture `mesh`: real nodes on loopback, or with a seed simulated ones. It also runs `async` tests.
 
 @pytest.mark.mesh(nodes=3)
 async def test_counts(mesh):
@@ -18,6 +18,7 @@ import subprocess
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Literal, TypeVar, overload
 
@@ -42,13 +43,17 @@ FINISH_SECONDS = 7
 
 
 class Mesh:
-    def __init__(self, command: list[str], folder: Path, nodes: int = 1) -> None:
+    def __init__(self, command: list[str], folder: Path, nodes: int = 1, *, timeout: float | None = None) -> None:
+        if type(nodes) is not int or nodes < 1:
+            raise misuse("`nodes` takes a whole number of 1 or more.")
+
         self.user = Agent("test-user")
         """An agent without skills on node 0, through which the test can act."""
         self.llm: Callable[[str], str] | None = None
         """Answers `agent.llm`."""
         self._folder, self._count, self._started = folder, nodes, 0
         self._command = command
+        self._seconds = timeout or TEST_SECONDS
         self._processes: list[subprocess.Popen[bytes]] = []
         self._nodes: list[Node] = []
         self._agents: list[Agent] = []
@@ -86,14 +91,60 @@ class Mesh:
     async def kill(self, node: int) -> None:
         """`kill -9` a node with its replicas. Returns when its agents with `failover=True` have moved on."""
         moving = [one for one in self._agents if one._failover and one._connection.node == self._nodes[node]]
-        self._processes[self._checked(node)].kill()
-        self._processes[node].wait()
+        self._kill_node(self._checked(node))
         for deployment in self._deployments:
             await deployment._end_on(node)
 
         moving = [one for one in moving if one._joined]
         await self.until(lambda: all(one._connection.node != self._nodes[node] for one in moving))
-        await self.until(lambda: self._is_spread(moving))
+        await self._until_spread(moving)
+
+    def _kill_node(self, node: int) -> None:
+        self._processes[node].kill()
+        self._processes[node].wait()
+
+    # These faults need a seed. Each begins at once, and returns three virtual seconds later.
+
+    async def crash(self, node: int) -> None:
+        """End a machine's node and all agents that were started on it, as SIGKILL does. `user` moves on."""
+        await self._change("crash", node=self._checked(node))
+
+    async def restart(self, node: int) -> None:
+        """Start a node from its disk. After `crash`, its agents and replicas start again too."""
+        await self._change("restart", node=self._checked(node))
+
+    async def freeze(self, node: int) -> None:
+        """Stop a machine's node and agents until `thaw`, as SIGSTOP does."""
+        await self._change("freeze", node=self._checked(node))
+
+    async def thaw(self, node: int) -> None:
+        await self._change("thaw", node=self._checked(node))
+
+    async def cut(self, senders: Sequence[int], receivers: Sequence[int], *, one_way: bool = False) -> None:
+        """Drop the packets between two groups of nodes. Their connections close after 15 s."""
+        await self._change("cut", groups=self._checked_groups([senders, receivers]), isOneWay=one_way)
+
+    async def split(self, *groups: Sequence[int]) -> None:
+        """Let only the nodes of the same group reach each other. Connections close at once."""
+        await self._change("split", groups=self._checked_groups(groups))
+
+    async def heal(self) -> None:
+        """End every `cut` and `split`."""
+        await self._change("heal")
+
+    async def slow_disk(self, node: int, seconds: float) -> None:
+        """Make each write block the node for `seconds`. 0 ends the fault."""
+        if seconds < 0:
+            raise misuse("`slow_disk` takes a node, and 0 or more seconds.")
+        await self._change("slow_disk", node=self._checked(node), commitMs=round(1000 * seconds))
+
+    async def _change(self, fault: str, **fields: Any) -> None:
+        raise misuse(f"`{fault}` needs simulated nodes. Add a seed: @pytest.mark.mesh(nodes={self._count}, seed=1).")
+
+    def _checked_groups(self, groups: Sequence[Sequence[int]]) -> list[list[int]]:
+        if len(groups) < 2 or not all(isinstance(group, Sequence) for group in groups):
+            raise misuse("Give groups of nodes, as in cut([0], [1, 2]).")
+        return [list(map(self._checked, group)) for group in groups]
 
     @overload
     async def until(self, check: Callable[[], Awaitable[Value]], timeout: float = ...) -> Value: ...
@@ -146,11 +197,15 @@ class Mesh:
             self._stack.callback(setattr, agent, "_script", None)
             agent._find, agent._script = nodes.copy, self._answer
             self._agents.append(agent)
-        await start_agents(
-            of_replica or self._stack, list(places), lambda: self.until(lambda: self._is_spread(list(places)))
-        )
+        await self._join_all(of_replica or self._stack, places)
         if starting := [one._starting for one in places if one._starting]:
             await asyncio.wait(starting, timeout=BEGIN_SECONDS)
+
+    async def _join_all(self, stack: AsyncExitStack, places: dict[Agent, int]) -> None:
+        await start_agents(stack, list(places), lambda: self._until_spread(list(places)))
+
+    async def _until_spread(self, new: Sequence[Agent]) -> None:
+        await self.until(lambda: self._is_spread(list(new)))
 
     def _is_idle(self) -> bool:
         return all(
@@ -199,6 +254,9 @@ class Mesh:
             time.sleep(0.05)
         raise AmpError("AMP-1503", f"The node did not start: {file.read_text(errors='replace')[-500:]}")
 
+    def _play(self, test: Callable[[], Awaitable[object]]) -> None:
+        asyncio.run(self._run(test))
+
     async def _run(self, test: Callable[[], Awaitable[object]]) -> None:
         """An error in an agent's handler fails the test, unless a caller receives it."""
         failed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -222,11 +280,13 @@ class Mesh:
             self._stack.callback(log.removeHandler, watcher)
             await self.start_on(0, self.user)
             running: asyncio.Future[Any] = asyncio.ensure_future(test())
-            await asyncio.wait([running, failed], timeout=TEST_SECONDS, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait([running, failed], timeout=self._seconds, return_when=asyncio.FIRST_COMPLETED)
             if running.cancel():
                 await asyncio.gather(running, return_exceptions=True)
                 if not failed.done():
-                    raise AmpError("AMP-1505", f"The test still waits after {TEST_SECONDS} s.")
+                    raise AmpError(
+                        "AMP-1505", f"The test still waits after {self._seconds} s. Raise `timeout` in its mark."
+                    )
             (failed if failed.done() else running).result()
             if any(one._trace_listeners or {"on_claim", "on_fact"} & one._handlers.keys() for one in self._agents):
                 # The last claims and traces reach their handlers, which may fail.
@@ -250,14 +310,27 @@ def _find_command(named: str | None) -> list[str]:
     return [found]
 
 
+def _import_virtual_mesh() -> type[Mesh]:
+    if os.name != "posix":
+        raise misuse("Python agents cannot be simulated on Windows. Use WSL, or remove `seed`.")
+    if not all(map(find_spec, ("time_machine", "cryptography"))):
+        raise misuse("A test with a seed needs two libraries: pip install time-machine cryptography")
+
+    from .testing_virtual import VirtualMesh
+
+    return VirtualMesh
+
+
 @pytest.fixture
 def mesh(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mesh]:
-    """One node by default. `@pytest.mark.mesh(nodes=3)` starts more."""
+    """One node by default. `@pytest.mark.mesh(nodes=3)` starts more, and `seed=1` simulates them."""
     if not inspect.iscoroutinefunction(request.function):
         raise misuse("A test that uses `mesh` must be an `async def`.")
     mark = request.node.get_closest_marker("mesh")
     command = _find_command(request.config.getoption("ampmesh_command"))
-    made = Mesh(command, tmp_path_factory.mktemp("mesh"), *(mark.args if mark else ()), **(mark.kwargs if mark else {}))
+    options = mark.kwargs if mark else {}
+    kind = _import_virtual_mesh() if "seed" in options else Mesh
+    made = kind(command, tmp_path_factory.mktemp("mesh"), *(mark.args if mark else ()), **options)
     with pytest.MonkeyPatch.context() as patch:
         for name in [one for one in os.environ if one.startswith("AMPMESH_")]:
             patch.delenv(name)
@@ -277,7 +350,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "mesh(nodes): the number of nodes of the fixture `mesh`")
+    config.addinivalue_line("markers", "mesh(nodes, seed, timeout): the fixture `mesh`. A seed gives virtual time")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -297,5 +370,5 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     given = {
         name: pyfuncitem.funcargs[name] for name in inspect.signature(test).parameters if name in pyfuncitem.funcargs
     }
-    asyncio.run(made._run(lambda: test(**given)))
+    made._play(lambda: test(**given))
     return True

@@ -41,6 +41,15 @@ export class OutsideReader {
     },
   });
 
+  /** Records a file that another process has read. */
+  noteFile(path: string): void {
+    this.#note('file', nameOf(path));
+  }
+
+  noteVariable(name: string): void {
+    this.#note('env', name);
+  }
+
   /** Records the use of an LLM response, identified by its id and its recording file. */
   noteAnswer(id: string, path: string): void {
     this.#note('answer', `${id} ${nameOf(path)}`);

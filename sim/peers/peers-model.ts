@@ -113,14 +113,14 @@ export function runPeers(scenario: PeersScenario, seed: number, init: PeersRunIn
   const program = init.program ?? loadProgram(scenario);
   const outside = new OutsideReader();
   const rules = loadScenarioRules(scenario, outside);
-  const run = forbidAmbient(() =>
-    runInside(
-      scenario,
-      seed,
-      { ...init, rules },
-      program && new OwnCode(scenario, seed, program, init.onStep),
-    ),
-  );
+  const run = forbidAmbient(() => {
+    const own = program && new OwnCode(scenario, seed, program, init.onStep);
+    try {
+      return runInside(scenario, seed, { ...init, rules }, own);
+    } finally {
+      own?.close();
+    }
+  });
   if (rules === undefined) return run;
   return { ...run, result: { ...run.result, outside: { ...run.result.outside, ...outside.noted() } } };
 }

@@ -18,6 +18,7 @@ import { modelsShape, type SimModelSettings } from '../llm/index.ts';
 import { checkMachineFaults, machineFaultCases } from '../machines/index.ts';
 import type { ConnectionSettings } from '../network/connections.ts';
 import { ProgramHost } from '../programs/index.ts';
+import { checkPython } from '../python/index.ts';
 import type { Fail, ScenarioModel } from '../scenario/model.ts';
 import {
   type ChurnSettings,
@@ -286,12 +287,6 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
         `the LLM ${key} has no \`url\``,
         `Add its server, or write \`name: mesh/${name}\` for a shared model.`,
       );
-  if (behaviour?.endsWith('.py'))
-    fail(
-      program === undefined ? 'behaviour' : 'program',
-      `${behaviour} is a Python file, and the simulator runs only TypeScript and JavaScript`,
-      'Run Python agents on real nodes with `ampmesh agent dev`, or test them as docs/write-agents.md shows.',
-    );
   if (typeof until === 'object' && (until.atLeast ?? until.atMost) === undefined)
     fail('until', '`until` has no lower or upper bound', 'Add `atLeast` or `atMost`.');
   const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);
@@ -303,6 +298,7 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
       fail(alone, `\`${alone}\` applies only to your own agent code`, 'Add `behaviour:`.');
     return;
   }
+  if (behaviour.endsWith('.py')) return checkPython(behaviour, scenario, fail);
   const fault = findScenarioFault(scenario, behaviour);
   if (fault === undefined) return;
   if (fault.key === 'code')

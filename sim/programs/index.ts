@@ -6,4 +6,4 @@
  * host.start(0, {});
  * world.run(60_000);
  */
-export { ProgramHost } from './program-host.ts';
+export { ProgramHost, programFeatures } from './program-host.ts';

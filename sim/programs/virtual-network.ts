@@ -17,6 +17,8 @@ export interface VirtualNetworkComponents {
 
 /** The one-way delay between an agent and its node. */
 const wayMs = 1;
+/** The time of an upload or a download. */
+export const transferMs = 2 * wayMs;
 /** RFC 6455 §7.4.1 */
 const closeCodes = { done: 1000, lost: 1006, refused: 1008 };
 const states = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 };
@@ -122,12 +124,17 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
   /** A simulated `fetch`, which supports only the node's `/blobs/…` routes. */
   function fetch(address: string, { method, body }: { method?: string; body?: Uint8Array } = {}) {
     const url = new URL(address);
-    const place = world.places[findPlace('fetch', url)]!;
-    return delay(loop, 2 * wayMs, () => {
-      if (place.peer === undefined) return respond(503);
-      if (method === 'PUT' && body !== undefined) blobs.set(url.pathname, new Uint8Array(body));
-      return respond(blobs.has(url.pathname) ? 200 : 404, blobs.get(url.pathname));
+    const place = findPlace('fetch', url);
+    return delay(loop, transferMs, () => {
+      const { status, bytes } = transfer(place, url.pathname, method === 'PUT' ? body : undefined);
+      return respond(status, bytes);
     });
+  }
+
+  function transfer(place: number, path: string, upload: Uint8Array | undefined) {
+    if (world.places[place]!.peer === undefined) return { status: 503 };
+    if (upload !== undefined) blobs.set(path, new Uint8Array(upload));
+    return { status: blobs.has(path) ? 200 : 404, bytes: blobs.get(path) };
   }
 
   function respond(status: number, bytes: Uint8Array = Buffer.from(`status ${status}`)) {
@@ -147,6 +154,7 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
 
   return {
     globals: { WebSocket: Object.assign(Socket, states) as object, fetch },
+    transfer,
     crashed,
     hasMoved: () => hasMoved,
   };

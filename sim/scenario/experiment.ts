@@ -89,7 +89,8 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     return { results, newCallIds, summary: undefined };
   refuseMixture(runs);
   const wallMs = Math.round(performance.now() - startMs);
-  const summary = writeResults(results, folder, { ...manifest, wallMs }, formatFilm, onMoved);
+  const python = tasks.find(({ program }) => program?.python)?.program?.python;
+  const summary = writeResults(results, folder, { ...manifest, python, wallMs }, formatFilm, onMoved);
   return { results, newCallIds, summary };
 }
 

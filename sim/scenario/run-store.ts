@@ -59,7 +59,7 @@ export class RunStore {
   /** Stores a run and returns it without its events, to save memory. */
   write({ task, result }: FinishedRun): FinishedRun {
     const { events, edgeList, film, agentRows, calls, ...kept } = result;
-    const { program: _, isRecorded: __, ...named } = task;
+    const { program: _, isRecorded: __, isRepeated: ___, ...named } = task;
     const path = join(this.#folder, runFileOf(task));
     // Write the events first, so that a finished run always has them.
     if (events !== undefined)

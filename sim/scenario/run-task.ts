@@ -1,5 +1,6 @@
 /** One run of an experiment, as plain data that can be stored or sent to a worker. */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { BehaviourProgram } from '../behaviour/index.ts';
 import { RunDigest } from '../clock/digest.ts';
@@ -23,6 +24,8 @@ export interface RunTask {
   readonly program?: BehaviourProgram;
   /** Whether the result includes a recording for the report. */
   readonly isRecorded?: boolean;
+  /** Whether the run is made twice, with a warning if the results differ. */
+  readonly isRepeated?: boolean;
 }
 
 export interface FinishedRun {
@@ -70,6 +73,14 @@ export function keyOf({ model, settings, seed }: Omit<RunTask, 'key'>, code: str
 const recordingSize = { framesMax: 200, bytesMax: 3_000_000 };
 
 export function runTask(task: RunTask, models: readonly ScenarioModel[]): FinishedRun {
+  const { result } = runOnce(task, models);
+  if (!task.isRepeated || isDeepStrictEqual(result, runOnce(task, models).result)) return { task, result };
+
+  const warning = `Two runs with the seed ${task.seed} differed, so these results cannot be repeated exactly. Look for a loop over a set of objects, for a printed address, or for a library with its own clock or randomness.`;
+  return { task, result: { ...result, notes: [...(result.notes ?? []), warning] } };
+}
+
+function runOnce(task: RunTask, models: readonly ScenarioModel[]): FinishedRun {
   const model = models.find(({ name }) => name === task.model);
   if (model === undefined) throw new RangeError(`there is no model ${task.model}`);
   if (!task.isRecorded) return { task, result: runModel(model, task.settings, task.seed, task.program) };

@@ -53,6 +53,10 @@ export async function runTasks(
       note(finished);
     }
   }
+  // Python has sources of randomness that the simulator can neither seed nor refuse.
+  const pythonAt = tasks.length > 1 ? open.findIndex(({ program }) => program?.python !== undefined) : -1;
+  if (pythonAt >= 0) open[pythonAt] = { ...open[pythonAt]!, isRepeated: true };
+
   let failureCount = 0;
   const work: Work = {
     next: () => {

@@ -2,10 +2,10 @@
  * Implements `Keys` with a keyed hash instead of elliptic curves, which takes 2 µs instead of 100. Simulated peers can
  * verify it because a shared registry holds every secret. The ids look like real `did:key`s.
  */
-import { hash as nodeHash } from 'node:crypto';
+import { hash as nodeHash, verify } from 'node:crypto';
 import type { Did } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
 
@@ -71,7 +71,8 @@ class HashKeys implements Keys {
 
   verify(did: Did, bytes: Uint8Array, signature: Uint8Array): boolean {
     const secret = this.#components.registry.secrets.get(did);
-    if (secret === undefined || signature.length !== signatureBytes) return false;
+    if (signature.length !== signatureBytes) return false;
+    if (secret === undefined) return verifyEd25519(did, bytes, signature);
     const expected = keyedHash(secret, bytes);
     return expected.every((byte, index) => signature[index] === byte);
   }
@@ -79,6 +80,15 @@ class HashKeys implements Keys {
   hash(bytes: Uint8Array): Uint8Array {
     return hashBytes(bytes);
   }
+}
+
+/** A Python agent signs in its own process, with a real key. */
+function verifyEd25519(did: Did, bytes: Uint8Array, signature: Uint8Array): boolean {
+  const publicKey = decodeDid(did);
+  if (publicKey === undefined) return false;
+
+  const x = Buffer.from(publicKey).toString('base64url');
+  return verify(null, bytes, { format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x } }, signature);
 }
 
 /** 64 bytes: the hash of secret and message, then zeros. */

@@ -17,13 +17,13 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 
-export async function createVenv(folder: string) {
+export async function createVenv(folder: string, interpreter = 'python3') {
   const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder });
   const python = join(folder, 'venv/bin/python');
   const installer = await prepareInstaller();
   const pip = (...args: string[]) =>
     run(installer, '-m', 'pip', '--python', python, '--quiet', '--disable-pip-version-check', ...args);
-  await run('python3', '-m', 'venv', '--without-pip', 'venv');
+  await run(interpreter, '-m', 'venv', '--without-pip', 'venv');
   return { python, pip, install: (...args: string[]) => pip('install', '--no-compile', ...args) };
 }
 
@@ -51,7 +51,7 @@ export async function openSharedVenv(): Promise<{ readonly folder: string; reado
 
   const shared = await prepareOnce(`wheel-${digest.digest('hex').slice(0, 12)}`, async (folder) => {
     const venv = await installWheel(folder);
-    await venv.install('pytest', 'pydantic', 'cryptography');
+    await venv.install('pytest', 'pydantic', 'cryptography', 'time-machine');
   });
   return { folder: join(shared, 'venv'), python: join(shared, 'venv/bin/python') };
 }

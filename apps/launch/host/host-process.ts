@@ -1,8 +1,7 @@
 /** How a launcher starts an agent host, and exchanges messages with it. */
-import { existsSync } from 'node:fs';
-import { delimiter, extname, join, resolve } from 'node:path';
+import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { commandFlags, readPackageInfo } from '../../../node/internal.ts';
+import { commandFlags, findPython } from '../../../node/internal.ts';
 import { type OutputStream, type ProcessChannel, readLines } from '../../host/process-channel.ts';
 import { type Launch, SupervisedProcess } from '../../host/supervised-process.ts';
 import {
@@ -74,13 +73,9 @@ export function describeHost(
     return { args: ['--disable-warning=ExperimentalWarning', ...words], cwd, env };
   }
 
-  const { VIRTUAL_ENV: environment = '.venv', PYTHONPATH: path } = env;
-  const own = ['bin/python', 'Scripts/python.exe']
-    .map((file) => resolve(cwd, environment, file))
-    .find(existsSync);
-  // The package of this release, as for TypeScript. Cached bytecode would hide an edit within the same second.
-  const PYTHONPATH = [join(readPackageInfo().root, 'python'), path ?? []].flat().join(delimiter);
-  return { program: own ?? 'python3', args: ['-B', '-u', '-m', 'ampmesh'], cwd, env: { ...env, PYTHONPATH } };
+  const { program, PYTHONPATH } = findPython(cwd, env);
+  // Cached bytecode would hide an edit within the same second.
+  return { program, args: ['-B', '-u', '-m', 'ampmesh'], cwd, env: { ...env, PYTHONPATH } };
 }
 
 export function startHost(

@@ -61,7 +61,8 @@ export function buildWheel(): ArchiveFile {
   );
   const tags = ['Wheel-Version: 1.0', 'Generator: ampmesh', 'Root-Is-Purelib: true', 'Tag: py3-none-any'];
   const files: readonly ArchiveFile[] = [
-    ...readdirSync(source)
+    ...readdirSync(source, { recursive: true, encoding: 'utf8' })
+      .map((name) => name.replaceAll('\\', '/'))
       .filter((name) => /\.(py|typed)$/.test(name))
       .sort()
       .map((name): ArchiveFile => [`ampmesh/${name}`, readFileSync(join(source, name))]),

@@ -7,7 +7,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { command, print } from '../../screen.ts';
 import { buildWheel, listPythonPins, readClientTarball } from './client-packages.ts';
 
-const pythonLibraries = ['pydantic', 'cryptography', 'pytest'];
+const pythonLibraries = ['pydantic', 'cryptography', 'pytest', 'time-machine'];
 
 export function writeNewProject(names: readonly string[], language: Language): void {
   const [folder] = names;

@@ -1,0 +1,105 @@
+"""The socket and the HTTP routes of a simulated node."""
+
+import asyncio
+import base64
+import contextvars
+import io
+import json
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any, BinaryIO
+
+from websockets.exceptions import ConnectionClosed
+
+from .. import study
+from ..node import Node
+from ..typed import misuse
+from ..wire import AmpError, Message
+from .world import World
+
+
+class Socket:
+    def __init__(self, world: World, node: int) -> None:
+        self._world = world
+        self._loop = asyncio.get_running_loop()
+        self._context = contextvars.copy_context()
+        self._inbox: asyncio.Queue[str | None] = asyncio.Queue()
+        self._id = world.listen(self._receive)
+        world.act("open", id=self._id, node=node)
+
+    async def recv(self) -> str:
+        text = await self._inbox.get()
+        if text is None:
+            self._inbox.put_nowait(None)
+            raise ConnectionClosed(None, None)
+        return text
+
+    async def send(self, text: str) -> None:
+        self._world.act("send", id=self._id, text=text)
+
+    async def close(self) -> None:
+        self._world.act("close", id=self._id)
+
+    def _receive(self, text: str | None) -> None:
+        """Gets an empty text when the socket opens, and None when it closes."""
+        if text is None:
+            del self._world.receivers[self._id]
+        if not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(self._inbox.put_nowait, text, context=self._context)
+
+
+@dataclass(frozen=True)
+class VirtualNode(Node):
+    index: int
+    world: World = field(repr=False)
+
+    async def connect(self) -> Socket:
+        socket = Socket(self.world, self.index)
+        await socket.recv()
+        return socket
+
+    @contextmanager
+    def open(self, method: str, path: str, body: bytes | None = None, *_: Any, **__: Any) -> Iterator[BinaryIO]:
+        route = path.partition("?")[0]
+        if route.startswith("/blobs/"):
+            reply = self._transfer(route, body)
+        elif route == "/shared-models":
+            reply = json.dumps([{"name": "default"}]).encode()
+        elif route == "/v1/chat/completions":
+            reply = json.dumps(self._complete(json.loads(body or b""))).encode()
+        else:
+            advice = "`ask`, `search`, `sources`, `documents` and `board` need real nodes."
+            self.world.refuse(f"The request {method} {route}", advice)
+        yield io.BytesIO(reply)
+
+    def _transfer(self, path: str, body: bytes | None) -> bytes:
+        data = None if body is None else base64.b64encode(body).decode()
+        reply = self.world.request("blob", node=self.index, path=path, data=data)
+        if reply["status"] != 200:
+            code = "AMP-1503" if reply["status"] == 503 else "AMP-1502"
+            raise AmpError(code, f"The node answers {reply['status']} for {path}.")
+        return base64.b64decode(reply["data"])
+
+    def _complete(self, request: Message) -> Message:
+        texts = {one["role"]: one["content"] for one in request["messages"]}
+        prompt = texts.get("user", "")
+
+        if script := study._current.script:
+            time.sleep(study._current.script_seconds)
+            answer: Message = {"text": script(prompt)}
+            if not isinstance(answer["text"], str):
+                raise misuse(f"The function of `script_llm` must return a text, not {answer['text']!r}.")
+        else:
+            answer = self.world.request("llm", model=request["model"], prompt=prompt, system=texts.get("system", ""))
+
+        reason = "length" if answer.get("isCutOff") else "stop"
+        choice = {"message": {"content": answer["text"]}, "finish_reason": reason}
+        return {"choices": [choice], "usage": {"total_tokens": answer.get("tokenCount")}}
+
+
+def list_nodes(world: World) -> list[Node]:
+    """The `.invalid` domain never resolves to a real host (RFC 2606)."""
+    places = range(world.terms["nodeCount"])
+    return [VirtualNode(f"http://n{at}.invalid", "simulated", f"n{at}", at, world) for at in places]
