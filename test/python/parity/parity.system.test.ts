@@ -1,0 +1,49 @@
+/** One table of scenarios against both clients, in virtual time. */
+import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { openSharedVenv } from '../venv.ts';
+import { listDifferences, playRow } from './play-row.ts';
+import { rows, withoutRow } from './rows.ts';
+
+let venv: string;
+
+beforeAll(async () => {
+  venv = (await openSharedVenv()).folder;
+}, 300_000);
+beforeEach(() => void vi.stubEnv('VIRTUAL_ENV', venv));
+
+test.each(rows.map((row) => [row.name, row] as const))('both clients agree: %s', (_, row) => {
+  const typescript = playRow('player.ts', row);
+  const python = playRow('player.py', row);
+
+  expect.soft(typescript.results.join(' ')).toMatch(row.expected);
+  expect(listDifferences(typescript, python)).toEqual([]);
+  expect(python.results).toEqual(typescript.results);
+  expect(python.results).toHaveLength(row.uses.length);
+});
+
+test.each(['a coalition with side effects whose winner crashes', 'a coalition whose winner freezes'])(
+  'without verdicts, Python differs: %s',
+  (name) => {
+    const row = rows.find((one) => one.name === name)!;
+    const differences = listDifferences(
+      playRow('player.ts', row),
+      playRow('player_without_verdicts.py', row),
+    );
+
+    expect(differences).toContainEqual(expect.stringContaining('only Python: lead logs: result'));
+  },
+);
+
+test.each(['player.ts', 'player.py'])('each method that %s could use has a row', (player) => {
+  const [listed] = playRow(player, { name: 'members', uses: ['members'], expected: /./ }).results;
+  const members = listed!.replaceAll(/_(\w)/g, (_, letter) => letter.toUpperCase()).split(',');
+  const covered = [
+    'graph',
+    'traces',
+    ...rows.flatMap(({ uses }) => uses),
+    ...Object.values(withoutRow).flat(),
+  ];
+
+  expect(members).toEqual(expect.arrayContaining(['formCoalition', 'graph.claim']));
+  expect(members.filter((name) => !covered.includes(name))).toEqual([]);
+});

@@ -1,0 +1,115 @@
+"""Plays one row with the Python client. `player.ts` is its twin."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any
+
+from ampmesh import Agent, AmpError, Offer, Skill, TimedBid, Topic, study
+
+row = json.loads(study.settings(row="{}")["row"])
+parcel = "x" * row.get("inputChars", 1)
+claims: list[str] = []
+
+news: Topic[str] = Topic("news")
+count: Skill[str, str] = Skill("count", "Counts to three", stream=True)
+weigh: Skill[str, str] = Skill("weigh", "Weighs a parcel", read_only=not row.get("hasSideEffects"))
+
+
+def define_worker(name: str, confidence: float) -> Agent:
+    agent = Agent(name)
+    sickness = row.get("sickness") if name == "best" else None
+
+    async def work(seconds: float, result: str) -> str:
+        if sickness == "fails":
+            raise RuntimeError("broken")
+        await asyncio.sleep(10_000 if sickness == "hangs" else seconds)
+        return result
+
+    @agent.skill(weigh)
+    async def weigh_parcel(given: str) -> str:
+        print("weighs", len(given))
+        return await work(3, name)
+
+    @agent.skill(count)
+    async def count_up(_: str) -> AsyncIterator[str]:
+        for number in "123":
+            yield await work(0.7, number)
+
+    agent.on_topic(news)(lambda text: print("reads", text))
+    agent.on_bid(lambda _: TimedBid(confidence, row["promisedSeconds"]) if "promisedSeconds" in row else confidence)
+    agent.on_ballot(lambda _: work(2, "yes"))
+    agent.on_broadcast(lambda _: Offer("I can", confidence))
+    agent.on_claim(lambda _: "support")
+    agent.on_fact(lambda claim: print("learns", claim.text))
+    agent.on_trace("dock/")(lambda trace: print("senses", round(trace.amount)))
+    return agent
+
+
+lead = Agent("lead")
+lead.on_ballot(lambda _: "yes")
+workers = [define_worker("next", 0.6), define_worker("best", 0.9)]
+
+
+async def join(items: Awaitable[Any], describe: Callable[[Any], str]) -> str:
+    return ",".join(sorted(map(describe, await items)))
+
+
+async def stream() -> str:
+    return ",".join([item async for item in lead.stream(count, "", to="best")])
+
+
+async def form_coalition() -> Any:
+    team = await lead.form_coalition("Ship it", {"one": weigh.with_input(parcel)})
+    return team.results["one"]
+
+
+async def decide() -> str:
+    vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=row.get("rule", "majority"))
+    return f"{vote.outcome}:{','.join(sorted(vote.ballots))}"
+
+
+async def claim() -> None:
+    claims.append(await lead.graph.claim("The parcel is heavy"))
+
+
+async def erase() -> None:
+    await lead.graph.erase(claims[-1])
+
+
+async def list_members() -> str:
+    owners = {"": lead, "graph.": lead.graph, "traces.": lead.traces}
+    names = [(prefix, name) for prefix, owner in owners.items() for name in dir(owner)]
+    return ",".join(prefix + name for prefix, name in names if not name.startswith(("_", "on_")))
+
+
+USES: dict[str, Callable[[], Awaitable[object]]] = {
+    "sleep": lambda: lead.sleep(5),
+    "call": lambda: lead.call(weigh, parcel, to=row.get("to")),
+    "callTwice": lambda: join(asyncio.gather(lead.call(weigh, parcel), lead.call(weigh, parcel)), str),
+    "stream": stream,
+    "find": lambda: join(lead.find("weighs a parcel"), lambda one: one.name),
+    "broadcast": lambda: join(lead.broadcast("Who weighs a parcel?"), lambda one: one.name),
+    "publish": lambda: lead.publish(news, "rain"),
+    "formCoalition": form_coalition,
+    "decide": decide,
+    "graph.claim": claim,
+    "graph.attest": lambda: lead.graph.attest(claims[-1], "support"),
+    "graph.retract": lambda: lead.graph.retract(claims[-1]),
+    "graph.erase": erase,
+    "graph.query": lambda: join(lead.graph.query(), lambda one: one.status),
+    "traces.deposit": lambda: lead.traces.deposit("dock/1", amount=2),
+    "traces.sense": lambda: join(lead.traces.sense("dock/"), lambda one: f"{one.location}={round(one.amount)}"),
+    "members": list_members,
+}
+
+
+@lead.on_start
+async def play() -> None:
+    print("begins")
+    for use in row["uses"]:
+        try:
+            result = await USES[use]()
+            print("result", "done" if result is None else result)
+        except AmpError as error:
+            print("result", error.code)
