@@ -200,6 +200,7 @@ class OutgoingCalls:
             "trace": trace,
             "parentSpan": parent or None,
             "tracestate": request.head.get("tracestate") if "crowds" in self._connection.features else None,
+            "part": request.head.get("part") if "auction" in self._connection.features else None,
         }
         self._post(
             worker, {"type": "call", "id": one.id, "skill": request.skill, **one.payload, **request.head, **terms}

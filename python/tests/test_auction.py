@@ -28,7 +28,9 @@ train = Skill("train", "Trains a neural network", read_only=True)
 def to_bid(brief: dict[str, Any]) -> Bid:
     one = {**table["defaults"], **brief}
     capacity = Capacity(one["placeCount"], one["freeCount"], one["waitMs"], one["usualMs"], one["idleMs"])
-    return Bid(one["bidder"], one["bidder"], capacity, one["confidence"], one.get("timeMs"), one["trust"], one.get("handicap"))
+    return Bid(
+        one["bidder"], one["bidder"], capacity, one["confidence"], one.get("timeMs"), one["trust"], one.get("handicap")
+    )
 
 
 @pytest.mark.parametrize("row", table["rows"], ids=lambda row: row["name"])

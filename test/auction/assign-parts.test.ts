@@ -39,11 +39,24 @@ test.each(table.rows as Row[])('$name', (row) => {
 test('random bids reach 95 % of the best one-to-one assignment', () => {
   const next = createRandom(101);
   const findBest = ([row, ...rest]: number[][], free: number[]): number =>
-    row === undefined ? 0 : Math.max(...free.map((at) => row[at]! + findBest(rest, free.filter((one) => one !== at))));
+    row === undefined
+      ? 0
+      : Math.max(
+          ...free.map(
+            (at) =>
+              row[at]! +
+              findBest(
+                rest,
+                free.filter((one) => one !== at),
+              ),
+          ),
+        );
 
   const shares = range(200, () => {
     const rows = range(5, () => range(6, () => 0.1 + 0.9 * next()));
-    const awards = assign({ lots: rows.map((row) => ({ bids: row.map((confidence, at) => ({ bidder: `${at}`, confidence })) })) });
+    const awards = assign({
+      lots: rows.map((row) => ({ bids: row.map((confidence, at) => ({ bidder: `${at}`, confidence })) })),
+    });
     return sum(awards.map(({ winner }) => winner.confidence)) / findBest(rows, range(6, Number));
   });
   expect(sum(shares) / shares.length).toBeGreaterThan(0.95);

@@ -6,13 +6,19 @@ const skill = 'saw';
 const free = { placeCount: 1, freeCount: 1, waitMs: 0, usualMs: 0, idleMs: 0 };
 const confidences = { a: 0.9, b: 0.7 };
 
-const request = (bidder: string, state: 'asked' | 'busy' | 'answered') => ({ type: 'request', bidder, skill, state }) as const;
-const held = (ticket: number, confidence = 0.9) => ({ type: 'ticket-held', ticket, terms: { confidence } }) as const;
-const verdict = (bidder: string, given: 'suspect' | 'lost') => ({ type: 'verdict', bidder, verdict: given }) as const;
+const request = (bidder: string, state: 'asked' | 'busy' | 'answered') =>
+  ({ type: 'request', bidder, skill, state }) as const;
+const held = (ticket: number, confidence = 0.9) =>
+  ({ type: 'ticket-held', ticket, terms: { confidence } }) as const;
+const verdict = (bidder: string, given: 'suspect' | 'lost') =>
+  ({ type: 'verdict', bidder, verdict: given }) as const;
 
 function bid(bidder: 'a' | 'b', mayRepeat = true): AuctionInput[] {
   const terms = { confidence: confidences[bidder] };
-  return [{ type: 'bid', bidder, skill, lot: skill, terms, pool: '', capacity: free, mayRepeat }, request(bidder, 'answered')];
+  return [
+    { type: 'bid', bidder, skill, lot: skill, terms, pool: '', capacity: free, mayRepeat },
+    request(bidder, 'answered'),
+  ];
 }
 
 function describe(effect: AuctionEffect): string | [] {

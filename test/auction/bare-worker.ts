@@ -4,7 +4,11 @@ import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { render } from './studio.ts';
 
 /** Returns the messages that it receives. `choose` picks the labels that it bids for. */
-export async function startBareWorker(node: number, run: () => string, choose = (labels: string[]) => labels) {
+export async function startBareWorker(
+  node: number,
+  run: () => string,
+  choose = (labels: string[]) => labels,
+) {
   const agent = await connectAgent({
     name: 'bare',
     nodes: [addressOfPlace(node)],
@@ -17,7 +21,13 @@ export async function startBareWorker(node: number, run: () => string, choose = 
     const to = message.from;
     received.push(message);
     if (message.type === 'cfp')
-      await agent.send({ type: 'bid', to, task: message.task, confidence: 1, ext: { skills: choose(message.skills!) } });
+      await agent.send({
+        type: 'bid',
+        to,
+        task: message.task,
+        confidence: 1,
+        ext: { skills: choose(message.skills!) },
+      });
     if (message.type === 'award')
       await agent.send({ type: 'result', to, task: message.task, fencing: message.fencing, content: run() });
   });

@@ -15,9 +15,13 @@ const ways = [
 
 test.each(ways)('by %s, two experts get their own parts beside a dabbler', (_, way) =>
   onOneNode(async (mesh) => {
-    const expert = (own: string) => gpu(`${own}er`, { ...way, onBid: ({ skill }) => (skill === own ? 0.9 : 0.1) });
+    const expert = (own: string) =>
+      gpu(`${own}er`, { ...way, onBid: ({ skill }) => (skill === own ? 0.9 : 0.1) });
     await mesh.start(expert('render'), expert('train'), gpu('dabbler', { ...way, onBid: () => 0.3 }));
-    expect(await listWinners(mesh.user, [render.with('100'), train.with('100')])).toEqual(['renderer', 'trainer']);
+    expect(await listWinners(mesh.user, [render.with('100'), train.with('100')])).toEqual([
+      'renderer',
+      'trainer',
+    ]);
   }),
 );
 
@@ -32,26 +36,33 @@ test.each(ways)('by %s, a busy bidder is waited for, and one that declines is no
   }),
 );
 
-test.each(ways)('by %s, each cart gets the nearest job, and only a skill that asks sees the input', (_, way) =>
-  onOneNode(async (mesh) => {
-    const init = { name: 'fetch', description: 'Fetches a crate', input: z.object({ at: z.number() }) };
-    const fetch = defineSkill({ ...init, bidsSeeInput: true });
-    const seen: unknown[] = [];
-    const cart = (at: number) =>
-      gpu(`cart${at}`, {
-        ...way,
-        skills: [fetch.handle(() => 'here')],
-        onBid({ input }) {
-          seen.push(input);
-          return { confidence: 0.8, timeMs: 1_000 + 100 * Math.abs((Object(input).at ?? 0) - at) };
-        },
-      });
-    await mesh.start(cart(0), cart(50), cart(100));
+test.each(ways)(
+  'by %s, each cart gets the nearest job, and only a skill that asks sees the input',
+  (_, way) =>
+    onOneNode(async (mesh) => {
+      const init = { name: 'fetch', description: 'Fetches a crate', input: z.object({ at: z.number() }) };
+      const fetch = defineSkill({ ...init, bidsSeeInput: true });
+      const seen: unknown[] = [];
+      const cart = (at: number) =>
+        gpu(`cart${at}`, {
+          ...way,
+          skills: [fetch.handle(() => 'here')],
+          onBid({ input }) {
+            seen.push(input);
+            return { confidence: 0.8, timeMs: 1_000 + 100 * Math.abs((Object(input).at ?? 0) - at) };
+          },
+        });
+      await mesh.start(cart(0), cart(50), cart(100));
 
-    await form(mesh.user, [defineSkill(init).with({ at: 7 })]);
-    expect(new Set(seen)).toEqual(new Set([undefined]));
-    expect(await listWinners(mesh.user, [90, 5, 45].map((at) => fetch.with({ at })))).toEqual(['cart100', 'cart0', 'cart50']);
-  }),
+      await form(mesh.user, [defineSkill(init).with({ at: 7 })]);
+      expect(new Set(seen)).toEqual(new Set([undefined]));
+      expect(
+        await listWinners(
+          mesh.user,
+          [90, 5, 45].map((at) => fetch.with({ at })),
+        ),
+      ).toEqual(['cart100', 'cart0', 'cart50']);
+    }),
 );
 
 test.each(ways)('by %s, a broken promise moves only a part that may run twice', (_, way) =>
@@ -63,7 +74,9 @@ test.each(ways)('by %s, a broken promise moves only a part that may run twice', 
       gpu('steady', { ...way, skills: [render.handle(work), pay.handle(work)], onBid: () => 0.3 }),
     );
 
-    expect(await secondsOf(expect(listWinners(mesh.user, frames(1, 0))).resolves.toEqual(['steady']))).toBe(5);
+    expect(await secondsOf(expect(listWinners(mesh.user, frames(1, 0))).resolves.toEqual(['steady']))).toBe(
+      5,
+    );
     await expect(form(mesh.user, [pay.with('0')])).rejects.toMatchObject({ facts: { missing: ['p0'] } });
   }),
 );
@@ -108,8 +121,14 @@ test('wins give no lead, and a failure counts', () =>
 
 test('the error has the finished results, parsed and hidden from logs', () =>
   onOneNode(async (mesh) => {
-    const count = defineSkill({ name: 'count', description: 'Counts frames', output: z.object({ n: z.string().transform(Number) }) });
-    await mesh.start(gpu('clerk', { skills: [count.handle((n) => (n ? { n } : Promise.reject(new Error('empty'))))] }));
+    const count = defineSkill({
+      name: 'count',
+      description: 'Counts frames',
+      output: z.object({ n: z.string().transform(Number) }),
+    });
+    await mesh.start(
+      gpu('clerk', { skills: [count.handle((n) => (n ? { n } : Promise.reject(new Error('empty'))))] }),
+    );
 
     const { facts } = await form(mesh.user, [count.with('7'), count.with('')]).catch((error) => error);
     expect([facts.results, facts.workers]).toEqual([{ p0: { n: 7 } }, { p0: 'clerk' }]);

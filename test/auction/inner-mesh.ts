@@ -20,7 +20,9 @@ async function openMesh({ world, runOn }: VirtualWorld, meters: readonly Meter[]
 
   async function start(node: number, definition: AgentDefinition) {
     const connect = async () => ({ key: await createAgentKey(), nodes: [addressOfPlace(node)] });
-    const [running] = await runOn(node, () => startAgents([definition], { connect, onWarning: () => undefined }));
+    const [running] = await runOn(node, () =>
+      startAgents([definition], { connect, onWarning: () => undefined }),
+    );
     await running!.sleep(3_000);
     return running!;
   }
@@ -36,7 +38,10 @@ async function openMesh({ world, runOn }: VirtualWorld, meters: readonly Meter[]
 }
 
 /** `settings` has one entry for each node. `user` is on the first. */
-export function onInnerMesh(settings: readonly Settings[], play: (mesh: Awaited<ReturnType<typeof openMesh>>) => Promise<void>) {
+export function onInnerMesh(
+  settings: readonly Settings[],
+  play: (mesh: Awaited<ReturnType<typeof openMesh>>) => Promise<void>,
+) {
   const meters: Meter[] = [];
 
   const createPeer: typeof createMeshPeer = (ports, init) => {

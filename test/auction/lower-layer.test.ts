@@ -1,20 +1,39 @@
 /** The awards of the low-level `formCoalition`. */
 import { expect, test } from 'vitest';
-import { type CoalitionInit, connectAgent, createAgentKey, formCoalition, type Self, serveWork } from '../../client/index.ts';
+import {
+  type CoalitionInit,
+  connectAgent,
+  createAgentKey,
+  formCoalition,
+  type Self,
+  serveWork,
+} from '../../client/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { gpu, render, secondsOf, train, work } from './studio.ts';
 import { range } from './workload.ts';
 
 const onOneNode = (play: (mesh: TestMesh) => Promise<void>, seed = 1) => testMesh({ nodes: 1, seed }, play);
 
-async function listWorkers(mesh: TestMesh, workers: readonly Pick<Self, 'did' | 'name'>[], init: Partial<CoalitionInit> = {}) {
+async function listWorkers(
+  mesh: TestMesh,
+  workers: readonly Pick<Self, 'did' | 'name'>[],
+  init: Partial<CoalitionInit> = {},
+) {
   const to = workers.map(({ did }) => did);
-  const team = await formCoalition(mesh.user.agent, { goal: '100', skills: ['render', 'train'], to, ...init });
+  const team = await formCoalition(mesh.user.agent, {
+    goal: '100',
+    skills: ['render', 'train'],
+    to,
+    ...init,
+  });
   const { results } = await team.ended;
-  return [...results.values()].map(({ from, complete }) => (complete ? workers[to.indexOf(from)]!.name : 'incomplete'));
+  return [...results.values()].map(({ from, complete }) =>
+    complete ? workers[to.indexOf(from)]!.name : 'incomplete',
+  );
 }
 
-const bidder = (name: string, bids: Record<string, number>) => gpu(name, { onBid: ({ skill }) => bids[skill] });
+const bidder = (name: string, bids: Record<string, number>) =>
+  gpu(name, { onBid: ({ skill }) => bids[skill] });
 
 test.each([1, 2])('each item goes to its best bidder, with the seed %i', (seed) =>
   onOneNode(async (mesh) => {
@@ -24,7 +43,10 @@ test.each([1, 2])('each item goes to its best bidder, with the seed %i', (seed) 
       bidder('dabbler', { render: 0.3, train: 0.3 }),
     );
     expect(await listWorkers(mesh, workers)).toEqual(['renderer', 'trainer']);
-    expect(await listWorkers(mesh, workers, { skills: ['train', 'render'], minConfidence: 0.5 })).toEqual(['trainer', 'renderer']);
+    expect(await listWorkers(mesh, workers, { skills: ['train', 'render'], minConfidence: 0.5 })).toEqual([
+      'trainer',
+      'renderer',
+    ]);
   }, seed),
 );
 
@@ -34,7 +56,11 @@ test.each([
   ['refuses', ['render', 'train'], 2],
 ])('an item moves if the judge %s, with %j in a team of at most %i', (how, skills, sizeMax) =>
   onOneNode(async (mesh) => {
-    const workers = await mesh.start(bidder('sloppy', { render: 0.9 }), bidder('careful', { render: 0.6 }), bidder('trainer', { train: 0.5 }));
+    const workers = await mesh.start(
+      bidder('sloppy', { render: 0.9 }),
+      bidder('careful', { render: 0.6 }),
+      bidder('trainer', { train: 0.5 }),
+    );
     let returnCount = 0;
     const judge: CoalitionInit['judge'] = ({ from }) => {
       if (from !== workers[0].did) return { verdict: 'accept' };
@@ -54,7 +80,10 @@ test.each([
 ] as const)('with replaceWhen %s, a broken promise ends as %s', (replaceWhen, end) =>
   onOneNode(async (mesh) => {
     const skills = [render, train].map((skill) => skill.handle((_, self) => work('50000', self)));
-    const workers = await mesh.start(gpu('boaster', { skills, onBid: () => ({ confidence: 1, timeMs: 5_000 }) }), gpu('steady'));
+    const workers = await mesh.start(
+      gpu('boaster', { skills, onBid: () => ({ confidence: 1, timeMs: 5_000 }) }),
+      gpu('steady'),
+    );
     expect(await listWorkers(mesh, workers, { skills: ['render'], replaceWhen })).toEqual([end]);
   }),
 );
@@ -62,13 +91,21 @@ test.each([
 test('a full worker leaves a seat to another bidder within the budget, and takes it if there is none', () =>
   onOneNode(async (mesh) => {
     async function start(price: number) {
-      const agent = await connectAgent({ name: `at${price}`, nodes: mesh.addresses, key: await createAgentKey() });
-      const consider = () => ({ quality: 0.5 + price / 20, cost: { tokens: 0, timeMs: 0, moneyMicros: price } });
+      const agent = await connectAgent({
+        name: `at${price}`,
+        nodes: mesh.addresses,
+        key: await createAgentKey(),
+      });
+      const consider = () => ({
+        quality: 0.5 + price / 20,
+        cost: { tokens: 0, timeMs: 0, moneyMicros: price },
+      });
       serveWork(agent, { consider, work: () => work('4000', mesh.user) }, { concurrencyMax: 1 });
       return agent;
     }
     const workers = await Promise.all([1, 2, 5, 9].map(start));
-    const formThree = (moneyMicros: number) => range(3, () => listWorkers(mesh, workers, { skills: ['render'], budget: { moneyMicros } }));
+    const formThree = (moneyMicros: number) =>
+      range(3, () => listWorkers(mesh, workers, { skills: ['render'], budget: { moneyMicros } }));
 
     const spread = formThree(5);
     expect(await secondsOf(...spread)).toBe(4);

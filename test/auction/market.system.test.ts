@@ -5,7 +5,15 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { auction, type PoolInit, route } from './model-pool.ts';
 import { serveWorkload } from './serve-workload.ts';
-import { dispatch, findGoodput, type LoadInit, makeWorkload, range, summarize, type Times } from './workload.ts';
+import {
+  dispatch,
+  findGoodput,
+  type LoadInit,
+  makeWorkload,
+  range,
+  summarize,
+  type Times,
+} from './workload.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
@@ -20,7 +28,9 @@ async function measure(serve: (seed: number) => Times | Promise<Times>) {
 }
 
 function print(name: string, ways: Record<string, ReturnType<typeof summarize>>): void {
-  const cells = Object.entries(ways).map(([way, one]) => `${way} ${(one.meanMs / 1_000).toFixed(1)} s, ${one.failedCount} failed`);
+  const cells = Object.entries(ways).map(
+    ([way, one]) => `${way} ${(one.meanMs / 1_000).toFixed(1)} s, ${one.failedCount} failed`,
+  );
   console.log(`${name}: ${cells.join('; ')}`);
 }
 
@@ -52,7 +62,9 @@ test.each(Object.entries(loads))('%s', async (name, init) => {
 test.each(seeds)('at threefold overload, the goodput is at least 90 %%, with the seed %i', async (seed) => {
   const workload = makeWorkload({ seed, load: 3, jobCount: 400, isEven: true, timeoutMs: 20_000 });
   const goodput = findGoodput(workload, await serveWorkload(workload, { seed, isTried: false }));
-  console.log(`goodput: auction ${goodput.toFixed(2)}, queue ${findGoodput(workload, dispatch('queue', workload)).toFixed(2)}`);
+  console.log(
+    `goodput: auction ${goodput.toFixed(2)}, queue ${findGoodput(workload, dispatch('queue', workload)).toFixed(2)}`,
+  );
   expect(goodput).toBeGreaterThanOrEqual(0.9);
 });
 

@@ -24,7 +24,8 @@ const requestCount = 120;
 const infer = defineSkill({ name: 'infer', description: 'Runs a model', readOnly: true, bidsSeeInput: true });
 
 const costOf = (worker: Worker, model: number) => (worker.model === model ? 3_000 : 23_000);
-const makeWorkers = ({ modelCount }: PoolInit) => range(workerCount, (at): Worker => ({ model: at % modelCount, freeAt: 0 }));
+const makeWorkers = ({ modelCount }: PoolInit) =>
+  range(workerCount, (at): Worker => ({ model: at % modelCount, freeAt: 0 }));
 
 function use(worker: Worker, model: number): number {
   const costMs = costOf(worker, model);

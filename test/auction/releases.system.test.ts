@@ -32,28 +32,31 @@ const pairings = range(16, (bits) => {
   return [sides.map((side) => releases[side]).join(', '), `saw${bits}`, sides] as const;
 });
 
-test.each(pairings)('requester, its node, bidder, its node: %s', async (_, name, [asking, askingNode, bidding, biddingNode]) => {
-  const saw = today.defineSkill({ name, description: 'Saws a plank' });
-  const released = Promise.withResolvers<string>();
-  const ran: string[] = [];
-  const handler = saw.handle(
-    async (plank, _self, { space }) => {
-      ran.push(plank);
-      await space?.post({ type: 'proposal', content: plank });
-      return space ? `${plank} is cut` : released.promise;
-    },
-    { concurrency: 1 },
-  );
-  await start(bidding, biddingNode, { name: `${name}-worker`, skills: [handler] });
-  const requester = await start(asking, askingNode, { name: `${name}-requester` });
+test.each(pairings)(
+  'requester, its node, bidder, its node: %s',
+  async (_, name, [asking, askingNode, bidding, biddingNode]) => {
+    const saw = today.defineSkill({ name, description: 'Saws a plank' });
+    const released = Promise.withResolvers<string>();
+    const ran: string[] = [];
+    const handler = saw.handle(
+      async (plank, _self, { space }) => {
+        ran.push(plank);
+        await space?.post({ type: 'proposal', content: plank });
+        return space ? `${plank} is cut` : released.promise;
+      },
+      { concurrency: 1 },
+    );
+    await start(bidding, biddingNode, { name: `${name}-worker`, skills: [handler] });
+    const requester = await start(asking, askingNode, { name: `${name}-requester` });
 
-  const call = requester.call(saw, 'first');
-  await until(() => ran.length === 1);
-  // Only today's requester waits for a busy bidder.
-  setTimeout(released.resolve, 500, 'free');
-  if (releases[asking] !== 'today') await call;
+    const call = requester.call(saw, 'first');
+    await until(() => ran.length === 1);
+    // Only today's requester waits for a busy bidder.
+    setTimeout(released.resolve, 500, 'free');
+    if (releases[asking] !== 'today') await call;
 
-  const { results } = await form(requester, [saw.with('oak'), saw.with('elm')]);
-  expect([await call, results]).toEqual(['free', { p0: 'oak is cut', p1: 'elm is cut' }]);
-  expect(ran.sort()).toEqual(['elm', 'first', 'oak']);
-});
+    const { results } = await form(requester, [saw.with('oak'), saw.with('elm')]);
+    expect([await call, results]).toEqual(['free', { p0: 'oak is cut', p1: 'elm is cut' }]);
+    expect(ran.sort()).toEqual(['elm', 'first', 'oak']);
+  },
+);

@@ -2,7 +2,18 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { defineAgent } from '../../client/index.ts';
 import { testMesh } from '../../testing/index.ts';
-import { form, frames, gpu, gpus, listWinners, render, secondsOf, startStudios, train, work } from './studio.ts';
+import {
+  form,
+  frames,
+  gpu,
+  gpus,
+  listWinners,
+  render,
+  secondsOf,
+  startStudios,
+  train,
+  work,
+} from './studio.ts';
 import { range } from './workload.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
@@ -59,7 +70,10 @@ test('six requesters take three dependent steps on four workers', () =>
 test('the only trainer leaves the rendering to another', () =>
   testMesh(async (mesh) => {
     await mesh.start(gpu('both', { onBid: () => 0.7 }), gpu('plain', { skills: [render.handle(work)] }));
-    expect(await listWinners(mesh.user, [render.with('5000'), train.with('5000')])).toEqual(['plain', 'both']);
+    expect(await listWinners(mesh.user, [render.with('5000'), train.with('5000')])).toEqual([
+      'plain',
+      'both',
+    ]);
   }));
 
 test('twenty workers share ten coalitions, and one of 1,000 parts', () =>
@@ -84,7 +98,9 @@ test('a bidder by mail gets more parts than one message lists', () =>
 
 test('nested coalitions do not deadlock', () =>
   testMesh(async (mesh) => {
-    const nest = render.handle((ms, self) => (ms === '0' ? form(self, frames(2, 2_000)).then(String) : work(ms, self)));
+    const nest = render.handle((ms, self) =>
+      ms === '0' ? form(self, frames(2, 2_000)).then(String) : work(ms, self),
+    );
     await mesh.start(...gpus(3, { skills: [nest] }));
     const studios = await startStudios(mesh, 3);
     expect(await secondsOf(...studios.map((one) => form(one, frames(2, 0))))).toBeLessThanOrEqual(10);
@@ -122,18 +138,22 @@ test("the only bidder's machine may stall", () =>
     await stall;
   }));
 
-test.each([undefined, 1.2])('a slow bidder of 0.99 beats a quick one of 0.1, with a promise of %s', (factor) =>
-  testMesh({ nodes: 2 }, async (mesh) => {
-    const define = (name: string, confidence: number, ms: number) =>
-      gpu(name, {
-        skills: [render.handle((_, self) => work(String(ms), self))],
-        onBid: () => ({ confidence, timeMs: factor && factor * ms }),
-      });
-    await mesh.start(define('slow', 0.99, 9_000), define('quick', 0.1, 50));
+test.each([undefined, 1.2])(
+  'a slow bidder of 0.99 beats a quick one of 0.1, with a promise of %s',
+  (factor) =>
+    testMesh({ nodes: 2 }, async (mesh) => {
+      const define = (name: string, confidence: number, ms: number) =>
+        gpu(name, {
+          skills: [render.handle((_, self) => work(String(ms), self))],
+          onBid: () => ({ confidence, timeMs: factor && factor * ms }),
+        });
+      await mesh.start(define('slow', 0.99, 9_000), define('quick', 0.1, 50));
 
-    const winners = range(20, (at) => mesh.sleep(8_000 * at).then(() => listWinners(mesh.user, frames(1, 0))));
-    expect((await Promise.all(winners)).flat()).toEqual(range(20, () => 'slow'));
-  }),
+      const winners = range(20, (at) =>
+        mesh.sleep(8_000 * at).then(() => listWinners(mesh.user, frames(1, 0))),
+      );
+      expect((await Promise.all(winners)).flat()).toEqual(range(20, () => 'slow'));
+    }),
 );
 
 test.each([300, 1_000, 4_000, 8_000])('a hanging worker loses calls with a timeout of %i ms', (timeoutMs) =>
@@ -144,7 +164,8 @@ test.each([300, 1_000, 4_000, 8_000])('a hanging worker loses calls with a timeo
     stuck = await mesh.user.call(render, '20');
 
     let failedCount = 0;
-    for (let count = 0; count < 40; count++) await mesh.user.call(render, '20', { timeoutMs }).catch(() => failedCount++);
+    for (let count = 0; count < 40; count++)
+      await mesh.user.call(render, '20', { timeoutMs }).catch(() => failedCount++);
     expect(failedCount).toBeGreaterThan(0);
     expect(failedCount).toBeLessThanOrEqual(5);
   }),

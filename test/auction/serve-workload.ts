@@ -31,7 +31,10 @@ export async function timeJobs<Job extends { readonly atMs: number }>(
   return Promise.all(jobs.map(time));
 }
 
-export function serveWorkload({ jobs, timeoutMs }: Workload, { seed, isTried, bidsBySpeed }: ServeInit): Promise<Times> {
+export function serveWorkload(
+  { jobs, timeoutMs }: Workload,
+  { seed, isTried, bidsBySpeed }: ServeInit,
+): Promise<Times> {
   const definitions = speeds.map((speed, at) =>
     defineAgent({
       name: `gpu${at}`,

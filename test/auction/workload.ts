@@ -32,7 +32,8 @@ export interface Workload {
 export type Times = readonly (number | undefined)[];
 
 export const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
-export const range = <Item>(length: number, make: (at: number) => Item) => Array.from({ length }, (_, at) => make(at));
+export const range = <Item>(length: number, make: (at: number) => Item) =>
+  Array.from({ length }, (_, at) => make(at));
 
 /** Ten workers with one place each. The first is four times as fast as the last. */
 export const speeds = range(10, (at) => 4 ** (0.5 - at / 9));

@@ -14,6 +14,10 @@ export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string
   // A coalition's part needs no invitation, so the gate that would hold one holds the part.
   const isPart = envelope.type === 'award' && Object(envelope.ext?.[callMark]).coalition !== undefined;
   if (isPart && gates.has('invite')) return 'invite';
+  // An auction's invitation to a seat awards the parts that it lists.
+  const isAward =
+    envelope.type === 'invite' && envelope.ext?.[callMark] !== undefined && envelope.terms?.term === 1;
+  if (isAward && gates.has('award')) return 'award';
   const action = envelope.context?.action;
   return typeof action === 'string' && gates.has(action) ? action : undefined;
 }

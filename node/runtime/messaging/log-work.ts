@@ -46,7 +46,11 @@ export function logWork(
 }
 
 /** Whether the node's events have a step that this agent reported for the task. */
-export function hasReportedWork({ core }: MessagingComponents, { did }: LocalAgent, task: string): boolean {
+export function hasReportedWork(
+  { core }: Pick<MessagingComponents, 'core'>,
+  { did }: LocalAgent,
+  task: string,
+): boolean {
   const first = core.events.since(0, Number.MAX_SAFE_INTEGER).find(({ space }) => space === task);
   return first?.kind === 'work' && first.agent === did;
 }
