@@ -5,6 +5,7 @@ import type {
   Libp2pTransportComponents,
   Libp2pTransportInit,
 } from './adapters/libp2p-transport-types.ts';
+import { renewBinding } from './local/host-binding.ts';
 import { type NodeInit, readSwarmKey } from './node-init.ts';
 import { topicsOf } from './runtime/core/index.ts';
 import { isBeaconPublication } from './runtime/discovery/index.ts';
@@ -24,6 +25,8 @@ export function openTransport(
 
   return createLibp2pTransport(components, {
     ...wiring,
+    // A full disk may have kept the move out of the file.
+    movedAtMs: renewBinding(init.data).movedAtMs,
     topics: topics.all,
     beaconTopic: topics.presence,
     isBeacon: isBeaconPublication,

@@ -2,6 +2,7 @@
  * Finds two running nodes with one key: the protocol `/amp/<mesh>/run/1`. A node that gets a second connection from a peer
  * asks on each which process it leads to. If they differ, it passes the earlier one's signed statement to the later one,
  * which then stops. That statement names the later run, so a third node can neither forge nor replay it.
+ * A node that has moved counts as later than one that has not.
  */
 import { randomUUID, verify } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -27,23 +28,35 @@ const questionSchema = z.object({ other: statementSchema.optional() });
 const holdMs = 2_000;
 const answerMs = 15_000;
 const connectionsMax = 8;
+/** Later than any real start: the year 2286. */
+const movedEpochMs = 1e13;
 
 interface DuplicateCheckInit {
   readonly meshId: string;
   readonly seed: Uint8Array;
   readonly startedAtMs: number;
+  readonly movedAtMs?: number | undefined;
   readonly onDuplicate?: (() => void) | undefined;
 }
 
 type Run = Pick<Statement, 'run' | 'startedAtMs'>;
 const byStart = (a: Run, b: Run) => a.startedAtMs - b.startedAtMs || compareText(a.run, b.run);
 
-export function createDuplicateCheck(
-  libp2p: MeshLibp2p,
-  { meshId, seed, startedAtMs, onDuplicate }: DuplicateCheckInit,
-) {
+/**
+ * Orders runs by their last move, and then by their start. Both go into the fields that release 0.9.0 compares, because
+ * a neighbour of that release would drop a new field from the signed statement.
+ */
+function describeRun({ startedAtMs, movedAtMs }: DuplicateCheckInit): Run {
+  if (movedAtMs === undefined) return { run: randomUUID(), startedAtMs };
+
+  const start = String(Math.round(startedAtMs)).padStart(15, '0');
+  return { run: `${start}-${randomUUID()}`, startedAtMs: movedEpochMs + movedAtMs };
+}
+
+export function createDuplicateCheck(libp2p: MeshLibp2p, init: DuplicateCheckInit) {
+  const { meshId, seed, onDuplicate } = init;
   const protocol = `/amp/${meshId}/run/1`;
-  const own: Run = { run: randomUUID(), startedAtMs };
+  const own = describeRun(init);
   const holds = new WeakMap<Connection, Promise<unknown>>();
   const bytesOf = (one: Omit<Statement, 'sig'>) =>
     utf8(JSON.stringify([protocol, one.run, one.startedAtMs, one.seen]));

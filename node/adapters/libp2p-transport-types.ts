@@ -59,8 +59,10 @@ export interface Libp2pTransportInit {
   readonly onNamed?: (node: NodeId, name: string) => void;
   /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
-  /** Called once a neighbour has proved that another running node has this key, and started earlier. */
+  /** Called once a neighbour has proved that another running node has this key, and takes precedence. */
   readonly onDuplicate?: () => void;
+  /** Of two nodes with one key, the one that has moved last yields. */
+  readonly movedAtMs?: number | undefined;
   /** Answers a node that presents an invitation. Default: none is accepted. */
   readonly onInvitation?: Libp2pSettings['onInvitation'];
   /** A neighbour's application-specific gossipsub score, from -100 (graylisted) to 10. Default 0. */

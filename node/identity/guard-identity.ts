@@ -18,6 +18,7 @@ import {
   describeHost,
   isCopiedFolder,
   readBinding,
+  renewBinding,
   saveBinding,
 } from '../local/host-binding.ts';
 import { nodeBucket, ownDid } from '../node-identity.ts';
@@ -45,7 +46,7 @@ export async function guardIdentity(store: Store, init: CopyInit & Pick<NodeInit
     unlessDiskFull(() => store.commit([{ bucket: nodeBucket, key: copyKey, value: null }]));
   }
 
-  const host = describeHost(data);
+  const host = renewBinding(data);
   if (!isDeepStrictEqual(readBinding(data), host)) unlessDiskFull(() => saveBinding(data, host));
 
   let isStandingDown = false;

@@ -21,7 +21,8 @@ export function freeDiskBytes(folder: string): number | undefined {
 /** Unlike {@link freeDiskBytes}, it counts the blocks that are reserved for root if this process may use them. */
 export function isDiskFull(folder: string): boolean {
   if ((freeDiskBytes(folder) ?? Infinity) >= messageBytes) return false;
-  const { blocks, bfree, bavail, bsize } = statfsSync(folder);
+  const { blocks, bfree, bavail, bsize, files, ffree } = statfsSync(folder);
+  if (files > 0 && ffree === 0) return true;
   // Some file systems report no sizes.
   return blocks > 0 && (process.getuid?.() === 0 ? bfree : bavail) * bsize < messageBytes;
 }

@@ -14,6 +14,8 @@ const bindingSchema = z.object({
   bootId: z.string(),
   /** The folder's inode and time of creation. A copy of its files has others. */
   folder: z.string(),
+  /** When the node last found itself in another folder or on another machine. */
+  movedAtMs: z.number().optional(),
   /** Set once the node is known to be a copy. It tells the copies of one node apart. */
   copyId: z.string().optional(),
 });
@@ -55,9 +57,24 @@ export function isOtherHost(before: HostBinding, now: HostBinding, isMounted: bo
 /** Whether the node last ran in another folder or on another machine. Only its neighbours know if the original runs. */
 export function hasMoved(data: string): boolean {
   const before = readBinding(data);
-  if (before === undefined) return false;
-  const now = describeHost(data);
+  return before !== undefined && isOtherPlace(before, describeHost(data));
+}
+
+function isOtherPlace(before: HostBinding, now: HostBinding): boolean {
   return before.folder !== now.folder || before.machineId !== now.machineId || before.name !== now.name;
+}
+
+/** The binding of a node that starts now. A move stays on record, because the original may start much later. */
+export function renewBinding(data: string): HostBinding {
+  const before = readBinding(data);
+  const now = describeHost(data);
+  if (before === undefined) return now;
+
+  const isSameVolume = before.folder === now.folder && (isContainer() || isOnNetwork(data));
+  // A clone's clock may not be set yet.
+  if (isOtherPlace(before, now) && !isSameVolume)
+    return { ...now, movedAtMs: Math.max(Date.now(), (before.movedAtMs ?? 0) + 1) };
+  return before.movedAtMs === undefined ? now : { ...now, movedAtMs: before.movedAtMs };
 }
 
 /** Whether the key in this data folder belongs to another machine's node. */

@@ -8,7 +8,8 @@ import { openMemory } from '../../client/index.ts';
 import { deferWhenFull } from '../../node/adapters/defer-when-full.ts';
 import { readJson, writeJson } from '../../node/adapters/peers/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { bindingFileOf } from '../../node/local/host-binding.ts';
+import { freeDiskBytes, isDiskFull } from '../../node/local/disk-space.ts';
+import { bindingFileOf, readBinding, saveBinding } from '../../node/local/host-binding.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
@@ -25,9 +26,9 @@ async function startKeepers(third: Partial<NodeInit> = {}) {
   return { mesh, asker, replicaOf: (at: number) => mesh.nodes[at]!.peer.keeping.describeReplica() };
 }
 
-function mountDisk() {
+function mountDisk(options = 'size=32m') {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-disk-'));
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'disk', folder]);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'disk', folder]);
   onTestFinished(() => {
     execFileSync('umount', ['--lazy', folder]);
     rmdirSync(folder);
@@ -72,6 +73,37 @@ test('no keeper hears a copy, which stops and stays out until its owner accepts 
   expect(replicaOf(3).isRestored).toBe(true);
   await until(() => !replicaOf(3).isRestored && replicaOf(3).openTasks.q === 2);
   await until(() => witnesses.every(({ peer }) => peer.roster.copies.list().length === 0));
+});
+
+test.each([undefined, 1e12])(
+  'a copy that starts first yields to the original, which has moved at %s',
+  async (movedAtMs) => {
+    const { mesh, asker, replicaOf } = await startKeepers();
+    const home = join(mesh.folder, 'n2');
+    const data = join(mesh.folder, 'copy');
+    await mesh.nodes[2]!.stop();
+    saveBinding(home, { ...readBinding(home)!, movedAtMs });
+    cpSync(home, data, { recursive: true });
+
+    const fatal = Promise.withResolvers<unknown>();
+    await (await mesh.start({ data, onFatal: fatal.resolve })).stop();
+    const copy = await mesh.restart(3);
+    await until(() => copy.peer.peers().length === 2);
+    await mesh.restart(2);
+
+    expect(await fatal.promise).toMatchObject({ code: 'AMP-1305' });
+    await copy.stop();
+    await asker.queue('q').add('second');
+    await until(() => replicaOf(2).openTasks.q === 2);
+    expect(readBinding(home)!.copyId).toBeUndefined();
+  },
+);
+
+test.skipIf(whyNoHosts() !== undefined)('a disk without free inodes is full', () => {
+  const { folder } = mountDisk('size=32m,nr_inodes=2');
+  expect(isDiskFull(folder)).toBe(false);
+  mkdtempSync(join(folder, 'last-'));
+  expect([freeDiskBytes(folder), isDiskFull(folder)]).toEqual([0, true]);
 });
 
 test('a node does not stop for a statement that is altered, or from its earlier run', async () => {
