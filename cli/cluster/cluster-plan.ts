@@ -9,6 +9,7 @@ import { AmpError } from '../../protocol/errors.ts';
 const namePattern = /^\w[\w.-]{0,39}$/;
 const words = z.array(z.string()).readonly();
 const fields = z.record(z.string(), z.unknown());
+const profileSchema = z.object({ node: fields, service: fields, parts: z.record(z.string(), fields) });
 const work = {
   agents: z.string().optional(),
   /** `agents` travels as a deployment, because it has code or a host lacks the folder. */
@@ -24,8 +25,10 @@ const planSchema = z.object({
   /** The hosts to which ssh has never logged in, such as mistyped ones. */
   unreached: words.optional(),
   ssh: z.string().optional(),
-  /** A path, or the name of a built-in profile. It is read again at each run. */
+  /** A path, or the name of a built-in profile. A file is read again at each run. */
   profile: z.string().optional(),
+  /** The built-in profile as it was applied. */
+  builtInProfile: profileSchema.optional(),
   install: z.boolean().optional(),
   allowDeploy: z.boolean().optional(),
   serveOnly: z.boolean().optional(),
@@ -50,7 +53,7 @@ export const hostOrderSchema = z.object({
     .object({
       name: z.string().regex(namePattern),
       labels: words,
-      profile: z.object({ node: fields, service: fields, parts: z.record(z.string(), fields) }),
+      profile: profileSchema,
     })
     .optional(),
   /** The installed release that runs this order. */
