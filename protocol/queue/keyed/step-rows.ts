@@ -57,6 +57,20 @@ export class StepRows {
     this.#rows.removePayload(idOfSteps(task), `step-${step}`);
   }
 
+  /** The erased claims that a running call may have from another. `scanAll` finds this row, but no worker gets it. */
+  readErased(task: TaskRecord): TaskPayload {
+    return this.#rows.readPayload(idOfSteps(task), 'erased');
+  }
+
+  saveErased(task: TaskRecord, payload: TaskPayload): void {
+    this.#rows.savePayload(idOfSteps(task), 'erased', payload);
+    this.#rows.sealIfFull();
+  }
+
+  removeErased(task: TaskRecord): void {
+    this.#rows.removePayload(idOfSteps(task), 'erased');
+  }
+
   /** Keeps only the notes of the steps whose results are files. */
   removeFiles(task: TaskRecord): void {
     for (const { step, value, long } of this.list(task, undefined)) {
