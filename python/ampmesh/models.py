@@ -5,9 +5,9 @@ import math
 from collections.abc import Iterator
 from datetime import datetime
 from enum import Enum
-from typing import Any
+from typing import Any, get_args
 
-from .values import FileData, Path, invalid, to_json
+from .values import FileData, Path, advise_conversion, invalid, to_json, to_plain_json, unwrap_scalar
 from .wire import AmpError, Message, suggest
 
 _schemas: dict[Any, Message] = {str: {}}
@@ -24,8 +24,31 @@ _JSON_TYPES: dict[str, Any] = {
 
 def json_schema(model: Any) -> Message:
     if model not in _schemas:
-        _schemas[model] = model.model_json_schema()
+        from pydantic import PydanticInvalidForJsonSchema
+
+        try:
+            _schemas[model] = model.model_json_schema()
+        except PydanticInvalidForJsonSchema as error:
+            field = ".".join([model.__name__, *(_find_field_type(model, str(error), set()) or [])])
+            advice = "Use a plain type, such as list[float] for an array, and fill it with .tolist()."
+            raise AmpError("AMP-1502", f"{field} has a type that cannot be sent. {advice}") from error
     return _schemas[model]
+
+
+def _find_field_type(annotation: Any, message: str, visited: set[Any]) -> list[str] | None:
+    """The path to the class that pydantic's message names."""
+    if isinstance(annotation, type) and repr(annotation) in message:
+        return []
+
+    parts: list[tuple[list[str], Any]] = [([], one) for one in get_args(annotation)]
+    if hasattr(annotation, "model_fields") and annotation not in visited:
+        visited.add(annotation)
+        parts = [([name], field.annotation) for name, field in annotation.model_fields.items()]
+
+    for path, part in parts:
+        if (rest := _find_field_type(part, message, visited)) is not None:
+            return path + rest
+    return None
 
 
 def parse(what: str, model: Any, content: Any, drops_unknown: bool = False) -> Any:
@@ -79,40 +102,50 @@ def _validate(model: Any, content: Any) -> Any:
 def dump(what: str, model: Any, value: Any, is_for_call: bool = False) -> Any:
     """The checked content of a model's instance, a dict or a text. Only a call carries bytes and explicit nulls."""
     if not hasattr(value, "model_dump"):
+        value = _copy(value)
         parse(what, model, value)
-        return value
+        return value if is_for_call else to_plain_json(what, value)
     if not isinstance(value, model):
         raise AmpError("AMP-1005", f"{what} is invalid: expected {model.__name__}, not {type(value).__name__}.")
     failure = invalid(what, [], "it cannot be sent")
-    for content in _list_forms(value, is_for_call):
+    for content, is_trusted in _list_forms(value, is_for_call):
         try:
-            path = _find_difference(value, parse(what, model, content), [])
+            difference = _find_difference(value, parse(what, model, content), [])
         except AmpError as error:
             failure = error
             continue
-        if path is None or not is_for_call:
-            return content
-        failure = invalid(what, path, "it would not arrive unchanged. Give the field a type, or convert the value")
+        if difference is None or is_trusted:
+            return content if is_for_call else to_plain_json(what, content)
+
+        path, changed = difference
+        advice = advise_conversion(changed) or "Give the field a type, or convert the value"
+        failure = invalid(what, path, f"it would not arrive unchanged. {advice}")
     raise failure
 
 
-def _list_forms(value: Any, is_for_call: bool) -> Iterator[Any]:
-    """The model's own JSON comes first, unless that would hide a secret or change bytes or an infinity."""
+def _list_forms(value: Any, is_for_call: bool) -> Iterator[tuple[Any, bool]]:
+    """The model's own JSON comes first, unless that would hide a secret or change bytes or an infinity.
+
+    Each form comes with whether it may differ from the value, as the JSON of a topic's message may.
+    """
     natives: list[Any] = []
     flat = _flatten(value, natives, False, 0) if is_for_call else None
     if natives:
-        yield flat
+        yield flat, False
     try:
         options = {"mode": "json", "by_alias": True, "round_trip": True}
         content, root = value.model_dump(**options), json_schema(type(value))
         explicit = value.model_dump(**options, exclude_unset=True) if is_for_call else {}
-    except ValueError:
-        pass
+    except (TypeError, ValueError):
+        # Pydantic knows no scalar of numpy. A secret must not reach a topic in this way.
+        plain = None if is_for_call else _flatten(value, natives, False, 0)
+        if plain is not None and not any(hasattr(one, "get_secret_value") for one in natives):
+            yield plain, False
     else:
-        yield drop_nulls(root, content, explicit)
+        yield drop_nulls(root, content, explicit), not is_for_call
     if is_for_call:
-        yield flat
-        yield _flatten(value, natives, True, 0)
+        yield flat, False
+        yield _flatten(value, natives, True, 0), False
 
 
 def _flatten(value: Any, natives: list[Any], keeps_dates: bool, depth: int) -> Any:
@@ -123,6 +156,7 @@ def _flatten(value: Any, natives: list[Any], keeps_dates: bool, depth: int) -> A
     def inner(part: Any) -> Any:
         return _flatten(part, natives, keeps_dates, depth + 1)
 
+    value = unwrap_scalar(value)
     if depth > 200 or (keeps_dates and isinstance(value, datetime)):
         return value
     if hasattr(value, "get_secret_value"):
@@ -148,33 +182,65 @@ def _flatten(value: Any, natives: list[Any], keeps_dates: bool, depth: int) -> A
         return [inner(item) for item in value]
     if value is None or (isinstance(value, str | int | float) and not isinstance(value, Enum)):
         return value
-    return to_jsonable_python(value, serialize_unknown=True)
+    try:
+        return to_jsonable_python(value)
+    except (TypeError, ValueError):
+        return _Printout(value)
 
 
-def _find_difference(sent: Any, got: Any, path: Path) -> Path | None:
-    """JSON has one kind of list and no classes, so a tuple equals a list, and a model equals a dict of its fields."""
+class _Printout(str):
+    """The text of a value that has no JSON. Only a field's own validator can make that value of it again."""
+
+    original: Any
+
+    def __new__(cls, original: Any) -> "_Printout":
+        text = super().__new__(cls, original)
+        text.original = original
+        return text
+
+
+def _find_difference(sent: Any, got: Any, path: Path) -> tuple[Path, Any] | None:
+    """The first part of `sent` that has changed, and its path.
+
+    JSON has one kind of list and no classes, so a tuple equals a list, and a model equals a dict of its fields.
+    """
     pairs: list[tuple[str | int, Any, Any]]
     if hasattr(sent, "model_dump") and isinstance(got, dict):
-        return _find_difference(_flatten(sent, [], False, 0), got, path) and path
+        return _find_difference(_flatten(sent, [], False, 0), got, path)
     if hasattr(sent, "model_dump") and hasattr(got, "model_dump"):
         names = [name for name, field in type(got).model_fields.items() if not field.exclude]
         pairs = [(name, getattr(sent, name, None), getattr(got, name)) for name in [*names, *(got.model_extra or {})]]
+    elif dataclasses.is_dataclass(sent) and type(sent) is type(got):
+        names = [one.name for one in dataclasses.fields(sent) if one.compare]
+        pairs = [(name, getattr(sent, name), getattr(got, name)) for name in names]
     elif isinstance(sent, dict) and isinstance(got, dict) and sent.keys() == got.keys():
         pairs = [(key, field, got[key]) for key, field in sent.items()]
     elif isinstance(sent, list | tuple) and isinstance(got, list | tuple) and len(sent) == len(got):
         pairs = [(at, item, got[at]) for at, item in enumerate(sent)]
     else:
-        # Arrays compare by element, and other classes by identity. Their own serializers are trusted.
-        is_equal = sent == got or (sent != sent and got != got) if isinstance(sent == got, bool) else True
-        has_equality = any("__eq__" in vars(one) for one in type(sent).__mro__[:-1])
-        return None if is_equal or (type(sent) is type(got) and not has_equality) else path
+        original = sent.original if isinstance(sent, _Printout) else unwrap_scalar(sent)
+        return None if _is_equal(original, got) else (path, original)
     return next((found for key, a, b in pairs if (found := _find_difference(a, b, [*path, key])) is not None), None)
+
+
+def _is_equal(sent: Any, got: Any) -> bool:
+    if isinstance(got, str) and not isinstance(sent, str) and got == str(sent):
+        return False
+
+    # Arrays compare by element, and other classes by identity. Their own serializers are trusted.
+    verdict = unwrap_scalar(sent == got)
+    if not isinstance(verdict, bool) or verdict or (sent != sent and got != got):
+        return True
+    has_equality = any("__eq__" in vars(one) for one in type(sent).__mro__[:-1])
+    return type(sent) is type(got) and not has_equality
 
 
 def _copy(value: Any, depth: int = 0) -> Any:
     if isinstance(value, dict) and depth <= 200:
         return {key: _copy(field, depth + 1) for key, field in value.items()}
-    return [_copy(item, depth + 1) for item in value] if isinstance(value, list) and depth <= 200 else value
+    if isinstance(value, list) and depth <= 200:
+        return [_copy(item, depth + 1) for item in value]
+    return unwrap_scalar(value)
 
 
 def _resolve(root: Message, schema: Any) -> Message:

@@ -35,6 +35,19 @@ def invalid(what: str, path: Path, problem: str) -> AmpError:
     return AmpError("AMP-1005", f"{what} is invalid: {at and f'{at}: '}{problem}.", {"path": at})
 
 
+def unwrap_scalar(value: Any) -> Any:
+    """numpy's numbers and booleans as Python's own. Any other value stays, and so does one that would be rounded."""
+    is_scalar = type(value).__module__ == "numpy" and getattr(value, "ndim", None) == 0
+    return value.item() if is_scalar and value.dtype.kind in "biuf" else value
+
+
+def advise_conversion(value: Any) -> str | None:
+    """How to make a plain value of an array or a data frame."""
+    if hasattr(value, "columns") and hasattr(value, "to_dict"):
+        return 'Convert it with .to_dict("records")'
+    return "Convert it with .tolist()" if hasattr(value, "tolist") and getattr(value, "ndim", 1) else None
+
+
 def encode(what: str, given: Any) -> Message:
     """The fields `value` and `types` of a frame."""
     types: list[Any] = []
@@ -44,6 +57,7 @@ def encode(what: str, given: Any) -> Message:
         return value
 
     def walk(value: Any, path: Path) -> Any:
+        value = unwrap_scalar(value)
         if isinstance(value, float) and not math.isfinite(value):
             return typed("float", path, json.dumps(value))
         if value is None or isinstance(value, str | int | float):
@@ -56,15 +70,26 @@ def encode(what: str, given: Any) -> Message:
             return {key: walk(field, [*path, key]) for key, field in value.items()}
         if isinstance(value, bytes | bytearray):
             return typed("bytes", path, base64.b64encode(value).decode())
-        if isinstance(value, datetime):
+        # The times of pandas may have nanoseconds, or be NaT.
+        if isinstance(value, datetime) and getattr(value, "nanosecond", 0) == 0:
             return typed("date", path, value.isoformat())
         if isinstance(value, FileData):
             data = base64.b64encode(value.data).decode()
             return typed("file", path, {"name": value.name, "mediaType": value.media_type, "data": data})
         kind = "a dict whose keys are not all text" if isinstance(value, dict) else f"a {type(value).__name__}"
-        raise invalid(what, path, f"{kind} cannot be sent")
+        raise invalid(what, path, ". ".join(filter(None, [f"{kind} cannot be sent", advise_conversion(value)])))
 
     return {"value": walk(given, []), **({"types": types} if types else {})}
+
+
+def to_plain_json(what: str, given: Any) -> Any:
+    """The value for a receiver that gets only JSON, as the worker of a queue does."""
+    payload = encode(what, given)
+    if "types" in payload:
+        path, kind = payload["types"][0]
+        name = "NaN or infinity" if kind == "float" else kind
+        raise invalid(what, path, f"JSON has no {name}. Convert the value")
+    return payload["value"]
 
 
 def to_json(value: Any) -> str:
