@@ -14,6 +14,7 @@ from .connection import Connection
 from .node import File
 from .running import call
 from .texts import QUEUE_PREFIX
+from .values import to_plain_json
 from .wire import AmpError, Message, log, new_id, reason_of
 
 # The keepers have no majority or are busy, or the answer was lost. The same ticket makes a repetition safe.
@@ -142,6 +143,7 @@ class Queue:
             await asyncio.sleep(0.1)
 
     async def _pack(self, value: Any) -> Message:
+        value = to_plain_json(f"A value of the queue {self.name}", value)
         text = json.dumps(value, allow_nan=False)
         is_plain = text.count("{") + text.count("[") <= INLINE_CONTAINERS_MAX and not NOT_INLINE.search(text)
         if len(text) <= INLINE_CHARS_MAX and (is_plain or isinstance(value, str)):
