@@ -1,11 +1,15 @@
-/** Finds the logs whose whole content another log has too, such as a hard link, a backup or the result of `gzip -k`. */
+/**
+ * Finds the logs that are copies, such as a hard link, a backup or the result of `gzip -k`. Two programs can write equal
+ * lines, so a copy needs both evidence of its origin, and its whole content in that original.
+ */
+import { createHash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
-import { basename } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Gap } from '../../../protocol/sources/index.ts';
-import { packedName, withoutRotation } from '../../host/release/rotations.ts';
+import { packedName } from '../../host/release/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
+import { findOrigin } from './log-origins.ts';
 import { readBefore, withLines } from './open-lines.ts';
 
 export interface CopyRules {
@@ -13,8 +17,17 @@ export interface CopyRules {
   readonly mayBeCopy?: (input: Input) => boolean;
   /** A rotation with a log's lines is a copy even without times. That holds for a file that has only just appeared. */
   readonly trustsNames?: boolean;
+  /** True for a new file whose first lines were read before it existed. That shows its origin under any name. */
+  readonly repeatsEarlier?: (input: Input) => boolean;
   /** Called before each read. If it rejects, that log counts as an original. */
   readonly beforeRead?: () => Promise<void>;
+}
+
+export interface FoundCopies {
+  /** The original of each copy. */
+  readonly copies: Map<Input, Input>;
+  /** Another log has all lines of each of these, but nothing shows that they are the same events. */
+  readonly lookalikes: Map<Input, Input>;
 }
 
 interface Content {
@@ -28,11 +41,13 @@ interface Content {
   bytes: number | undefined;
   /** The checksum of the last bytes before each position that was compared. */
   readonly tails: Map<number, number>;
+  /** By inode, whether that log begins with all of this one. An append there does not change it. */
+  readonly isPrefixOf: Map<string, boolean>;
 }
 
 type Log = { readonly input: Input; readonly content: Content };
 
-/** Two programs can write the same lines in one second, but hardly in three. */
+/** Equal lines in fewer seconds are too common to suggest a copy. */
 const uniqueTimesMin = 3;
 const uniqueCharsMin = 16_000;
 const sampledLinesMax = 200;
@@ -42,22 +57,19 @@ const copiesNamedMax = 3;
 const rememberedMax = 50_000;
 /** By path, so that an unchanged file is not opened again. */
 const remembered = new Map<string, Content>();
+const usualRules: Required<CopyRules> = {
+  mayBeCopy: () => true,
+  trustsNames: false,
+  repeatsEarlier: () => false,
+  beforeRead: async () => undefined,
+};
 
-/** Whether `file` has the name of `log`, with what rotation or a backup adds. */
-export function isNamedAfter(file: string, log: string): boolean {
-  const name = basename(file);
-  const original = basename(log).replace(packedName, '');
-  if (name === basename(log)) return false;
-  if (name.startsWith(original)) return /^(?:[._~-]|$)/.test(name.slice(original.length));
-  return withoutRotation(name) === original;
-}
-
-/** Returns the original of each copy. A log that cannot be read is left to its reader, which reports it. */
-export async function findCopies(
-  inputs: readonly Input[],
-  { mayBeCopy = () => true, trustsNames = false, beforeRead = async () => undefined }: CopyRules = {},
-): Promise<Map<Input, Input>> {
-  const copies = new Map<Input, Input>();
+/** A log that cannot be read is left to its reader, which reports it. */
+export async function findCopies(inputs: readonly Input[], given: CopyRules = {}): Promise<FoundCopies> {
+  const rules = { ...usualRules, ...given };
+  const { mayBeCopy, beforeRead } = rules;
+  const found: FoundCopies = { copies: new Map(), lookalikes: new Map() };
+  const files = new Set(inputs.map(({ file }) => file));
   const logs: Log[] = [];
   // A file that cannot be read here counts as no copy, so the caller still reads it and meets the error itself.
   for (const input of inputs.length > 1 ? inputs : []) {
@@ -83,45 +95,91 @@ export async function findCopies(
         a.input.file.length - b.input.file.length,
     );
 
-    const originals: Log[] = [];
-    const twins = new Map<string, Log>();
-    for (const log of alike.filter(({ content }) => (content.bytes ?? 0) > 0)) {
-      const keys = [log.content.inode, `/${log.input.file.replace(packedName, '')}`];
-      const candidates = [
-        ...keys.flatMap((key) => twins.get(key) ?? []),
-        ...originals.filter(
-          (one) => isEvidence(log, one) || (trustsNames && isNamedAfter(log.input.file, one.input.file)),
-        ),
-      ];
-      const original = mayBeCopy(log.input)
-        ? await findOriginal(log, candidates).catch(() => undefined)
-        : undefined;
+    await compareAlike(alike, files, rules, found);
+  }
+  return found;
+}
 
-      if (original !== undefined) copies.set(log.input, original.input);
-      else if (originals.length < originalsMax) originals.push(log);
-      for (const key of keys) twins.set(key, original ?? log);
+export function noteCopies({ copies, lookalikes }: FoundCopies): Gap[] {
+  const gaps = noteLookalikes(lookalikes);
+  if (copies.size > 0)
+    gaps.push({ severity: 'assumed', text: `Copies are counted once: ${namePairs(copies, 'in')}.` });
+  return gaps;
+}
+
+export function noteLookalikes(lookalikes: ReadonlyMap<Input, Input>): Gap[] {
+  if (lookalikes.size === 0) return [];
+  const text = `Logs with equal lines are all counted: ${namePairs(lookalikes, 'like')}. Its owner can exclude a copy.`;
+  return [{ severity: 'assumed', text }];
+}
+
+function namePairs(pairs: ReadonlyMap<Input, Input>, relation: string): string {
+  const names = [...pairs].map(([one, other]) => `${one.file} (${relation} ${other.file})`);
+  return listNames(names, copiesNamedMax);
+}
+
+/** Adds to `found`. The logs have the same start, and the longest comes first. */
+async function compareAlike(
+  alike: readonly Log[],
+  files: ReadonlySet<string>,
+  rules: Required<CopyRules>,
+  found: FoundCopies,
+): Promise<void> {
+  const longest: Log[] = [];
+  const byEvidence = new Map<string, Set<Log>>();
+
+  for (const log of alike.filter(({ content }) => (content.bytes ?? 0) > 0)) {
+    const { input, content } = log;
+    const keys = [`inode ${content.inode}`, `file ${input.file.replace(packedName, '')}`];
+    // Without times, a job may well print the same every night.
+    if (content.timeCount > 0 || rules.trustsNames) keys.push(`log ${findOrigin(input.file, files)}`);
+
+    const related = keys.flatMap((key) => [...(byEvidence.get(key) ?? [])]);
+    const others = content.timeCount >= uniqueTimesMin ? longest : [];
+    const holder = rules.mayBeCopy(input)
+      ? await findHolder(log, [...related, ...others], rules.beforeRead).catch(() => undefined)
+      : undefined;
+    const isCopy = holder !== undefined && (related.includes(holder) || rules.repeatsEarlier(input));
+
+    if (holder !== undefined) (isCopy ? found.copies : found.lookalikes).set(input, holder.input);
+    else if (longest.length < originalsMax) longest.push(log);
+
+    for (const key of keys) {
+      const originals = byEvidence.get(key) ?? new Set();
+      if (originals.size < originalsMax) byEvidence.set(key, originals.add(isCopy ? holder : log));
     }
   }
-  return copies;
 }
 
-export function noteCopies(copies: ReadonlyMap<Input, Input>): Gap[] {
-  if (copies.size === 0) return [];
-  const pairs = [...copies].map(([copy, original]) => `${copy.file} (in ${original.file})`);
-  return [{ severity: 'assumed', text: `Copies are counted once: ${listNames(pairs, copiesNamedMax)}.` }];
-}
+/** The first candidate that begins with all of `log`. Most differ at its end, and are read no further. */
+async function findHolder(log: Log, candidates: readonly Log[], beforeRead: () => Promise<void>) {
+  const { bytes: end = 0, inode, isPrefixOf } = log.content;
+  let digest: string | undefined;
 
-/** Whether equal lines would be the same events. Without times, a job may well print the same every night. */
-function isEvidence({ input, content }: Log, original: Log): boolean {
-  // Rotations of one log end in their numbers. `worker.1.log` and `worker.2.log` are two logs.
-  const log = original.input.file.replace(packedName, '').replace(/[.-][\d-]+$/, '');
-  return content.timeCount >= (isNamedAfter(input.file, log) ? 1 : uniqueTimesMin);
-}
+  for (const one of candidates) {
+    if ((await readTail(one, end)) !== (await readTail(log, end))) continue;
+    if (one.content.inode === inode) return one;
 
-async function findOriginal(log: Log, candidates: readonly Log[]): Promise<Log | undefined> {
-  const end = log.content.bytes!;
-  for (const one of candidates) if ((await readTail(one, end)) === (await readTail(log, end))) return one;
+    const key = `${one.content.inode} ${one.content.bornAtMs}`;
+    if (!isPrefixOf.has(key)) {
+      digest ??= await digestStart(log, end, beforeRead);
+      isPrefixOf.set(key, digest === (await digestStart(one, end, beforeRead)));
+    }
+    if (isPrefixOf.get(key)) return one;
+  }
   return undefined;
+}
+
+function digestStart({ input }: Log, end: number, beforeRead: () => Promise<void>) {
+  return withLines(input, {}, async ({ readBlocks }) => {
+    const hash = createHash('sha256');
+    for await (const { position, bytes } of readBlocks()) {
+      if (position >= end) break;
+      await beforeRead();
+      hash.update(bytes.subarray(0, end - position));
+    }
+    return hash.digest('hex');
+  });
 }
 
 async function readTail({ input, content: { tails } }: Log, end: number): Promise<number | undefined> {
@@ -165,7 +223,16 @@ async function readContent(input: Input): Promise<Content | undefined> {
     const timeCount = times.size > 0 && text.head.length >= uniqueCharsMin ? uniqueTimesMin : times.size;
 
     const bytes = text.canSeek ? text.bytes : undefined;
-    const content = { stamp, inode: `${dev} ${ino}`, bornAtMs, start, timeCount, bytes, tails: new Map() };
+    const content = {
+      stamp,
+      inode: `${dev} ${ino}`,
+      bornAtMs,
+      start,
+      timeCount,
+      bytes,
+      tails: new Map(),
+      isPrefixOf: new Map(),
+    };
     remembered.set(path, content);
     return content;
   });

@@ -5,6 +5,7 @@ import type { MaskInit } from '../../host/release/credentials.ts';
 import { packedName, withoutRotation } from '../../host/release/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
+import { noteLookalikes } from './find-copies.ts';
 import type { Position } from './follow-cursor.ts';
 import { type LogFile, locatePositions, statLog, tailBytes, toHead, toTail } from './locate-positions.ts';
 import { type OpenLines, readBefore, withLines } from './open-lines.ts';
@@ -41,6 +42,11 @@ export async function followLogs(
   const byStamp = Map.groupBy(inputs.flatMap(statLog), ({ stamp }) => stamp);
   const files = [...byStamp.values()].map(([first]) => first!);
   const lost = batch.start === 'end' ? [] : await locatePositions(files, known);
+
+  const lookalikes = new Map(
+    files.flatMap(({ input, resembles }) => (resembles ? [[input, resembles]] : [])),
+  );
+  for (const gap of noteLookalikes(lookalikes)) batch.report(gap);
 
   const logs = Map.groupBy(files, logOf);
   // The logs take turns at being first, so that a flood in one does not starve the others.

@@ -139,45 +139,62 @@ test('two logs that begin alike are both followed', async () => {
   expect(received).toEqual([written[0], written[0]]);
 });
 
+test('a rotation keeps its new lines, although another log has the same ones', async () => {
+  const { pathOf, append, poll, written, received } = openFolder();
+  for (const count of [100, 2]) {
+    append('a/app.log', count);
+    fs.copyFileSync(pathOf('a/app.log'), pathOf('b/app.log'));
+    if (count === 2) moves.copyAndTruncate(pathOf('b/app.log'), pathOf('b/app.log.1'));
+    await poll();
+  }
+  expect(received).toEqual([...written.slice(100), ...written.slice(100)]);
+});
+
 const step = fc.oneof(
   fc.record({ log: fc.constantFrom('app.log', 'current'), count: fc.constantFrom(3, 4, 5, 40, 40, 1_100) }),
   fc.record({
     move: fc.constantFrom(...(Object.keys(moves) as (keyof typeof moves)[])),
     file: fc.nat(9),
-    isNamedAfter: fc.boolean(),
   }),
   fc.constant('poll' as const),
 );
 
 test('generated renames, copies, links and compressions neither repeat nor lose a line', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 24, size: 'max' }), async (steps) => {
-      const { pathOf, list, append, poll, written, received, gaps } = openFolder();
-      append('app.log', 5);
-      await poll();
+    fc.asyncProperty(
+      fc.array(step, { maxLength: 24, size: 'max' }),
+      fc.boolean(),
+      async (steps, isNamedAfter) => {
+        const { pathOf, list, append, poll, written, received, gaps } = openFolder();
+        append('app.log', 5);
+        await poll();
 
-      for (const [at, one] of steps.entries()) {
-        if (one === 'poll') await poll();
-        else if ('log' in one) append(one.log, one.count);
-        else {
-          const plain = list().filter(({ file }) => !file.endsWith('.gz'));
-          const from = plain[one.file % plain.length];
-          if (from)
-            moves[one.move](from.path!, pathOf(one.isNamedAfter ? `${from.file}.${at}` : `old/@${at}.s`));
+        for (const [at, one] of steps.entries()) {
+          if (one === 'poll') await poll();
+          else if ('log' in one) append(one.log, one.count);
+          else {
+            const plain = list().filter(({ file }) => !file.endsWith('.gz'));
+            const from = plain[one.file % plain.length];
+            // Under another name, a follower knows a copy by the lines that it has read before.
+            while (!isNamedAfter && ['copy', 'compressAndKeep', 'link'].includes(one.move) && (await poll()));
+            if (from)
+              moves[one.move](from.path!, pathOf(isNamedAfter ? `${from.file}.${at}` : `old/@${at}.s`));
+          }
         }
-      }
-      for (let hasMore = true; hasMore; ) hasMore = await poll();
-      expect([received.length, gaps]).toEqual([written.length - 5, []]);
-      expect(received.sort()).toEqual(written.slice(5));
+        for (let hasMore = true; hasMore; ) hasMore = await poll();
+        expect([received.length, gaps]).toEqual([written.length - 5, []]);
+        expect(received.sort()).toEqual(written.slice(5));
 
-      const inputs = list();
-      const copies = await findCopies(inputs);
-      const texts = inputs
-        .filter((input) => !copies.has(input))
-        .map(({ path = '' }) =>
-          path.endsWith('.gz') ? gunzipSync(fs.readFileSync(path)) : fs.readFileSync(path),
-        );
-      expect(texts.join('').match(/.+/g)!.sort()).toEqual(written);
-    }),
+        const inputs = list();
+        const { copies, lookalikes } = await findCopies(inputs);
+        if (isNamedAfter) expect(lookalikes.size).toBe(0);
+        const texts = inputs
+          .filter((input) => !copies.has(input) && !lookalikes.has(input))
+          .map(({ path = '' }) =>
+            path.endsWith('.gz') ? gunzipSync(fs.readFileSync(path)) : fs.readFileSync(path),
+          );
+        expect(texts.join('').match(/.+/g)!.sort()).toEqual(written);
+      },
+    ),
     { seed: Number(process.env.AMPMESH_TEST_SEED ?? 1), numRuns: 80, endOnFailure: true },
   ));

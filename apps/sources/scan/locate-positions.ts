@@ -4,8 +4,9 @@ import { crc32 } from 'node:zlib';
 import { withoutRotation } from '../../host/release/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
-import { findCopies, isNamedAfter } from './find-copies.ts';
+import { findCopies } from './find-copies.ts';
 import type { Position } from './follow-cursor.ts';
+import { isNamedAfter } from './log-origins.ts';
 import { type OpenLines, readBefore, withLines } from './open-lines.ts';
 
 export interface LogFile {
@@ -17,6 +18,8 @@ export interface LogFile {
   start?: Position | undefined;
   /** Its lines are read from that file instead. */
   copyOf?: LogFile | undefined;
+  /** That log has all its lines too, but both are read. */
+  resembles?: Input;
   error?: unknown;
 }
 
@@ -82,20 +85,29 @@ export async function locatePositions(
     const own = byInode
       .get(file.inode)
       ?.find(({ head }) => head[0] === 0 || heads.get(file)!.includes(head[1]));
-    if (own && own.offset > 0 && !own.isCopy && (await liesIn(file, own))) claim(file, own);
+    if (own === undefined || own.isCopy) return;
+    // A log that has waited for its turn must not take the position of one that begins alike.
+    const isUnread = own.offset === 0 && own.head[0] > 0;
+    if (isUnread || (own.offset > 0 && (await liesIn(file, own)))) claim(file, own);
   });
   const others = files.filter(({ start, error }) => (start ?? error) === undefined);
   if (others.length === 0) return listLost();
 
   // 2. Copies of files that still exist.
   const otherHeads = new Set(others.flatMap((file) => heads.get(file)!));
-  await markCopies(files.filter((file) => heads.has(file) || otherHeads.has(file.start?.head[1] ?? -1)));
+  const readHeads = new Set(known.filter(({ offset }) => offset !== 0).map(({ head }) => head[1]));
+  const byLog = Map.groupBy(known, ({ log }) => log);
+  // A known log's rotation comes from that log, and not from one that begins alike.
+  const isKnownLog = ({ input }: LogFile) => byLog.has(withoutRotation(input.file));
+  await markCopies(
+    files.filter((file) => heads.has(file) || otherHeads.has(file.start?.head[1] ?? -1)),
+    (file) => !isKnownLog(file) && heads.get(file)!.some((head) => readHeads.has(head)),
+  );
 
   // 3. Content that has moved to another file, or within an edited one.
   const byHead = Map.groupBy(lost, ({ head }) => head[1]);
   // These files began with zeros, or with a very long line.
   const headless = byHead.get(0)?.filter(({ offset }) => offset > 0) ?? [];
-  const byLog = Map.groupBy(known, ({ log }) => log);
   await forEach(others, async (file) => {
     const alike = [...heads.get(file)!.flatMap((head) => byHead.get(head) ?? []), ...headless];
     const empty = byInode.get(file.inode)?.filter(({ head, offset }) => head[0] === 0 && offset <= 0) ?? [];
@@ -116,12 +128,17 @@ export async function locatePositions(
   return listLost();
 }
 
-async function markCopies(files: readonly LogFile[]): Promise<void> {
+async function markCopies(
+  files: readonly LogFile[],
+  repeatsEarlier: (file: LogFile) => boolean,
+): Promise<void> {
   const byInput = new Map(files.map((file) => [file.input, file]));
-  const copies = await findCopies([...byInput.keys()], {
+  const { copies, lookalikes } = await findCopies([...byInput.keys()], {
     mayBeCopy: (input) => byInput.get(input)!.start === undefined,
     trustsNames: true,
+    repeatsEarlier: (input) => repeatsEarlier(byInput.get(input)!),
   });
+  for (const [input, other] of lookalikes) byInput.get(input)!.resembles = other;
   for (const [input, original] of copies) byInput.get(input)!.copyOf = byInput.get(original);
 }
 
@@ -135,10 +152,10 @@ async function listHeads({ input }: LogFile): Promise<number[]> {
 
 /** The furthest position comes first. */
 async function selectInside(file: LogFile, positions: readonly Position[]): Promise<Position[]> {
-  const isRelated = ({ log }: Position) =>
-    withoutRotation(file.input.file) === log || isNamedAfter(file.input.file, log);
+  const isOwn = ({ log }: Position) => withoutRotation(file.input.file) === log;
+  const isRelated = (one: Position) => isOwn(one) || isNamedAfter(file.input.file, one.log);
   const isTimed = positions.length > 0 && (await withLines(file.input, {}, async ({ format }) => format));
-  const tried = positions
+  const tried = (positions.some(isOwn) ? positions.filter(isOwn) : positions)
     // The next job may begin with the same words.
     .filter((one) => isTimed || one.head[0] === headChars || one.inode === file.inode || isRelated(one))
     .sort((a, b) => Number(isRelated(b)) - Number(isRelated(a)))

@@ -45,12 +45,12 @@ export async function scanInputs(order: ScanOrder): Promise<Found> {
     checkTime(firstHalf);
   }
   const recent = inputs.filter((input) => !isBeforeWindow(input, request));
-  const copies = await findCopies(recent, { beforeRead });
+  const found = await findCopies(recent, { beforeRead });
 
   return scanWith(createCollector(order), request, {
     ...order,
-    inputs: inputs.filter((input) => !copies.has(input)),
-    gaps: [...gaps, ...noteCopies(copies)],
+    inputs: inputs.filter((input) => !found.copies.has(input)),
+    gaps: [...gaps, ...noteCopies(found)],
   });
 }
 

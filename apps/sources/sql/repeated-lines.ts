@@ -23,9 +23,9 @@ function isAskedFor(name: string, { names, order }: QueryContext): boolean {
 }
 
 export async function withoutCopies(inputs: readonly Input[], context: QueryContext): Promise<Input[]> {
-  const copies = await findCopies(inputs, { mayBeCopy: ({ file }) => !isAskedFor(`'${file}'`, context) });
-  context.gaps.push(...noteCopies(copies));
-  return inputs.filter((input) => !copies.has(input));
+  const found = await findCopies(inputs, { mayBeCopy: ({ file }) => !isAskedFor(`'${file}'`, context) });
+  context.gaps.push(...noteCopies(found));
+  return inputs.filter((input) => !found.copies.has(input));
 }
 
 /** Returns a function that gives a condition on the rows of `table`, which must have their text. `undefined` if no line repeats. */
