@@ -5,6 +5,7 @@ import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { fillTemplate, takesIdentifier } from '../../apps/sources/kinds/command/command-template.ts';
+import { UndeclaredCodeError } from '../../apps/sources/kinds/command/run-command.ts';
 import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
@@ -131,6 +132,10 @@ async function trySource(name: string, settings: SourceSettings): Promise<string
   } catch (error) {
     const { message, cause } = error as Error;
     const reason = [message, cause].filter(Boolean).join(': ');
+    if (error instanceof UndeclaredCodeError) {
+      note(`Warning: ${reason} in service.yaml.`);
+      return '';
+    }
     // A program may refuse an identifier that it does not know.
     if (!takesIdentifier(settings.source) || !cause)
       throw new AmpError('AMP-1502', `${name} was not added, because ${reason}`);

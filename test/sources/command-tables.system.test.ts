@@ -79,3 +79,43 @@ test.each([
     (await open(`seq ${lineCount}`, { table: undefined }).ask({ kind: 'match', text })).records,
   ).toHaveLength(count);
 });
+
+test.each([
+  ['shop_users', { format: 'columns', columns: { text: 'text' } }],
+  ['lines', undefined],
+] as const)('output with exit code 1 is a gap of %s until that code is declared', async (name, table) => {
+  const sql = `SELECT text FROM ${name}`;
+  const check = 'echo raid degraded; exit 1';
+  const run = createCommandRunner('/', [1]);
+
+  await expect(open(check, { table }).query(sql)).rejects.toThrow(/^(?!.*raid).*exit code 1/);
+  expect(await open(check, { table, run }).query(sql)).toEqual({ rows: ['raid degraded'], gaps: [] });
+  expect(await open('exit 1', { table }).query(sql)).toEqual({ rows: [], gaps: [] });
+  await expect(open('echo denied >&2; exit 1', { table, run }).query(sql)).rejects.toThrow('code 1');
+});
+
+test('df keeps its rows if one mount fails, and only its owner gets the message', async () => {
+  const table = { format: 'columns', skipLines: 1, columns: { mount: 'text' } } as const;
+  const source = open('', { words: ['df', '--output=target', '/', '/no-such-mount'], table });
+  expect(await source.query('FROM shop_users')).toEqual({
+    rows: ['/'],
+    gaps: [{ severity: 'unread', text: expect.not.stringContaining('no-such-mount') }],
+  });
+});
+
+test.each([
+  ['tank/My Files 1024 44 96% /srv/files', true],
+  ['tank 1024 44 96% /srv/my files', false],
+  ['tank unknown 44 96% /srv/my files', false],
+])('the cells of "%s" have shifted: %s', async (line, isShifted) => {
+  const columns = {
+    device: 'text',
+    size: 'integer',
+    free: 'integer',
+    used: 'integer',
+    mount: 'text',
+  } as const;
+  const source = open(`echo '${line}'`, { table: { format: 'columns', columns } });
+  const { gaps } = await source.query('SELECT mount FROM shop_users WHERE used > 90');
+  expect(gaps.map(({ severity }) => severity)).toEqual(isShifted ? ['unread'] : []);
+});

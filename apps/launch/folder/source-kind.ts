@@ -20,6 +20,7 @@ export interface SourceKindInit {
   readonly unmask?: readonly string[] | undefined;
   readonly allowsQueries?: boolean | undefined;
   readonly copiedTo?: readonly string[] | undefined;
+  readonly successCodes?: readonly number[] | undefined;
   readonly table?: TableSettings | undefined;
   readonly daily?: number | undefined;
   readonly rule: AudienceRule;
@@ -29,7 +30,8 @@ export interface SourceKindInit {
 export function createSourceKind(name: string, init: SourceKindInit): AgentKind & { readonly run: RunWords } {
   const { words, tools } = init;
   checkTemplate(words);
-  const run = tools === undefined ? createCommandRunner(init.cwd) : createToolRunner(words, tools);
+  const run =
+    tools === undefined ? createCommandRunner(init.cwd, init.successCodes) : createToolRunner(words, tools);
   return {
     name,
     run,

@@ -17,6 +17,8 @@ const schema = z
     cwd: z.string().min(1).optional(),
     /** A requester waits 20 s. */
     timeoutSeconds: z.number().positive().max(15).optional(),
+    /** The exit codes besides 0 with which its output counts. */
+    successCodes: z.array(z.int().min(0).max(255)).optional(),
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
     unmask: z.array(z.string().min(1)).optional(),
@@ -29,6 +31,9 @@ const schema = z
   })
   .refine((one) => one.table === undefined || !takesIdentifier(one.source), {
     error: 'A command with {id} cannot be a table',
+  })
+  .refine((one) => one.successCodes === undefined || one.server === undefined, {
+    error: 'A tool has no exit codes',
   })
   .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
     error: 'Only a private source can limit its LLMs. Name its audience with `with`',
@@ -53,6 +58,7 @@ export async function openSourceKind(name: string, settings: SourceSettings, war
       unmask: settings.unmask,
       allowsQueries: settings.include?.includes('queries'),
       copiedTo: settings.copiedTo?.map((path) => resolveStatePath(path)),
+      successCodes: settings.successCodes,
       table: settings.table,
       daily: settings.daily,
       rule: { audience: settings.with, readers: settings.readers, allowsHosted: settings.hosted },

@@ -6,6 +6,7 @@ import { Limiter, reasonOf } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import {
   type Gap,
+  lacksData,
   type OperationRequest,
   type SourceRequest,
   showTime,
@@ -63,6 +64,8 @@ const timedShareMin = 0.5;
 const isLog = (text: string) =>
   (chooseTimeFormat(sampleLines(text), Date.now())?.share ?? 0) >= timedShareMin;
 
+const describeForOwner = ({ message, cause }: Error) => [message, cause].filter(Boolean).join(': ');
+
 const withoutRecords = (severity: Gap['severity'], text: string): Found => ({
   records: [],
   read: [],
@@ -95,25 +98,31 @@ export function openCommandShare(
       let stderr = '';
       /** The runner appends stderr to the output. */
       let appendedCount = 0;
-      const output = await run(filled, signal, (text) => {
+      const failures: Error[] = [];
+      function onStderr(text: string): void {
         stderr = text.trim();
         appendedCount = text.length;
-      });
+      }
+      const output = await run(filled, signal, onStderr, (error) => failures.push(error));
       // A key or a table is recognised only before the output is split into records.
       const mask = (text: string) => maskFile(file, decodeLines(Buffer.from(text)), { unmask });
       // Many lines with times are a log, as `docker logs` prints it.
       const isWarning = stderr !== '' && !(isLog(stderr) && sampleLines(stderr).length > warningLinesMax);
-      const warnings: Gap[] = [];
+      const warnings = failures.map(
+        ({ message }): Gap => ({
+          severity: 'unread',
+          text: `${message} and an error, so its output may be incomplete.`,
+        }),
+      );
       const isPartial = isWarning && isPartialJournal(stderr);
       if (isPartial) warnings.push({ severity: 'unread', text: partialJournal });
       else if (isWarning)
         warnings.push({ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` });
-      onResult(isPartial ? partialJournal : undefined);
+      onResult(isPartial ? partialJournal : failures.map(describeForOwner)[0]);
       const stdout = table && output.slice(0, output.length - appendedCount);
       return { text: hasLines ? await mask(output) : '', ...(stdout !== undefined && { stdout }), warnings };
     } catch (error) {
-      if (!stopped.signal.aborted)
-        onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
+      if (!stopped.signal.aborted) onResult(describeForOwner(Object(error)));
       throw new Error(Object(error).message);
     } finally {
       place.leave();
@@ -155,9 +164,9 @@ export function openCommandShare(
     // An idle host does not load the CSV parser.
     const { parseTable } = await import('./parse-table.ts');
     try {
-      const parsed = parseTable(stdout, table!);
+      const { gaps = [], ...parsed } = parseTable(stdout, table!);
       if (parsed.columns.length > 0)
-        return { inputs: [{ kind: 'output-table', file: tableName!, ...parsed }], gaps: [] };
+        return { inputs: [{ kind: 'output-table', file: tableName!, ...parsed }], gaps };
       const text = `${file} printed no rows, so the columns of ${tableName} are unknown. Its part can declare them.`;
       return { inputs: [], gaps: [{ severity: 'assumed', text }] };
     } catch (error) {
@@ -215,9 +224,10 @@ export function openCommandShare(
     if (request.kind === 'changes') return withoutRecords('assumed', 'It has only its present rows.');
 
     const output = await read(request, deadlineAtMs);
-    const [input] = (await readTable(output)).inputs;
+    const { inputs, gaps } = await readTable(output);
+    const [input] = inputs;
     const found = input ? await scanState(scanner, request, input) : { records: [], read: [], gaps: [] };
-    return { ...found, gaps: [...listGaps(request, output), ...found.gaps] };
+    return { ...found, gaps: [...listGaps(request, output), ...gaps.filter(lacksData), ...found.gaps] };
   }
 
   /** Unless it is a log, the whole output of a run is one record. It counts only if it contains the identifier. */

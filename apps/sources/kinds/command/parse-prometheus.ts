@@ -10,7 +10,9 @@ export const prometheusColumns: readonly Column[] = [
 ];
 
 const lineCharsMax = 65_536;
-const labelPattern = /\s*([A-Za-z_]\w*)\s*=\s*"((?:[^"\\]|\\.)*)"\s*,?/gy;
+const quoted = String.raw`"((?:[^"\\]|\\.)*)"`;
+/** Since Prometheus 3, a name may be quoted. A quoted name without a value is that of the metric. */
+const labelPattern = new RegExp(String.raw`\s*(?:([A-Za-z_]\w*)|${quoted})(?:\s*=\s*${quoted})?\s*,?`, 'gy');
 const valuePattern =
   /^\s*([-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|Inf|NaN))(?:\s+-?[\d.]+)?(?:\s+#.*)?$/i;
 
@@ -26,19 +28,19 @@ export function parsePrometheus(text: string): Row[] {
   });
 }
 
-function readSample(line: string): Row | undefined {
-  const metric = /^[A-Za-z_:][\w:]*(?=[\s{])/.exec(line)?.[0];
-  if (metric === undefined) return undefined;
+const unquote = (text: string) => text.replaceAll(/\\([n"\\])/g, (_, sign) => (sign === 'n' ? '\n' : sign));
 
-  let rest = line.slice(metric.length).trimStart();
+function readSample(line: string): Row | undefined {
+  let metric = /^[A-Za-z_:][\w:]*(?=[\s{])/.exec(line)?.[0];
+  let rest = line.slice(metric?.length).trimStart();
   const labels = new Map<string, string>();
   if (rest.startsWith('{')) {
     let end = 1;
-    for (const [pair, name, escaped] of rest.slice(1).matchAll(labelPattern)) {
-      labels.set(
-        name!,
-        escaped!.replaceAll(/\\([n"\\])/g, (_, sign) => (sign === 'n' ? '\n' : sign)),
-      );
+    for (const [pair, plainName, quotedName, text] of rest.slice(1).matchAll(labelPattern)) {
+      const name = plainName ?? unquote(quotedName!);
+      if (text !== undefined) labels.set(name, unquote(text));
+      else if (metric === undefined && plainName === undefined) metric = name;
+      else return undefined;
       end += pair.length;
     }
     rest = rest.slice(end).trimStart();
@@ -47,7 +49,7 @@ function readSample(line: string): Row | undefined {
   }
 
   const value = valuePattern.exec(rest)?.[1];
-  if (value === undefined) return undefined;
+  if (!metric || value === undefined) return undefined;
   // In SQL, NaN is greater than every number, so it would pass each threshold.
   return [
     metric,

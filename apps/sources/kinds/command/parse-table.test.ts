@@ -60,6 +60,12 @@ test.each([
       'c|{}|null',
     ],
   ],
+  [
+    'quoted names of Prometheus',
+    '{"queue.depth", zone="b"} 1\nup{"host.name"="a"} 0\n',
+    { format: 'prometheus' },
+    ['metric VARCHAR,labels VARCHAR,value DOUBLE', 'queue.depth|{"zone":"b"}|1', 'up|{"host.name":"a"}|0'],
+  ],
 ])('it reads %s', (_, text, settings, expected) => {
   expect(read(text, settings)).toEqual(expected);
 });
@@ -72,6 +78,8 @@ test.each([
   ['a,A\nhunter2,1\n', { format: 'csv' }],
   ['a\nhunter2\n', { format: 'csv', columns: { b: 'text' } }],
   ['<html>hunter2</html>', { format: 'prometheus' }],
+  ['{zone="hunter2"} 1', { format: 'prometheus' }],
+  ['up{"hunter2"} 1', { format: 'prometheus' }],
 ])('%j is refused as %j, and not quoted', (text, settings) => {
   expect(() => read(text, settings)).toThrow(/^(?!.*hunter2).*its (?:output|JSON)/);
 });

@@ -1,6 +1,7 @@
 /** Reads a command's output as a typed table. Its rows are not masked yet, so no error quotes them. */
 import { parse as parseCsv } from 'csv-parse/sync';
-import { type Column, codeColumnTypes } from '../../../../protocol/sources/index.ts';
+import { countOf } from '../../../../protocol/count-of.ts';
+import { type Column, codeColumnTypes, type Gap } from '../../../../protocol/sources/index.ts';
 import type { Row } from '../../source.ts';
 import { parsePrometheus, prometheusColumns } from './parse-prometheus.ts';
 import { columnsMax, type DeclaredColumns, type TableSettings } from './table-settings.ts';
@@ -9,12 +10,15 @@ export interface ParsedTable {
   /** Empty if there are no rows, and no columns are declared. */
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
+  readonly gaps?: readonly Gap[];
 }
 
 type Settings<Format> = Extract<TableSettings, { format: Format }>;
 type ColumnType = DeclaredColumns[string];
 
 const cellsMax = 4_000_000;
+/** The most separators that are looked for within one cell. */
+const shiftMax = 16;
 
 /** @throws Error if the output does not have the declared form */
 export function parseTable(text: string, settings: TableSettings): ParsedTable {
@@ -50,7 +54,38 @@ function readColumns(text: string, { columns, separator, skipLines = 0 }: Settin
     .filter((line) => line.trim() !== '');
   checkSize(names, lines);
   const { _, ...shown } = columns;
-  return toTyped(names, lines.map(split), shown);
+  const table = toTyped(names, lines.map(split), shown);
+
+  const types = Object.values(columns);
+  const toWords = (line: string) =>
+    separator === undefined ? line.trim().split(/\s+/) : line.split(separator);
+  const shiftedCount = lines.filter((line) => isShifted(toWords(line), types)).length;
+  if (shiftedCount === 0) return table;
+
+  const problem = `In ${countOf(shiftedCount, 'row')}, a text seems to contain the separator, so later cells are in the wrong columns. Its owner can print that text last, or use JSON or CSV.`;
+  return { ...table, gaps: [{ severity: 'unread', text: problem }] };
+}
+
+/**
+ * Whether a line's words fit their types only if a text takes several of them. Such a row is not repaired, because a wrong
+ * guess could move words out of the column `_`.
+ */
+function isShifted(words: readonly string[], types: readonly ColumnType[]): boolean {
+  const surplus = Math.min(shiftMax, words.length - types.length);
+  const misfit = surplus > 0 ? types.findIndex((type, at) => !mayHaveType(words[at]!, type)) : -1;
+  const wide = misfit < 0 ? -1 : types.lastIndexOf('text', misfit);
+  if (wide < 0) return false;
+
+  for (let shift = 1; shift <= surplus; shift += 1)
+    if (types.every((type, at) => at <= wide || mayHaveType(words[at + shift]!, type))) return true;
+  return false;
+}
+
+function mayHaveType(word: string, type: ColumnType): boolean {
+  const value = normaliseCell(word, type);
+  if (value === null || type === 'text') return true;
+  if (type === 'boolean') return /^(?:true|false|yes|no|[tfyn01])$/i.test(value);
+  return type === 'time' ? /^\d{4}-/.test(value) : !Number.isNaN(Number(value));
 }
 
 function readCsv(text: string, { columns, separator = ',', skipLines = 0 }: Settings<'csv'>): ParsedTable {
