@@ -35,7 +35,8 @@ const forms = [
   ['read', 'notes.md', 'cp $other $file'],
   ['copy', 'app.log.gz', 'gzip -k app.log'],
   ['copy', 'app.log.20270102', 'ln app.log $file'],
-  ['copy', 'backup/saved.log', 'mkdir backup; head -n 40 app.log > $file'],
+  ['copy', 'old/app.log.1', 'mkdir old; head -n 40 app.log > $file'],
+  ['alike', 'backup/saved.log', 'mkdir backup; cp app.log $file'],
   ['silent', 'pay.log.bak', 'cp $other $file'],
   ['silent', 'pay.log.tar.gz', 'tar czPf $file $other'],
   ['silent', 'README', 'ln -s /usr/share/doc/systemd/README.logs $file'],
@@ -57,8 +58,10 @@ test.each(forms)('%s: %s', async (account, file, script) => {
 
   const result = await openLocalShare(folder, ['logs'], { exclude: ['pay.log'] }).query(count);
   expect(result).toEqual({
-    rows: [account === 'read' ? '200' : '100'],
-    gaps: { read: [], silent: [], copy: named('assumed'), gap: named('unread') }[account],
+    rows: [account === 'read' || account === 'alike' ? '200' : '100'],
+    gaps: { read: [], silent: [], copy: named('assumed'), alike: named('assumed'), gap: named('unread') }[
+      account
+    ],
   });
   if (account !== 'gap') return;
 
@@ -254,4 +257,49 @@ test('a declared foreign key is followed whatever its names, and AT TIME ZONE ge
     rows: [[expect.anything(), 'shop', 9]],
     coverage: { gaps: [] },
   });
+});
+
+test('Parquet files are left to queries, each is a table, and an old codec is named', async () => {
+  const folder = makeFolder({ 'events/day=1/part-0.parquet': '', 'events/day=2/part-0.parquet': '' });
+  for (const day of [1, 2])
+    await writeParquet(join(folder, `events/day=${day}/part-0.parquet`), `SELECT ${day} n`);
+  const { refresh, describe, operate, query } = openLocalShare(folder, []);
+  expect([refresh(), describe()]).toEqual([[], ['2 Parquet tables']]);
+  expect((await operate({ kind: 'describe' })).tables).toHaveLength(2);
+
+  // In the footer, the codec follows the column's name. Thrift writes Snappy as 2, and Hadoop's LZ4 as 10.
+  const bytes = readFileSync(join(folder, 'events/day=1/part-0.parquet'));
+  bytes[bytes.lastIndexOf('\x01n\x15\x02') + 3] = 10;
+  writeFileSync(join(folder, 'old.parquet'), bytes);
+  expect((await query('FROM old')).gaps).toMatchObject([{ text: expect.stringContaining('not supported') }]);
+});
+
+test.each([
+  ['app.log', 1, 'assumed'],
+  ['app.log', 10, 'unread'],
+  ['proxy-access.log', 1, 'unread'],
+])('in %s, a request without a status (%i times) is %s', async (file, lineCount, severity) => {
+  const folder = makeFolder({
+    'access.log': readFileSync(join(import.meta.dirname, 'access-logs/combined.txt')),
+    [file]: `2026-03-10T08:03:00Z INFO calling "GET /health HTTP/1.1" on upstream\n`.repeat(lineCount),
+  });
+  expect(await openLocalShare(folder, ['logs']).query('SELECT count(*) FROM requests')).toMatchObject({
+    rows: ['4'],
+    gaps: [{ severity }],
+  });
+});
+
+test('a log that its owner has left out is a notice in an answer, and a gap in a count', async () => {
+  const { share, ask, asker } = await startSourceMesh();
+  const archive = { 'app.log': toLog('own', 1), 'app.log.1.gz': gzipSync(toLog('old')) };
+  await share('shop', { 'app.log': `${time(0)} INFO ord-4711 was shipped\n` });
+  await share('chosen', archive, { include: [] });
+
+  const answer = await ask('What happened to ord-4711?');
+  expect(answer).toMatchObject({ outcome: 'answered' });
+  expect(JSON.stringify(answer.team)).toContain('--include logs');
+  expect((await connectSources(asker).query({ sql: count })).coverage.isComplete).toBe(false);
+
+  await share('default', archive, { include: undefined });
+  expect(await ask('Was ord-4711 shipped?')).toMatchObject({ outcome: 'partial', lacks: ['unread'] });
 });

@@ -363,3 +363,38 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     expect(readVariables()).not.toContain(password);
   });
 });
+
+describe('a later export', () => {
+  const orders = 'id,email,cents\ncli-5001,zqx-pia@example.org,5\n';
+  const unnamed = '5001,7,5\n5002,8,6\n';
+
+  test.each([
+    ['email', orders, true],
+    ['orders_01.email', orders, false],
+    ['email', orders.replace('email', 'contact'), false],
+    ['email', 'id,email,cents,note\ncli-5001,a,5,zqx\n', false],
+    ['email', unnamed, false],
+  ])('with the mask %s and the text %j is served: %s', async (chosen, text, isServed) => {
+    const folder = makeFolder({ 'orders-01.csv': orders, 'counts.csv': unnamed });
+    const share = await openShare(folder, { mask: [chosen] });
+    writeFiles(folder, { 'orders-02.csv': text });
+
+    const { rows } = await share.query('FROM orders_02');
+    expect(rows).toEqual(isServed ? ['cli-5001|[credential]|5'] : undefined);
+    expect((await share.readDocuments()) + (await readAll(share))).not.toMatch(marker);
+  });
+
+  test('keeps its earlier versions out of the history', async () => {
+    const folder = makeFolder();
+    function commit(files: Record<string, string>): void {
+      const script =
+        'git init -q; git add .; git -c user.name=A -c user.email=a@example.org commit -qm Export';
+      execFileSync('sh', ['-ec', script], { cwd: writeFiles(folder, files), stdio: 'pipe' });
+    }
+    commit({ 'orders-01.csv': orders });
+    const share = await openShare(folder, { mask: ['email'] }, undefined, ['history']);
+    commit({ 'orders-02.csv': orders.replace('email', 'contact') });
+    commit({ 'orders-02.csv': orders });
+    expect((await share.readDocuments()) + (await readAll(share))).not.toMatch(marker);
+  });
+});

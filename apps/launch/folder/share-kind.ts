@@ -14,7 +14,11 @@ export function createShareKind(name: string, knowledge: Knowledge): AgentKind {
     // Receive every request, because only a search of the documents shows whether the agent can help.
     threshold: 0,
     serve(seat) {
-      const { source, stop } = serveFolder(seat, { ...knowledge, include: knowledge.include ?? [] });
+      const { source, stop } = serveFolder(seat, {
+        ...knowledge,
+        include: knowledge.include ?? [],
+        isIncludeChosen: knowledge.include !== undefined,
+      });
       const stopExpert = runExpert(seat.agent, createPassageExpert(seat.agent, source), {
         onProblem: seat.warn,
       });

@@ -17,6 +17,7 @@ import {
   qualify,
   recordChoices,
 } from './judge-tables.ts';
+import { createExportJudge } from './later-exports.ts';
 import { hasTables, isOrdinaryFile, readShape } from './read-shape.ts';
 
 export interface FolderConsentInit extends Choices, MaskInit {
@@ -29,6 +30,8 @@ export interface Review {
   readonly waitingColumns: ColumnName[];
   /** These are masked besides the waiting columns. */
   readonly maskedColumns: ColumnName[];
+  /** New files that are served because they repeat an agreed one. */
+  readonly laterExports: string[];
   /** What the verdicts rest on. */
   readonly shapes: FileShape[];
 }
@@ -84,12 +87,28 @@ export function openFolderConsent(init: FolderConsentInit) {
     const { waitingFiles = [], rest = [] } = Object.groupBy(files, (one) =>
       isNewFormat(one, formats) ? 'waitingFiles' : 'rest',
     );
-    const result: Review = { waitingFiles, waitingColumns: [], maskedColumns: [], shapes: [] };
+    const result: Review = {
+      waitingFiles,
+      waitingColumns: [],
+      maskedColumns: [],
+      laterExports: [],
+      shapes: [],
+    };
     if (!hasChoices(init)) return result;
 
     const seenByFile = new Map(seen.map(({ file, tables }) => [file, tables]));
     const headers = listHeaders(seen);
+    const exports = createExportJudge(seen, init);
     for (const input of rest) {
+      const mayRepeat =
+        input.kind !== 'database' && !seenByFile.has(input.file) && exports.mayRepeat(input.file);
+      const later = mayRepeat ? await findShape(input, headers) : undefined;
+      if (later !== undefined && exports.repeats(later)) {
+        result.laterExports.push(input.file);
+        result.shapes.push(later);
+        continue;
+      }
+
       const isRotation = input.kind === 'log' && seenByFile.has(withoutRotation(input.file));
       const isFree = !hasTables(input) && (isRotation || isOrdinaryFile(input.file));
       const before = seenByFile.get(input.file) ?? (isFree ? [] : undefined);

@@ -49,19 +49,19 @@ export function findUnread(
   // A socket or a pipe stores nothing.
   const unlisted = listing.unread.filter(({ reason }) => reason !== unlistedReasons.special);
   const unknown = others.flatMap(judgeUnknown);
-  if (!include.includes('journal'))
-    for (const { file } of found.filter(({ needs }) => needs === 'journal'))
-      unknown.push({ file, reason: 'is not shared', remedy: 'use --include journal' });
+  const journals = found
+    .filter(({ needs }) => needs === 'journal' && !include.includes('journal'))
+    .map(({ file }) => ({ file, reason: 'is not shared', remedy: 'use --include journal' }));
   const withheld = include.includes('logs') ? [] : found.filter(({ needs }) => needs === 'logs');
 
-  function describe(all: readonly Unread[]): Gap[] {
+  function describe(all: readonly Unread[], severity: Gap['severity'] = 'unread'): Gap[] {
     const { accepted, open = [] } = Object.groupBy(all, ({ file }) =>
       isAccepted(file) ? 'accepted' : 'open',
     );
     const gaps = [...Map.groupBy(open, ({ reason }) => reason)].map(([reason, own]): Gap => {
       const remedy = own[0]!.remedy ?? remedies[reason] ?? 'repair or exclude it';
       return {
-        severity: 'unread',
+        severity,
         text: `${nameFiles(own)} ${reason}. Its owner can ${remedy}, or use --accept.`,
       };
     });
@@ -73,8 +73,8 @@ export function findUnread(
     return gaps;
   }
 
-  /** What the lines under `path` lack. */
-  function listGaps(path: string | undefined): Gap[] {
+  /** What the lines under `path` lack. The files that `include` leaves out get `severity`. */
+  function listGaps(path: string | undefined, severity: Gap['severity'] = 'unread'): Gap[] {
     const isChosen = (one: { readonly file: string }) => matchesFilter(one, { path });
     // A folder that could not be listed may have the chosen file.
     const mayBeChosen = (one: UnreadFile) =>
@@ -88,9 +88,10 @@ export function findUnread(
       ...unknown.filter(isChosen),
       ...accepted.map(({ file }) => ({ file, reason: 'is not shared' })),
     ]);
+    gaps.push(...describe(journals.filter(isChosen), severity));
     if (open !== undefined)
       gaps.push({
-        severity: 'unread',
+        severity,
         text: `It leaves out ${countOf(open.length, 'compressed or large log')}. Its owner can use --include logs.`,
       });
     return gaps;

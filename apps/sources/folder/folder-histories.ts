@@ -1,7 +1,7 @@
 /** The repositories of a shared folder: its own, and with consent those in its subfolders. */
 
 import { existsSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { countOf } from '../../../protocol/count-of.ts';
 import type { Listing } from '../../documents/host/list-folder.ts';
 import {
@@ -42,7 +42,9 @@ export function openFolderHistories(
     update(listing: Listing): void {
       listed = new Set(listing.files.map(({ file }) => file));
       nested = listRepositories(listing);
-      const prefixes = include.includes('repositories') ? [...own, ...nested] : own;
+      // A folder of repositories lacks nothing if it has no history of its own.
+      const outer = nested.length === 0 || isInRepository(init.folder) ? own : [];
+      const prefixes = include.includes('repositories') ? [...outer, ...nested] : own;
       histories = new Map(prefixes.map((prefix) => [prefix, histories.get(prefix) ?? open(prefix)]));
     },
     listNames: () => [...histories.keys()].map((prefix) => prefix + historyName),
@@ -71,4 +73,9 @@ export function openFolderHistories(
     },
     close: () => stopped.abort(),
   };
+}
+
+function isInRepository(folder: string): boolean {
+  if (existsSync(join(folder, '.git'))) return true;
+  return dirname(folder) !== folder && isInRepository(dirname(folder));
 }

@@ -27,6 +27,7 @@ import type { ReadableFile } from '../consent/formats.ts';
 import { restrictFiles } from '../consent/restrict-listing.ts';
 import type { FolderHistoryInit } from '../kinds/git/folder-history.ts';
 import type { Input } from '../kinds/index.ts';
+import { parquetName } from '../kinds/table/index.ts';
 import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { type ExitInit, openExit, type ShareScope, scanMs } from '../serve/open-exit.ts';
 import { type ClassifiedFile, type ClassifierInit, createClassifier, sidecar } from './classify-file.ts';
@@ -45,6 +46,8 @@ export function openFolderRecords(
     ClassifierInit &
     FolderConsentInit &
     Pick<FolderInputsInit, 'converters' | 'isFile' | 'accept'> & {
+      /** The owner has set `include`. Otherwise a log may have outgrown the default without anybody's choice. */
+      readonly isIncludeChosen?: boolean | undefined;
       readonly onMasked?: () => void;
       /** Gets all that waits for consent, whenever that is judged. */
       readonly onWaiting?: (names: readonly string[]) => void;
@@ -84,6 +87,8 @@ export function openFolderRecords(
   let stamps = new Map<string, string>();
   let screened: ReadonlyMap<string, ReadableFile> = new Map();
   let waiting: readonly string[] = [];
+  let laterExports: ReadonlySet<string> = new Set();
+  let parquetCount = 0;
 
   const isInPlace = (path: string) => inPlace.has(path) || inPlace.has(path.replace(sidecar, ''));
 
@@ -108,6 +113,7 @@ export function openFolderRecords(
     init.onWaiting?.([...listWaitingNames(review), ...histories.listWaiting()]);
 
     waiting = review.waitingFiles.map(({ file }) => file);
+    laterExports = new Set(review.laterExports);
     const paths = new Set(review.waitingFiles.map(({ path }) => path));
     const isWaiting = (path: string) => paths.has(path) || paths.has(path.replace(sidecar, ''));
     return { ...listing, files: listing.files.filter(({ path }) => !isWaiting(path)) };
@@ -118,7 +124,8 @@ export function openFolderRecords(
     const all = listing.files;
     const found = classify(all);
     files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
-    histories.update(listing);
+    // An export's earlier versions may have had other columns.
+    histories.update({ ...listing, files: all.filter(({ file }) => !laterExports.has(file)) });
     // The index cannot read what lacks consent either, and would advise a converter.
     inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
     listGaps = findUnread(listing, found, { ...init, include }).listGaps;
@@ -131,7 +138,10 @@ export function openFolderRecords(
         `leaves out ${inclusionWords[needs]}, such as ${file}. --include ${[...include, needs].join(',')} shares them.`,
       );
     }
-    return all.filter(({ path }) => !isInPlace(path));
+
+    const isOnlyQueried = ({ file }: ListedFile) => parquetName.test(file) && !init.converters?.parquet;
+    parquetCount = all.filter(isOnlyQueried).length;
+    return all.filter((one) => !isInPlace(one.path) && !isOnlyQueried(one));
   }
 
   /** The history is read only for an operation that may use it. */
@@ -171,7 +181,10 @@ export function openFolderRecords(
 
     const inputs = [...chosen, ...history];
     const withheld = toWaitingGaps(waiting.filter((file) => matchesFilter({ file }, { path })));
-    return { inputs: inputs as Input[], gaps: [...listGaps(path), ...withheld] };
+    return {
+      inputs: inputs as Input[],
+      gaps: [...listGaps(path, init.isIncludeChosen ? 'assumed' : 'unread'), ...withheld],
+    };
   }
 
   async function answer(request: SourceRequest, scope?: RecordScope): Promise<SourceReply> {
@@ -264,6 +277,7 @@ export function openFolderRecords(
       const counts = [...Map.groupBy(files, ({ kind }) => kind)].map(([kind, own]) =>
         countOf(own.length, kind === 'table' ? 'timed table' : kind),
       );
+      if (parquetCount > 0) counts.push(countOf(parquetCount, 'Parquet table'));
       const unread =
         files.length === 0 ? [] : listGaps(undefined).map(({ text }) => `not read: ${text.slice(0, -1)}`);
       return [...counts, ...histories.describe(), ...unread];

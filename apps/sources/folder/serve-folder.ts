@@ -64,6 +64,8 @@ export interface Knowledge {
   readonly exclude?: readonly string[] | undefined;
   /** If set, logs are read in place instead of being indexed, and these further records are shared. */
   readonly include?: readonly Inclusion[] | undefined;
+  /** `include` is the owner's setting, and no default. */
+  readonly isIncludeChosen?: boolean | undefined;
   /** Fields that are not masked, although their names suggest credentials: `name` or `table.column`. */
   readonly unmask?: readonly string[] | undefined;
   /** Columns that the owner has chosen to mask. `unmask` has them too, as `toMaskInit` writes them. */

@@ -8,6 +8,7 @@ import type { QueryContext } from './query-context.ts';
 
 /** With fewer lines that resemble requests, a log only mentions some. */
 const similarShareMin = 0.2;
+const statuslessLinesMin = 10;
 const filesNamedMax = 6;
 
 const sum = (facts: readonly LineFacts[], count: (one: LineFacts) => number) =>
@@ -26,8 +27,6 @@ export function listRequestGaps(all: readonly LineFacts[], context: QueryContext
   const accepted = new Set(inputs.filter(({ isAccepted }) => isAccepted).map(({ file }) => file));
   const gaps: Gap[] = [];
 
-  const isAccessLog = (one: LineFacts) =>
-    one.missedCount > 0 || one.similarCount >= similarShareMin * (one.lineCount - one.requestCount);
   const { lacking, tolerated } = Object.groupBy(inWindow.filter(countUnread), (one) =>
     isAccessLog(one) && !accepted.has(one.file) ? 'lacking' : 'tolerated',
   );
@@ -57,6 +56,20 @@ export function listRequestGaps(all: readonly LineFacts[], context: QueryContext
       text: `${nameFiles(untimed)}: its requests have no times, so no window has them. Its owner can use --time-format, or --accept.`,
     });
   return [...gaps, ...describeUnknownFields(withRequests, context)];
+}
+
+function isAccessLog({
+  lineCount,
+  requestCount,
+  missedCount,
+  quotedCount = 0,
+  similarCount,
+}: LineFacts): boolean {
+  if (similarCount >= similarShareMin * (lineCount - requestCount) || missedCount > quotedCount) return true;
+
+  // An access log may have a format without a status.
+  const hasOnlyRequests = quotedCount === lineCount && lineCount >= statuslessLinesMin;
+  return quotedCount > 0 && (requestCount > 0 || hasOnlyRequests);
 }
 
 function describeUnknownFields(facts: readonly LineFacts[], { names }: QueryContext): Gap[] {

@@ -82,6 +82,10 @@ async function withFile<Result>(
       use(db, `FROM read_parquet(${quoteText(name)}, hive_partitioning = false)`),
     );
   } catch (cause) {
+    if (/Unsupported compression codec/i.test(String(cause)))
+      throw new Error('its compression is not supported. Write it with Snappy, zstd, gzip or LZ4_RAW', {
+        cause,
+      });
     // Its message may quote the path or a value.
     throw new Error('it is no valid Parquet file, or its rows are too large', { cause });
   } finally {

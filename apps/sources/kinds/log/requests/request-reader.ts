@@ -11,6 +11,8 @@ export interface RequestCounts {
   requestCount: number;
   /** Requests in an unknown format. */
   missedCount: number;
+  /** Those of them without a status, in a file that is not named as an access log. They may only quote a request. */
+  quotedCount: number;
   /** Other lines with several parts of a request. An application's message may have those too. */
   similarCount: number;
   /** One bit for each field that some request's format does not establish. */
@@ -51,7 +53,13 @@ export function createRequestReader(
   directive?: string,
   wanted = -1,
 ) {
-  const counts: RequestCounts = { requestCount: 0, missedCount: 0, similarCount: 0, unknownFields: 0 };
+  const counts: RequestCounts = {
+    requestCount: 0,
+    missedCount: 0,
+    quotedCount: 0,
+    similarCount: 0,
+    unknownFields: 0,
+  };
   const declared = logFormats.flatMap((format) => compileLogFormat(format) ?? []);
   const hasAccessName = accessName.test(basename(file));
   let readDirected = directive === undefined ? undefined : compileDirective(directive);
@@ -70,9 +78,11 @@ export function createRequestReader(
   }
 
   function countUnread(line: string): void {
-    if (requestLine.test(line) || ((hasAccessName || commonTime.test(line)) && status.test(line)))
+    const isAccessLine = hasAccessName || commonTime.test(line);
+    if (requestLine.test(line) || (isAccessLine && status.test(line))) {
       counts.missedCount += 1;
-    else if (requestParts.filter((part) => part.test(line)).length >= requestPartsMin)
+      if (!isAccessLine && !status.test(line)) counts.quotedCount += 1;
+    } else if (requestParts.filter((part) => part.test(line)).length >= requestPartsMin)
       counts.similarCount += 1;
   }
 
