@@ -52,6 +52,7 @@ export interface SourceKind<Input extends SourceInput> {
 export type Row = readonly (string | null)[];
 
 export interface Table {
+  readonly identities?: readonly TableIdentity[];
   readonly name: string;
   /** Changes whenever the rows do. Without it, the table is not cached. */
   readonly version?: string | undefined;
@@ -75,19 +76,28 @@ export interface TableHints extends TimeWindow, MaskInit {
   readonly usesColumn?: (name: string) => boolean;
   /** The rows that the query needs, for a table that can compare some of its columns itself. */
   readonly selectRows?: (columns: readonly Column[], comparable: readonly Column[]) => Promise<RowSelection>;
+  /** The query's constant texts. */
+  readonly constants?: readonly string[];
   readonly deadlineAtMs: number;
 }
 
 /** With `columns`, it concerns only a query that uses one of them. */
 export type TableGap = Gap & { readonly columns?: readonly string[] };
 
+/** Opaque texts by which an asker recognises copies. The reply to `query` defines them. */
+export interface TableIdentity {
+  readonly id: string;
+  readonly head?: string | undefined;
+  readonly ancestors?: string[] | undefined;
+}
+
 export interface OpenTable {
   /** `read` may correct the types. A column becomes `VARCHAR` if a value does not fit its type. */
   readonly columns: readonly Column[];
   /** The column to which a time window applies. `read` returns Unix ms. */
   readonly time?: { readonly position: number; read(cell: string): number | undefined } | undefined;
-  /** Opaque texts, of which its copies at other sources have one too. `read` may set them. */
-  identities?: readonly string[];
+  /** Set by `read`, if only the table's server knows them. */
+  identities?: readonly TableIdentity[];
   /** Set by `read` if its one row stands for this many, which the query cannot tell apart. */
   copies?: number;
   /** Nothing must be held open until this is called, because a catalogue reads no rows. */

@@ -131,6 +131,8 @@ export const operationSchemas = {
       asksAll: z.boolean().optional(),
       /** The columns on which the asker will join, or whose distinct values it will count. */
       compared: z.array(z.string()).max(queryLimits.sqlCharsMax).readonly().optional(),
+      /** The columns that the asker will order. */
+      ordered: z.array(z.string()).max(queryLimits.sqlCharsMax).readonly().optional(),
       /** The values of the columns `machine` and `source`. */
       machine: name,
       source: name,
@@ -143,8 +145,21 @@ export const operationSchemas = {
       error: z.string().max(8_000).optional(),
       /** If it lacks a table: those that it has. */
       tables: z.array(name).optional(),
-      /** Two copies of a table, such as the commits of two clones, have an `id` in common. */
-      identities: z.array(z.object({ table: name, id: z.string().max(64) })).optional(),
+      /** Tables with a common ancestor, such as the commits of two clones, have an `id` in common. */
+      identities: z
+        .array(
+          z.object({
+            table: name,
+            id: z.string().max(64),
+            /** Its last commit, or its primary server. Without it, every table with this `id` is a copy. */
+            head: z.string().max(64).optional(),
+            /** Its latest earlier heads. A table with one of these, or with the same head, is a copy. */
+            ancestors: z.array(z.string().max(64)).max(1_000).optional(),
+          }),
+        )
+        .optional(),
+      /** Set if the SQL has a time with an offset. A source before release 0.10.0 ignores that offset. */
+      readsOffsets: z.boolean().optional(),
     },
   ),
   open: operation('open', placeShape, { records: linesSchema }),

@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { chmodSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
+import type { Server } from '../../apps/sources/kinds/postgres/session.ts';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 
 const [initdb] = globSync('/usr/lib/postgresql/*/bin/initdb');
@@ -26,8 +28,20 @@ export async function startPostgres() {
       encoding: 'utf8',
       stdio: 'pipe',
     });
-  const psql = (sql: string) =>
-    run('psql', '-XAtq', '-h', folder, '-p', `${port}`, '-U', 'app', 'postgres', '-c', sql)
+  const psql = (sql: string, at: { port?: number | undefined; database?: string } = {}) =>
+    run(
+      'psql',
+      '-XAtq',
+      '-h',
+      folder,
+      '-p',
+      `${at.port ?? port}`,
+      '-U',
+      'app',
+      at.database ?? 'postgres',
+      '-c',
+      sql,
+    )
       .split('\n')
       .filter(Boolean);
 
@@ -63,23 +77,29 @@ export async function startPostgres() {
   );
   psql(`ALTER ROLE app PASSWORD '${password}'`);
 
-  /** It has no TLS. */
-  async function startStandby() {
+  /** It has no TLS. With `isPrimary`, it is a server of its own that began as a copy. */
+  async function startStandby({ isPrimary = false } = {}) {
+    const data = isPrimary ? 'shard' : 'standby';
     const [own] = await findFreePorts(1);
-    run('pg_basebackup', '-NR', '-c', 'fast', '-D', 'standby', '-h', folder, '-p', `${port}`, '-U', 'app');
     run(
-      'pg_ctl',
-      'start',
+      'pg_basebackup',
+      isPrimary ? '-N' : '-NR',
+      '-c',
+      'fast',
       '-D',
-      'standby',
-      '-l',
-      'standby.log',
-      '-o',
-      `-F -h 127.0.0.1 -p ${own} -k ${folder}`,
+      data,
+      '-h',
+      folder,
+      '-p',
+      `${port}`,
+      '-U',
+      'app',
     );
+    run('pg_ctl', 'start', '-D', data, '-l', `${data}.log`, '-o', `-F -h 127.0.0.1 -p ${own} -k ${folder}`);
     return {
       server: { url: `postgres://app@127.0.0.1:${own}/postgres`, password },
-      stop: () => void run('pg_ctl', 'stop', '-D', 'standby', '-m', 'immediate'),
+      psql: (sql: string) => psql(sql, { port: own }),
+      stop: () => void run('pg_ctl', 'stop', '-D', data, '-m', 'immediate'),
     };
   }
 
@@ -120,4 +140,10 @@ export async function startPostgres() {
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+export async function listPostgresInputs(server: Server, tables: string[]) {
+  const share = openPostgresShare({ server, tables, allowsQueries: true }, () => undefined);
+  const { inputs } = await share.listInputs({ kind: 'describe' }, { deadlineAtMs: Date.now() + 60_000 });
+  return [...inputs];
 }

@@ -30,6 +30,7 @@ export interface QueryRun {
 export interface PartQuery {
   readonly sources: readonly SelectedSource[];
   readonly compared?: readonly string[];
+  readonly ordered?: readonly string[];
   sqlFor(source: SelectedSource): string;
 }
 
@@ -90,7 +91,7 @@ const countBytes = ({ reply }: Part) => new TextEncoder().encode(JSON.stringify(
 
 async function askOnce(
   run: QueryRun,
-  { sources, sqlFor, compared }: PartQuery,
+  { sources, sqlFor, compared, ordered }: PartQuery,
   bytesMax: number,
 ): Promise<Part[]> {
   const { path, contains, timeoutMs = queryLimits.timeoutMs } = run.request;
@@ -102,6 +103,7 @@ async function askOnce(
     path,
     contains,
     compared,
+    ordered,
     timeoutMs,
     bytesMax,
   } as const;

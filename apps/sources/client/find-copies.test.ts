@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest';
 import type { Part } from './collect-parts.ts';
-import { describeCopies, leaveOutServerCopies } from './find-copies.ts';
+import { describeCopies, leaveOutServerCopies, noteCommonAncestors } from './find-copies.ts';
 
-function toPart(machine: string, source: string, isServeOnly: boolean): Part {
+function toPart(machine: string, source: string, isServeOnly: boolean, identity: object = {}): Part {
   const from = { machine, source, address: { placement: { machine: { isServeOnly } } } };
-  const reply = { result: { columns: [], rows: [['1']] }, identities: [{ table: 'items', id: machine }] };
+  const reply = {
+    result: { columns: [], rows: [['1']] },
+    identities: [{ table: 'items', id: machine, ...identity }],
+  };
   return { from, reply, rowCount: 1 } as unknown as Part;
 }
 
@@ -21,3 +24,21 @@ test.each([true, false])(
     expect(describeCopies(parts)).toHaveLength(isServeOnly ? 0 : 1);
   },
 );
+
+test.each([
+  ['shards from one image', { head: 'a' }, { head: 'b' }, false],
+  ['projects from one starter', { head: 'a', ancestors: ['s'] }, { head: 'b', ancestors: ['s'] }, false],
+  ['two shares of one server', { head: 'a' }, { head: 'a' }, true],
+  ['a server and a standby', { head: 'a' }, {}, true],
+  ['clones of which one is ahead', { head: 'a' }, { head: 'b', ancestors: ['a'] }, true],
+])('%s are told from copies', (_, one, other, areCopies) => {
+  for (const pair of [
+    [one, other],
+    [other, one],
+  ]) {
+    const parts = pair.map((identity, at) => toPart(`db${at}`, 'shop', true, { id: 'image', ...identity }));
+    expect(describeCopies(parts)).toHaveLength(Number(areCopies));
+    expect(noteCommonAncestors([parts])).toHaveLength(Number(!areCopies));
+    expect(leaveOutServerCopies(parts).map(({ gap }) => gap !== undefined)).toEqual([false, areCopies]);
+  }
+});

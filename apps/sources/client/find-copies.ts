@@ -1,21 +1,33 @@
 /** Recognises clones of one repository, and one database that several sources share. */
+import type { Gap } from '../../../protocol/sources/index.ts';
 import { hasResult, type Part, rejectPart } from './collect-parts.ts';
 import { describeSources } from './describe-coverage.ts';
 import { isServer } from './server-parts.ts';
 
+type Claim = ReturnType<typeof listClaims>[number];
+
 /** One sentence for each table of which several copies have sent rows. */
 export function describeCopies(parts: readonly Part[]): string[] {
-  const claims = parts.flatMap(({ from, reply, rowCount }) =>
-    rowCount ? (reply?.identities ?? []).map((identity) => ({ ...identity, from })) : [],
-  );
-  const copies = [...Map.groupBy(claims, ({ table, id }) => `${id} ${table}`).values()];
-  const sentences = copies
-    .filter(({ length }) => length > 1)
-    .map((own) => {
-      const sources = describeSources([...new Set(own.map(({ from }) => from))]);
-      return `There are ${own.length} copies of ${own[0]!.table}, in ${sources}, so a total would count its rows more than once. Choose one with --on, --owner or --path.`;
-    });
+  const sentences = groupByAncestor(parts)
+    .map(selectCopies)
+    .filter(({ length }) => length > 0)
+    .map(
+      (own) =>
+        `There are ${own.length} copies of ${own[0]!.table}, in ${nameSources(own)}, so a total would count its rows more than once. Choose one with --on, --owner or --path.`,
+    );
   return [...new Set(sentences)];
+}
+
+/** A notice for the tables that have only begun as copies, such as shards from one image. They all count. */
+export function noteCommonAncestors(collected: readonly (readonly Part[])[]): Gap[] {
+  const sentences = collected
+    .flatMap(groupByAncestor)
+    .filter((own) => selectCopies(own).length < own.length)
+    .map(
+      (own) =>
+        `${own.length} tables ${own[0]!.table}, in ${nameSources(own)}, have a common ancestor. Rows that they have from it count in each.`,
+    );
+  return [...new Set(sentences)].map((text) => ({ severity: 'assumed', text }));
 }
 
 /**
@@ -26,7 +38,7 @@ export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
   const holders = new Map<string, Part>();
   const reasons = new Map<Part, string>();
   function keep(part: Part): void {
-    for (const key of listKeys(part)) holders.set(key, part);
+    for (const key of listClaims(part).flatMap(listOwnKeys)) holders.set(key, part);
   }
 
   for (const part of parts) if (!isServer(part.from)) keep(part);
@@ -37,7 +49,9 @@ export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
   for (const own of Map.groupBy(served, ({ from }) => from.machine).values()) {
     const hasOwnCopies = describeCopies(own).length > 0;
     for (const part of own) {
-      const [holder] = listKeys(part).flatMap((key) => holders.get(key) ?? []);
+      const [holder] = listClaims(part)
+        .flatMap(listKeysOfCopies)
+        .flatMap((key) => holders.get(key) ?? []);
       if (hasOwnCopies)
         reasons.set(part, 'its machine has several copies of this table. Choose one with --owner or --path');
       else if (holder === undefined) keep(part);
@@ -51,6 +65,37 @@ export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
   return parts.map((part) => (reasons.has(part) ? rejectPart(part, reasons.get(part)) : part));
 }
 
-function listKeys({ reply, rowCount }: Part): string[] {
-  return rowCount ? (reply?.identities ?? []).map(({ table, id }) => `${id} ${table}`) : [];
+function listClaims({ from, reply, rowCount }: Part) {
+  return rowCount ? (reply?.identities ?? []).map((identity) => ({ ...identity, from })) : [];
+}
+
+const nameSources = (claims: readonly Claim[]) =>
+  describeSources([...new Set(claims.map(({ from }) => from))]);
+
+function groupByAncestor(parts: readonly Part[]): Claim[][] {
+  const groups = Map.groupBy(parts.flatMap(listClaims), ({ table, id }) => `${id} ${table}`);
+  return [...groups.values()].filter(({ length }) => length > 1);
+}
+
+function selectCopies(claims: readonly Claim[]): Claim[] {
+  const entries = claims.flatMap((claim) => listOwnKeys(claim).map((key) => ({ key, claim })));
+  const byKey = Map.groupBy(entries, ({ key }) => key);
+  return claims.filter((own) =>
+    listKeysOfCopies(own).some((key) => byKey.get(key)?.some(({ claim }) => claim !== own)),
+  );
+}
+
+/** With these keys, a thousand shards need not be compared in pairs. */
+function listOwnKeys({ table, id, head, ancestors = [] }: Claim): string[] {
+  const states = head === undefined ? ['unknown'] : [`at ${head}`, ...ancestors.map((one) => `past ${one}`)];
+  return ['any', ...states].map((state) => `${id} ${table} ${state}`);
+}
+
+/** A copy has the same head, is ahead or behind, or does not name its head, as a standby does. */
+function listKeysOfCopies({ table, id, head, ancestors = [] }: Claim): string[] {
+  const states =
+    head === undefined
+      ? ['any']
+      : [`at ${head}`, `past ${head}`, ...ancestors.map((one) => `at ${one}`), 'unknown'];
+  return states.map((state) => `${id} ${table} ${state}`);
 }

@@ -4,6 +4,7 @@ import { postToSources } from '../../../client/internal.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import {
   type Gap,
+  hasBareOffset,
   type QueryResult,
   type Rows,
   readWindow,
@@ -23,7 +24,7 @@ import {
   type QueryRun,
   rejectPart,
 } from './collect-parts.ts';
-import { describeCopies } from './find-copies.ts';
+import { describeCopies, noteCommonAncestors } from './find-copies.ts';
 import { type Computed, nameRows, stackRows } from './query-rows.ts';
 import { type SelectedSource, selectSources } from './select-sources.ts';
 import { checkServerPart, leaveOutFailing } from './server-parts.ts';
@@ -86,7 +87,9 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
     run,
     queries.map(([, text]) => ({ sources, sqlFor: () => text })),
   );
-  const collected = received.map((own) => own.map(checkServerPart));
+  const collected = received.map((own, at) =>
+    own.map((part) => noteIgnoredOffset(checkServerPart(part), queries[at]![1])),
+  );
   for (const own of collected) {
     checkSql(own);
     checkTables(run.selection, own, tablesProblem);
@@ -118,10 +121,18 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
   if (merged.isCut)
     gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
   for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
+  gaps.push(...noteCommonAncestors(collected));
   const checked = parts.map((part) =>
     reasons.has(part.from) ? rejectPart(part, reasons.get(part.from)) : part,
   );
   return { results: [merged], parts: checked, gaps };
+}
+
+function noteIgnoredOffset(part: Part, sql: string): Part {
+  if (!hasResult(part) || part.reply?.readsOffsets || !hasBareOffset(sql)) return part;
+  const text =
+    'its release ignores the offset of a time. Write TIMESTAMPTZ before that text, or use "whole".';
+  return { ...part, gap: part.gap ?? { severity: 'assumed', text } };
 }
 
 function noteCut(part: Part, isMerged: boolean): Part {

@@ -1,8 +1,9 @@
 /** Finds the tables and columns that a query names, with DuckDB's own parser. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { isCompared, listComparedNames, listFilteredNames } from './syntax/compared-names.ts';
+import { listOrderedNames } from './syntax/ordered-names.ts';
 import { parseStatement, SqlError } from './syntax/parser.ts';
-import { integerOf, isSelect, type Syntax } from './syntax/tree.ts';
+import { integerOf, isSelect, listAll, type Syntax } from './syntax/tree.ts';
 
 export interface SqlNames {
   readonly root: Syntax;
@@ -13,6 +14,10 @@ export interface SqlNames {
   /** Whether it joins on this column, or counts its distinct values. */
   comparesColumn(name: string): boolean;
   filtersColumn(name: string): boolean;
+  /** The columns that it orders without a cast. */
+  readonly ordered: readonly string[];
+  /** Its constant texts. */
+  readonly constants: readonly string[];
   /** In lower case, without the query's own common table expressions. */
   readonly tables: ReadonlySet<string>;
   /** Whether the result may depend on this column. */
@@ -99,6 +104,8 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     isOnlyColumns: isSelect(root) && integerOf(root.modifiers.at(-1)?.limit) === 0,
     filtersColumn: (name) => isCompared(filtered, name),
     comparesColumn: (name) => isCompared(compared, name),
+    ordered: listOrderedNames(root),
+    constants: listAll(root).flatMap(({ value }) => (typeof value?.value === 'string' ? value.value : [])),
     tables,
     numericFields,
     asksFor: (name) => columns.has(name) && !defined.has(name),

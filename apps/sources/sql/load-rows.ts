@@ -15,8 +15,9 @@ import { maskRows } from '../../host/release/mask-rows.ts';
 import { toWaitingGaps } from '../consent/describe-waiting.ts';
 import type { NamedTable } from '../scan/list-tables.ts';
 import { describeUntimed } from '../scan/rows.ts';
-import type { OpenTable, TableGap } from '../source.ts';
+import type { OpenTable, TableGap, TableIdentity } from '../source.ts';
 import { selectCsv, toCsv } from './database.ts';
+import { describeTextOrder, holdsNumbers } from './numeric-texts.ts';
 import {
   checkDeadline,
   type QueryContext,
@@ -31,7 +32,9 @@ import { selectRows } from './syntax/select-rows.ts';
 interface TableFacts extends TimeWindow {
   /** A dictionary of Parquet would store it as zero. */
   readonly hasNegativeZero: boolean;
-  readonly identities: readonly string[];
+  readonly identities: readonly TableIdentity[];
+  /** The text columns that hold only numbers. The cache of an earlier release lacks it. */
+  readonly numericTexts?: readonly string[];
   readonly copies: number | undefined;
   readonly columns: readonly Column[];
   readonly timeColumn: string | undefined;
@@ -64,7 +67,7 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       selectRows(context.db, names.root, { name, columns, comparable });
     const hints =
       table.version === undefined
-        ? { since, until, usesColumn: names.usesColumn, selectRows: narrowRows }
+        ? { since, until, usesColumn: names.usesColumn, constants: names.constants, selectRows: narrowRows }
         : { usesColumn: (column: string) => column !== skipped };
     const narrow = hasBound(order.request) ? await table.openWindow?.({ since, until }) : undefined;
     // An older query may be reading the rows that these would replace.
@@ -104,8 +107,13 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
       isCompared(order.request.compared ?? [], column),
   );
   gaps.push(...describeMaskedComparison(compared.map((column) => `${name}.${column}`)));
-  for (const id of facts.identities)
-    context.identities.set(`${input.file} ${name} ${id}`, { table: name, id });
+
+  const ordered = table.isStandard ? [] : (order.request.ordered ?? names.ordered);
+  for (const column of facts.numericTexts ?? [])
+    if (names.usesColumn(column) && isCompared(ordered, column)) gaps.push(describeTextOrder(name, column));
+
+  for (const identity of table.identities ?? facts.identities)
+    context.identities.set(`${input.file} ${name} ${identity.id}`, { table: name, ...identity });
   if (hasBound(order.request) && !table.isStandard) {
     const effect = facts.timeColumn
       ? `was applied to ${facts.timeColumn}`
@@ -139,6 +147,7 @@ async function writeCopy(
   const columns = open.columns.map(({ name }) => name);
   const masked = new Set<string>();
   const hidden = new Set<string>();
+  const areNumbers: (boolean | undefined)[] = [];
   const gaps: TableGap[] = [];
   let times: TimeWindow = {};
   let chars = 0;
@@ -153,6 +162,8 @@ async function writeCopy(
     for (const [at, name] of columns.entries()) {
       if (rows.some((row) => row[at]?.includes(credentialMask))) masked.add(name);
       if (rows.some((row) => row[at] === credentialMask)) hidden.add(name);
+      if (open.columns[at]!.type === 'VARCHAR' && areNumbers[at] !== false)
+        areNumbers[at] = holdsNumbers(rows, at) ?? areNumbers[at];
     }
 
     const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
@@ -171,6 +182,7 @@ async function writeCopy(
   return {
     hasNegativeZero,
     identities,
+    numericTexts: columns.filter((_, at) => areNumbers[at] && open.columns[at]!.type === 'VARCHAR'),
     copies,
     columns: open.columns,
     timeColumn,

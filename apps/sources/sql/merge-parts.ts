@@ -16,7 +16,9 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { runLocked, selectCsv, toCsv } from './database.ts';
 import { inspectSql, type SqlNames } from './inspect-sql.ts';
+import { describeTextOrder, holdsNumbers } from './numeric-texts.ts';
 import { describeMixed } from './plan/agree-columns.ts';
+import { isCompared } from './syntax/compared-names.ts';
 import { SqlError } from './syntax/parser.ts';
 
 /** `tables` has the parts of each table. They are stacked by column name. */
@@ -39,6 +41,7 @@ export async function mergeParts(
   const gaps: Gap[] = [];
   for (const [name, parts] of Object.entries(tables)) {
     gaps.push(...settleTypes(name, parts, names), ...findMasked(parts, names));
+    gaps.push(...findNumericTexts(name, parts, names));
     const layouts = Map.groupBy(parts, ({ columns }) => JSON.stringify(columns));
     const selects = [...layouts.values()].map((alike, at) => {
       const file = join(scratch, `${at}.csv`);
@@ -47,7 +50,7 @@ export async function mergeParts(
     });
     await db.run(`CREATE TABLE ${quoteName(name)} AS ${selects.join(' UNION ALL BY NAME ')}`);
   }
-  return { ...(await runLocked(db, sql, { files: [], bytesMax: queryLimits.totalBytesMax })), gaps };
+  return { ...(await runLocked(db, sql, { files: [], bytesMax: queryLimits.totalBytesMax, gaps })), gaps };
 }
 
 /** Gives a column without values the type of one that has some. Returns a notice wherever text meets another type. */
@@ -64,6 +67,15 @@ function settleTypes(table: string, parts: readonly Rows[], { usesColumn }: SqlN
       notices.push(...describeMixed(table, { name, type: 'VARCHAR', mixedTypes: types }));
   }
   return notices.map((text) => ({ severity: 'assumed', text }));
+}
+
+function findNumericTexts(table: string, parts: readonly Rows[], { ordered }: SqlNames): Gap[] {
+  const verdicts = new Map<string, boolean | undefined>();
+  for (const { columns, rows } of parts)
+    for (const [at, { name, type }] of columns.entries())
+      if (isCompared(ordered, name) && verdicts.get(name) !== false)
+        verdicts.set(name, type === 'VARCHAR' && (holdsNumbers(rows, at) ?? verdicts.get(name)));
+  return [...verdicts].flatMap(([name, isNumeric]) => (isNumeric ? describeTextOrder(table, name) : []));
 }
 
 function findMasked(parts: readonly Rows[], { comparesColumn, filtersColumn }: SqlNames): Gap[] {

@@ -7,6 +7,7 @@ import {
   type ReadPart,
 } from '../../../protocol/sources/index.ts';
 import type { Order } from '../scan/order.ts';
+import type { TableIdentity } from '../source.ts';
 import type { SqlNames } from './inspect-sql.ts';
 import { LimitError, type SegmentCache } from './segment-cache.ts';
 
@@ -33,7 +34,7 @@ export interface QueryContext {
   /** What is unusual about the columns that the query names. It may explain an error. */
   readonly hints: string[];
   /** By input, table and id. */
-  readonly identities: Map<string, { table: string; id: string }>;
+  readonly identities: Map<string, TableIdentity & { table: string }>;
 }
 
 /** A source that has read only a part sends no rows at all. */

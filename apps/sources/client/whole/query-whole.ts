@@ -17,7 +17,7 @@ import {
   rejectPart,
 } from '../collect-parts.ts';
 import { describeSources } from '../describe-coverage.ts';
-import { describeCopies, leaveOutServerCopies } from '../find-copies.ts';
+import { describeCopies, leaveOutServerCopies, noteCommonAncestors } from '../find-copies.ts';
 import type { Computed } from '../query-rows.ts';
 import type { SelectedSource } from '../select-sources.ts';
 import { leaveOutFailing } from '../server-parts.ts';
@@ -117,7 +117,11 @@ function rejectTypes({ tables, settled }: WholeRun, types: readonly string[]): v
     }
 }
 
-function toQuery(run: WholeRun, { compared }: Plan, { table, queries, names }: PlannedPart): PartQuery {
+function toQuery(
+  run: WholeRun,
+  { compared, ordered = [] }: Plan,
+  { table, queries, names }: PlannedPart,
+): PartQuery {
   const found = run.tables.find(({ name }) => name === table);
   const positions = found && listLayouts(found).positions;
   const silent = new Set(run.settled.filter(({ gap, reply }) => gap && !reply).map(({ from }) => from));
@@ -136,7 +140,7 @@ function toQuery(run: WholeRun, { compared }: Plan, { table, queries, names }: P
     (source) => !silent.has(source) && (positions?.has(source) ?? true),
   );
   // The values of `lines` are checked at the asker, because few of them have a mask.
-  return { sources, sqlFor, ...(found && { compared }) };
+  return { sources, sqlFor, ...(found && { compared, ordered }) };
 }
 
 /** Empty if the statement reads `lines` or `requests`, whose owners only the parts show. */
@@ -168,7 +172,11 @@ async function runDirectly(
   if (result?.columns.length !== plan.columns.length) return undefined;
   refuseCopies(parts);
   const columns = result.columns.map(({ type }, at) => ({ name: plan.columns[at]!.name, type }));
-  return { results: [{ ...result, columns }], parts, gaps: noteCut(result) };
+  return {
+    results: [{ ...result, columns }],
+    parts,
+    gaps: [...noteCut(result), ...noteCommonAncestors([parts])],
+  };
 }
 
 async function runPlan(run: WholeRun, plan: Plan): Promise<Attempt> {
@@ -246,7 +254,7 @@ async function assemble(run: WholeRun, plan: Plan, collected: readonly Part[][])
   return {
     results: [reply.result],
     parts: collected.flat().map((part) => (isInvalid(part) ? rejectPart(part) : part)),
-    gaps: [...noteCut(reply.result), ...listNotices(plan, collected)],
+    gaps: [...noteCut(reply.result), ...listNotices(plan, collected), ...noteCommonAncestors(collected)],
   };
 }
 

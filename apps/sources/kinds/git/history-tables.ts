@@ -1,7 +1,7 @@
 /** The SQL tables of a repository: `commits`, `commit_files` and `diffs`. */
 import { hash as digest } from 'node:crypto';
 import { joinWindows } from '../../../../protocol/sources/index.ts';
-import type { Row, Table, TableHints } from '../../source.ts';
+import type { Row, Table, TableHints, TableIdentity } from '../../source.ts';
 import type { GitInput } from './git-input.ts';
 import { maskDiffs } from './mask-diffs.ts';
 import { readDiffs } from './read-diffs.ts';
@@ -10,6 +10,8 @@ import type { Commit } from './read-history.ts';
 /** Parts of `diffs` are cached separately, so a new commit, a window or a second attempt reads only some of them. */
 const partCommits = 500;
 const batchRows = 5_000;
+/** About 2 kB in each reply. A clone that is further behind counts too, with a notice. */
+const ancestorsMax = 200;
 const types: Readonly<Record<string, string>> = {
   time: 'TIMESTAMP',
   arrived: 'TIMESTAMP',
@@ -23,9 +25,7 @@ const startRow = ({ hash, author, at }: Commit) => [hash, author, toIso(at)];
 export function listHistoryTables(input: GitInput): Table[] {
   const { commits, prefix, commitsNotice, messagesNotice, filesNotice, tags } = input;
   const version = digest('sha256', JSON.stringify([input.head, input.rules, commits[0]?.arrivedAt, tags]));
-  // Clones share their root. A shallow clone lacks it, but may have the same head.
-  const ends = [input.head, ...commits.slice(-1).map(({ hash }) => hash)];
-  const identities = ends.map((hash) => digest('sha256', hash));
+  const identities = identifyHistory(input);
 
   function toTable(
     name: string,
@@ -37,13 +37,13 @@ export function listHistoryTables(input: GitInput): Table[] {
       name,
       isStandard: true,
       version,
+      identities,
       open: (hints) => ({
         columns: ['hash', 'author', 'time', ...columns].map((one) => ({
           name: one,
           type: types[one] ?? 'VARCHAR',
         })),
         time: { position: 2, read: (cell) => (cell === '' ? undefined : Date.parse(cell)) },
-        identities,
         read(report) {
           const where = prefix && `in ${prefix}, `;
           for (const gap of input.gaps) report({ ...gap, text: where + gap.text });
@@ -100,6 +100,18 @@ export function listHistoryTables(input: GitInput): Table[] {
     ),
     ...diffs.reverse(),
   ];
+}
+
+/** Clones share their root, but so do projects from one starter. A shallow clone lacks it, but may have the same head. */
+function identifyHistory({ head, commits }: GitInput): TableIdentity[] {
+  const byHead = { id: digest('sha256', head) };
+  const root = commits.at(-1);
+  if (root === undefined) return [byHead];
+
+  const [latest, ...ancestors] = commits
+    .slice(0, ancestorsMax + 1)
+    .map(({ hash }) => digest('sha256', hash, 'base64url').slice(0, 8));
+  return [byHead, { id: digest('sha256', root.hash), head: latest, ancestors }];
 }
 
 /** A rename, and a change without lines, has a row whose sign is git's letter for it. */

@@ -26,6 +26,9 @@ const casts = new Map([
   ['inet', "split(x, '.')::INT[] for IPv4"],
 ]);
 const bytewiseCollation = /^(?:C|POSIX|ucs_basic|pg_c_utf8|C\.utf-?8)$/i;
+/** PostgreSQL prints the first form, and accepts the second. */
+export const uuidForm = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
+const acceptedUuid = /^\{?(?:[\da-f]{4}-?){8}\}?$/i;
 
 export const isUtc = (zone: string) => /^(?:Etc\/)?(?:UTC|GMT)$/i.test(zone);
 
@@ -54,6 +57,19 @@ export function describeConversions(used: readonly RelationColumn[], { zone }: R
           text: `${own.map(({ name }) => name).join(', ')} ${own.length > 1 ? 'each ' : ''}${text}.`,
         },
   );
+}
+
+/** A notice if the query writes a UUID in a way that equals no text of these columns. */
+export function describeUuidSpellings(
+  used: readonly RelationColumn[],
+  constants: readonly string[],
+): TableGap[] {
+  const names = used.filter(({ type }) => type === 'uuid').map(({ name }) => name);
+  const hasOtherSpelling = constants.some((one) => acceptedUuid.test(one) && !uuidForm.test(one));
+  if (names.length === 0 || !hasOtherSpelling) return [];
+
+  const text = `a UUID in ${names.join(', ')} is text in lower case, with four hyphens. Write it so, or use ${quoteName(names[0]!)}::UUID.`;
+  return [{ severity: 'assumed', text }];
 }
 
 function describeConversion(column: RelationColumn, zone: string): string | undefined {

@@ -4,7 +4,7 @@ import { hasBound, quoteName } from '../../../../protocol/sources/index.ts';
 import { createCellJudge, findSettingColumns } from '../../../host/release/masker/secret-cells.ts';
 import { chooseTimeColumns, describeUntimed } from '../../scan/rows.ts';
 import type { OpenTable, TableHints } from '../../source.ts';
-import { describeConversions, isUtc, selectCell, toType } from './column-types.ts';
+import { describeConversions, describeUuidSpellings, isUtc, selectCell, toType } from './column-types.ts';
 import { hasKeyLine } from './find-key-lines.ts';
 import {
   createBindings,
@@ -69,6 +69,7 @@ export async function openRelation(
     time: time && { position: columns.indexOf(time), read: time.type === 'date' ? readDay : readTime },
     async *read(this: OpenTable, report) {
       for (const gap of describeConversions(columns.filter(isUsed), relation)) report(gap);
+      for (const gap of describeUuidSpellings(columns.filter(isUsed), hints.constants ?? [])) report(gap);
       for (const text of describeNarrowing(relation)) report({ severity: 'assumed', text });
       if (time?.type === 'timestamp' && hasBound(hints) && !isUtc(relation.zone))
         report({
@@ -79,7 +80,8 @@ export async function openRelation(
       const session = await openSession(server, hints.deadlineAtMs);
       const { select, close } = session;
       try {
-        this.identities = [hash('sha256', `${await identifyDatabase(session, server)} ${quoted}`)];
+        const id = hash('sha256', `${await identifyDatabase(session, server)} ${quoted}`);
+        this.identities = [{ id, head: await identifyPrimary(session) }];
         if (time?.isNullable && hasBound(hints)) {
           const [untimed] = await select(
             `SELECT count(*) FROM ${quoted} WHERE ${quoteName(time.name)} IS NULL`,
@@ -138,5 +140,19 @@ async function identifyDatabase({ select, rollBack }: Session, { url }: Server):
     await rollBack();
     const { host, pathname } = new URL(url);
     return host + pathname;
+  }
+}
+
+/** Servers from one image have one identifier, but each has its own start. A standby may follow any of them. */
+async function identifyPrimary({ select, rollBack }: Session): Promise<string | undefined> {
+  try {
+    const [start] = await select(
+      'SELECT extract(epoch FROM pg_postmaster_start_time()) WHERE NOT pg_is_in_recovery()',
+    );
+    return start && hash('sha256', String(start));
+  } catch {
+    // A server that hides its start may be a standby too.
+    await rollBack();
+    return undefined;
   }
 }

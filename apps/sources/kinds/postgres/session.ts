@@ -8,7 +8,7 @@ export interface Server {
 }
 
 export interface Session {
-  /** Every value is PostgreSQL's text for it. */
+  /** Every value is PostgreSQL's text for it. A list is for `ANY`, and loses the texts that the database cannot hold. */
   select(text: string, values?: readonly unknown[]): Promise<Row[]>;
   /** Ends a failure, and frees cursors and locks. The transaction stays read-only. */
   rollBack(): Promise<unknown>;
@@ -18,6 +18,7 @@ export interface Session {
 const connectMs = 5_000;
 /** A reader that waits behind a migration would hold a connection for nothing. */
 const lockMs = 2_000;
+const untranslatable = '22P05';
 const reasons: Readonly<Record<string, string>> = {
   '28P01': 'the server refused the password',
   '42501': 'its user may not read that',
@@ -88,10 +89,32 @@ export async function openSession(server: Server, deadlineAtMs: number): Promise
     hideDetails(Object(error));
   }
 
+  /** A server whose encoding lacks a character refuses the whole statement. */
+  async function canHold(value: unknown): Promise<boolean> {
+    if (/^\p{ASCII}*$/u.test(String(value))) return true;
+
+    await client.query('SAVEPOINT encoding');
+    try {
+      await client.query('SELECT $1::text IS NULL', [String(value)]);
+      return true;
+    } catch (error) {
+      if (Object(error).code !== untranslatable) throw error;
+      await client.query('ROLLBACK TO encoding');
+      return false;
+    }
+  }
+
+  async function fitEncoding(value: unknown): Promise<unknown> {
+    if (!Array.isArray(value) || (await canHold(value))) return value;
+    const fits = await Array.fromAsync(value, canHold);
+    return value.filter((_, at) => fits[at]);
+  }
+
   return {
     async select(text, values = []) {
       await client.query(`SET LOCAL statement_timeout = ${leftMs()}`).catch(hideDetails);
-      return (await client.query({ text, values: [...values], rowMode: 'array' }).catch(hideDetails)).rows;
+      const fitted = await Array.fromAsync(values, fitEncoding).catch(hideDetails);
+      return (await client.query({ text, values: fitted, rowMode: 'array' }).catch(hideDetails)).rows;
     },
     rollBack: () => client.query('ROLLBACK TO opened').catch(hideDetails),
     async close() {

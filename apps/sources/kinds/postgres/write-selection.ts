@@ -2,6 +2,7 @@
 import { quoteName } from '../../../../protocol/sources/index.ts';
 import { createCellJudge, type TableNames } from '../../../host/release/masker/secret-cells.ts';
 import type { Comparison, RowSelection } from '../row-selection.ts';
+import { uuidForm } from './column-types.ts';
 import type { RelationColumn } from './read-catalogue.ts';
 
 type Bind = (value: unknown, type: string) => string;
@@ -12,7 +13,6 @@ const boundTypes = new Map([
   ...['text', 'varchar'].map((type) => [type, 'text'] as const),
   ...['numeric', 'bool', 'uuid', 'date', 'timestamp', 'timestamptz'].map((type) => [type, type] as const),
 ]);
-const uuidForm = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 /** Every rule for whole cells takes it for a credential. */
 const secretSample = '3f7a9c1e5b'.repeat(4);
 

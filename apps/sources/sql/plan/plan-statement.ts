@@ -6,6 +6,7 @@ import { lockDatabase, openDatabase } from '../database.ts';
 import { inspectSql, type SqlNames } from '../inspect-sql.ts';
 import { listComparedNames, listFilteredNames } from '../syntax/compared-names.ts';
 import { printStatement, SqlError } from '../syntax/parser.ts';
+import { resolveOffsets } from '../syntax/resolve-offsets.ts';
 import { collectNames, copyTree, isSelect, listAll, lower, type Syntax } from '../syntax/tree.ts';
 import { type AgreedTable, describeMixed, isValidType } from './agree-columns.ts';
 import { bindStatement, findFixedColumns } from './bind-statement.ts';
@@ -55,7 +56,20 @@ async function planInspected(
     if (!(await isValidType(db, type))) invalidTypes.push(type);
   if (invalidTypes.length > 0) return { invalidTypes };
 
-  const { tables, columns, addsSenders } = await bindStatement(db, request, names, named);
+  const bound = await bindStatement(db, request, names, named);
+  // Resolved here, an offset also holds at the sources of earlier releases.
+  const { sql, notices } = await resolveOffsets(db, request.sql);
+  const resolvedNames = sql === request.sql ? names : await inspectSql(db, sql);
+  const plan = await planBound(db, { ...request, sql }, resolvedNames, bound);
+  return { plan: { ...plan, notices: [...plan.notices, ...notices] } };
+}
+
+async function planBound(
+  db: DuckDBConnection,
+  request: PlanRequest,
+  names: SqlNames,
+  { tables, columns, addsSenders }: Awaited<ReturnType<typeof bindStatement>>,
+): Promise<Plan> {
   const planning = startPlanning(db, request, tables);
   const isAsTyped = request.isAsTyped || isDescribe(names.root) || tables.length === 0;
   const attempt = isAsTyped ? undefined : await planRewritten(planning, request, names).catch(keepSqlError);
@@ -63,7 +77,7 @@ async function planInspected(
   const { root, demands, sql, directSql } = rewritten ?? planAsTyped(request, tables, names);
 
   const holdingCount = listAll(root).filter((node) => holdingFunction.test(node.function_name ?? '')).length;
-  const plan: Plan = {
+  return {
     ...writeParts(planning, demands, listComparedNames(root), listFilteredNames(root)),
     columns,
     sql,
@@ -71,6 +85,7 @@ async function planInspected(
     ...(attempt instanceof SqlError && { rewriteProblem: attempt.message }),
     directSql: addsSenders ? undefined : directSql,
     compared: listComparedNames(names.root),
+    ordered: names.ordered,
     unordered: listUnordered(names.root),
     expandedRowsMax:
       holdingCount === 0 ? queryLimits.expandedRowsMax : Math.floor(queryLimits.heldValuesMax / holdingCount),
@@ -80,7 +95,6 @@ async function planInspected(
         .flatMap((one) => describeMixed(table.name, one)),
     ),
   };
-  return { plan };
 }
 
 function startPlanning(db: DuckDBConnection, request: PlanRequest, tables: readonly AgreedTable[]): Planning {

@@ -4,6 +4,7 @@ import { type Column, hasMask } from '../../../../protocol/sources/index.ts';
 import { maskCredentials } from '../../../host/release/credentials.ts';
 import type { Comparison } from '../../kinds/row-selection.ts';
 import { printExpression, readRow } from './parser.ts';
+import { resolveOffsets } from './resolve-offsets.ts';
 import { listAll, type Syntax } from './tree.ts';
 
 type Operator = Comparison['operator'];
@@ -93,10 +94,10 @@ async function readConstant(
 
   const sql = await printExpression(db, node);
   const cast = `CAST(${sql} AS ${type})`;
-  const [value, ownType, isExact] = await readRow(
-    db,
-    `SELECT ${cast}::VARCHAR, typeof(${sql}), ${cast} = ${sql}`,
-  );
+  const resolved = await resolveOffsets(db, `SELECT ${cast}::VARCHAR, ${cast} = ${sql}`);
+  if (resolved.notices.length > 0) return undefined;
+
+  const [value, isExact, ownType] = await readRow(db, `${resolved.sql}, typeof(${sql})`);
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
   const isLiteral =

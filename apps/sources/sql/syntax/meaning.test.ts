@@ -1,0 +1,59 @@
+/** What the syntax and the plan of a statement show about its times and its order. */
+import { afterAll, expect, test } from 'vitest';
+import { openDatabase } from '../database.ts';
+import { listOrderedNames } from './ordered-names.ts';
+import { parseStatement, readRow } from './parser.ts';
+import { resolveOffsets } from './resolve-offsets.ts';
+
+const noon = "'2026-10-05T14:00:00+02:00'";
+const { db, instance } = await openDatabase();
+await db.run(
+  `SET TimeZone = 'UTC'; CREATE TABLE t AS SELECT TIMESTAMP '2026-10-05 12:00:00' seen, ${noon} note`,
+);
+afterAll(() => {
+  db.closeSync();
+  instance.closeSync();
+});
+
+test.each([
+  "SELECT 'é' <> note AND seen = @ FROM t",
+  'SELECT note = @ AND seen = @ FROM t',
+  'SELECT seen = @ FROM t GROUP BY seen = @',
+  'SELECT count_if(seen = @) + count_if(seen = @) = 2 FROM t',
+  'SELECT last = @ FROM (SELECT max(seen) AS last FROM t)',
+  'SELECT EXISTS (FROM t WHERE seen IN (@, NULL))',
+  'SELECT CASE seen WHEN @ THEN true END FROM t',
+  'SELECT seen = TIMESTAMPTZ @ AND seen = @::DATETIME FROM t',
+  "SELECT date_diff('hour', seen, @) = 0 FROM t",
+  "SELECT date_trunc('hour', seen) = coalesce(NULL::TIMESTAMP, @) FROM t",
+  "SELECT seen = TIMESTAMP @ AT TIME ZONE 'Europe/Berlin' FROM t",
+  'SELECT seen = g FROM t, generate_series(TIMESTAMP @, TIMESTAMP @, INTERVAL 1 DAY) s(g)',
+  'SELECT seen = ANY([@]::TIMESTAMP[]) FROM t',
+  "SELECT seen = strptime(@, '%Y-%m-%dT%H:%M:%S%z') FROM t",
+])('%s holds for the instant', async (form) => {
+  const { sql, notices } = await resolveOffsets(db, form.replaceAll('@', noon));
+  expect([await readRow(db, sql), notices]).toEqual([[true], []]);
+});
+
+test('a constant that becomes a time only later gets a notice', async () => {
+  const { notices } = await resolveOffsets(
+    db,
+    `FROM t, (SELECT ${noon} AS start) WHERE seen = start::TIMESTAMP`,
+  );
+  expect(notices).toHaveLength(1);
+});
+
+test.each([
+  ['SELECT max(amount) FROM t', true],
+  ['SELECT item, amount FROM t ORDER BY 2', true],
+  ['SELECT amount FROM t ORDER BY ALL', true],
+  ['FROM (SELECT trim(amount) AS a FROM t) ORDER BY a', true],
+  ["FROM t WHERE amount > '50'", true],
+  ['SELECT rank() OVER (ORDER BY amount) FROM t', true],
+  ['SELECT arg_max(item, amount) FROM t', true],
+  ['SELECT arg_max(amount, item) FROM t', false],
+  ['SELECT amount::DOUBLE AS amount FROM t ORDER BY amount', false],
+  ["SELECT amount FROM t WHERE amount = '1' ORDER BY item", false],
+])('%s orders the amount: %s', async (sql, isOrdered) => {
+  expect(listOrderedNames(await parseStatement(db, sql)).includes('amount')).toBe(isOrdered);
+});

@@ -1,0 +1,107 @@
+/**
+ * Makes a constant such as `'2026-10-05T14:00:00+02:00'` mean its instant. Times are `TIMESTAMP`s in UTC, and DuckDB's
+ * cast to that type drops an offset. The bound plan shows which constants get that cast, and those are rewritten in UTC.
+ */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { hasOffsetTime, isOffsetTime } from '../../../../protocol/sources/index.ts';
+import { readRow } from './parser.ts';
+import { listAll, type Syntax } from './tree.ts';
+
+export interface ResolvedSql {
+  readonly sql: string;
+  /** Not empty if an offset may still be dropped. */
+  readonly notices: readonly string[];
+}
+
+/** An expression of the syntax tree or of the bound plan. */
+interface Located extends Syntax {
+  /** In bytes. */
+  query_location?: number;
+  child?: Located | null;
+  /** Of a bound function. */
+  name?: string;
+  cast_type?: object;
+  return_type?: object;
+}
+
+/** `zoned`: its type reads the offset, or the statement gives it a zone. `other`: it is no time. */
+type Use = 'time' | 'zoned' | 'other';
+
+const zonelessType = /"(?:TIMESTAMP(?:_M?S|_SEC)?|DATETIME)"/i;
+const zonedType = /"(?:TIMESTAMPTZ|TIMESTAMP WITH TIME ZONE|TIMESTAMP_NS)"/i;
+/** As in `E'` and `$$`. */
+const openingBytesMax = 2;
+const advice = 'A cast to TIMESTAMP ignores the offset of a computed text. Cast it to TIMESTAMPTZ.';
+
+const textOf = ({ value }: Located) => String(value?.value);
+const isConstant = ({ type }: Located) => type === 'VALUE_CONSTANT';
+const isCandidate = (node: Located) => isConstant(node) && isOffsetTime(textOf(node));
+const typeOf = (node: Located) => JSON.stringify(node.cast_type ?? node.return_type ?? '');
+const isCastTo = (type: RegExp, node: Located) => node.type === 'OPERATOR_CAST' && type.test(typeOf(node));
+
+/** The statement is bound, but does not run. Its tables must exist. */
+export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise<ResolvedSql> {
+  if (!hasOffsetTime(sql)) return { sql, notices: [] };
+
+  const parsed = await listNodes(db, 'json_serialize_sql($1::VARCHAR)', sql);
+  const bound = await listNodes(db, 'json_serialize_plan($1::VARCHAR, optimize := false)', sql);
+  const uses = findUses(parsed, bound);
+  const castsComputedText = bound.some(
+    (node) => isCastTo(zonelessType, node) && typeOf(node.child!).includes('"VARCHAR"'),
+  );
+
+  let bytes: Buffer = Buffer.from(sql);
+  let isUnsure = false;
+  for (const [constant, use] of [...uses].sort(([a], [b]) => b.query_location! - a.query_location!)) {
+    if (use === 'zoned' || (use === 'other' && !castsComputedText)) continue;
+
+    const rewritten = use === 'time' ? await writeInUtc(db, bytes, constant) : undefined;
+    if (rewritten === undefined) isUnsure = true;
+    else bytes = rewritten;
+  }
+  return { sql: bytes.toString(), notices: isUnsure ? [advice] : [] };
+}
+
+/** A statement that fails has no expressions here, and reports its error when it runs. */
+async function listNodes(db: DuckDBConnection, serialize: string, sql: string): Promise<Located[]> {
+  const [json] = await readRow(db, `SELECT ${serialize}`, [sql]);
+  return listAll(JSON.parse(String(json)));
+}
+
+/** The use of each constant with an offset, or `undefined` if the plan does not show it. */
+function findUses(parsed: readonly Located[], bound: readonly Located[]): Map<Located, Use | undefined> {
+  const byLocation = new Map<number | undefined, Use>();
+  function mark(node: Located | null | undefined, use: Use): void {
+    if (node && isCandidate(node)) byLocation.set(node.query_location, use);
+    if (node?.name === 'list_value') for (const item of node.children ?? []) mark(item.child ?? item, use);
+  }
+
+  for (const node of bound) mark(node, 'other');
+  for (const node of [...bound, ...parsed]) {
+    if (isCastTo(zonelessType, node)) mark(node.child, 'time');
+    if (isCastTo(zonedType, node)) mark(node.child, 'zoned');
+  }
+  for (const node of parsed) if (node.function_name === 'timezone') mark(node.children?.[1]?.child, 'zoned');
+
+  // The plan has a repeated expression only once, as with GROUP BY.
+  const constants = new Map(parsed.filter(isCandidate).map((node) => [node.query_location, node]));
+  const uses = new Map<Located, Use | undefined>();
+  for (const equal of Map.groupBy(constants.values(), textOf).values()) {
+    const known = [...new Set(equal.flatMap((one) => byLocation.get(one.query_location) ?? []))];
+    const common = known.length === 1 ? known[0] : undefined;
+    for (const one of equal) uses.set(one, byLocation.get(one.query_location) ?? common);
+  }
+  return uses;
+}
+
+/** Returns `undefined` for an invalid time, and for one that is written with escapes. */
+async function writeInUtc(db: DuckDBConnection, sql: Buffer, constant: Located): Promise<Buffer | undefined> {
+  const text = textOf(constant);
+  const start = sql.indexOf(text, constant.query_location);
+  if (start < 0 || start > constant.query_location! + openingBytesMax) return undefined;
+
+  const convert = "SELECT timezone('UTC', TRY_CAST($1::VARCHAR AS TIMESTAMPTZ))::VARCHAR";
+  const [utc] = await readRow(db, convert, [text]);
+  if (utc === null) return undefined;
+  return Buffer.concat([sql.subarray(0, start), Buffer.from(String(utc)), sql.subarray(start + text.length)]);
+}
