@@ -45,7 +45,7 @@ def advise_conversion(value: Any) -> str | None:
     """How to make a plain value of an array or a data frame."""
     if hasattr(value, "columns") and hasattr(value, "to_dict"):
         return 'Convert it with .to_dict("records")'
-    return "Convert it with .tolist()" if hasattr(value, "tolist") and getattr(value, "ndim", 1) else None
+    return "Convert it with .tolist()" if hasattr(value, "tolist") and getattr(value, "ndim", None) != 0 else None
 
 
 def encode(what: str, given: Any) -> Message:

@@ -326,7 +326,7 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     await office.run('up', '--name', 'office', ...(await ownPortFlags()));
     const folder = makeCrm(join(office.home, 'crm'));
     await office.run('add', 'crm', '--tables', 'deals', '--mask', 'deals.email,subscribers.e-mail');
-    writeFiles(folder, { 'subscribers-old.csv': csv, 'dump.sql': dump });
+    writeFiles(folder, { 'subscribers-old.csv': csv.replace('Full Name', 'Name'), 'dump.sql': dump });
     await office.run('add', 'crm', '--mask', 'subscribers.phone');
 
     expect(await office.untilOutput(/Pia Lund/, 'search', 'cli-5001')).not.toMatch(/zqx|tel-01/i);
