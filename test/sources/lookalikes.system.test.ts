@@ -22,11 +22,11 @@ const listEvents = (count: number, from = 0, status = 200) =>
   );
 
 /** A beginning, a middle and an end. A long one exceeds every sample. Most have the same lines in all logs. */
-const sections = fc.array(fc.constantFrom(200, 200, 200, 503), { minLength: 1, maxLength: 3 });
+const sections = fc.array(fc.constantFrom<number>(200, 200, 200, 503), { minLength: 1, maxLength: 3 });
 const log = fc.record({
   folder: fc.constantFrom('', 'acme', 'birch', 'acme/eu'),
   name: fc.constantFrom('app.log', 'app.1.log', 'shop.app.log', 'app-2.log'),
-  statuses: fc.oneof(sections, fc.constantFrom([200, 200, 200], [200, 503, 200])),
+  statuses: fc.oneof(sections, fc.constantFrom<number[]>([200, 200, 200], [200, 503, 200])),
   rotation: fc.constantFrom('none', 'rename', 'copy', 'gzip', 'link'),
 });
 const logs = fc.uniqueArray(log, {
