@@ -252,7 +252,7 @@ class Connection:
 
     def _secret_file(self, node: Node) -> Path:
         digest = hashlib.sha256(f"{node.place} {self._join['name']}".encode()).hexdigest()
-        return home() / "agents" / f"python-{digest[:24]}.resume"
+        return (node.own_home or home()) / "agents" / f"python-{digest[:24]}.resume"
 
     async def _attach_any(self, nodes: list[Node]) -> None:
         for node in nodes:

@@ -7,6 +7,9 @@ from types import ModuleType
 
 from .agent import Agent
 
+is_hosted = False
+"""Whether a launcher or the simulator runs the files of this process."""
+
 
 class NoAgentError(Exception):
     pass
@@ -14,6 +17,9 @@ class NoAgentError(Exception):
 
 def load_agents(paths: list[str]) -> list[Agent]:
     """The agents in top-level variables, also inside a list, a tuple or a dict."""
+    global is_hosted
+    is_hosted = True
+
     agents: dict[Agent, None] = {}
     # A script's own `agent.run()` only marks the agent.
     setattr(Agent, "run", lambda agent: agents.setdefault(agent))  # noqa: B010

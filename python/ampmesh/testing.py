@@ -13,7 +13,6 @@ import json
 import logging
 import os
 import shlex
-import shutil
 import subprocess
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
@@ -25,6 +24,7 @@ from typing import Any, Literal, TypeVar, overload
 import pytest
 
 from .agent import Agent, start_agents
+from .command import await_node, require_command, spawn_node
 from .directory import count_listed, list_agents
 from .graph import SENSE_SECONDS
 from .node import Node
@@ -34,7 +34,6 @@ from .wire import AmpError, log
 
 Value = TypeVar("Value")
 
-START_SECONDS = 120
 TEST_SECONDS = 300
 # Time for the thread of a regular `on_start` to begin.
 BEGIN_SECONDS = 0.1
@@ -90,7 +89,7 @@ class Mesh:
 
     async def kill(self, node: int) -> None:
         """`kill -9` a node with its replicas. Returns when its agents with `failover=True` have moved on."""
-        moving = [one for one in self._agents if one._failover and one._connection.node == self._nodes[node]]
+        moving = [one for one in self._list_joined() if one._failover and one._connection.node == self._nodes[node]]
         self._kill_node(self._checked(node))
         for deployment in self._deployments:
             await deployment._end_on(node)
@@ -186,6 +185,8 @@ class Mesh:
         return self.llm(prompt)
 
     async def _start(self, places: dict[Agent, int], of_replica: AsyncExitStack | None = None) -> None:
+        # The name of a stopped agent is free again.
+        self._agents = [one for one in self._agents if one._joined or one._certify or not one._stopping]
         for agent, at in places.items():
             taken = [one.name for one in self._agents if not (of_replica and one._certify == agent._certify)]
             if not isinstance(agent, Agent) or agent.name in taken:
@@ -207,6 +208,9 @@ class Mesh:
     async def _until_spread(self, new: Sequence[Agent]) -> None:
         await self.until(lambda: self._is_spread(list(new)))
 
+    def _list_joined(self) -> list[Agent]:
+        return [one for one in self._agents if one._joined]
+
     def _is_idle(self) -> bool:
         return all(
             (one._starting is None or one._starting.done())
@@ -219,7 +223,9 @@ class Mesh:
     async def _is_spread(self, new: list[Agent]) -> bool:
         """Whether every running node with an agent knows the nodes and capabilities of the new agents."""
         running = [node for node, process in zip(self._nodes, self._processes, strict=True) if process.poll() is None]
-        viewers = {one._connection.node: one._connection for one in self._agents if one._connection.node in running}
+        viewers = {
+            one._connection.node: one._connection for one in self._list_joined() if one._connection.node in running
+        }
         for connection in viewers.values():
             known = {one["did"]: one for one in await list_agents(connection)}
             for own in (one._connection for one in new):
@@ -237,22 +243,13 @@ class Mesh:
 
     def _spawn(self, flags: list[str]) -> int:
         at = len(self._processes)
-        own = ["--name", f"n{at}", "--data", str(self._folder / f"n{at}"), "--mesh", "test", "--port", "0"]
-        command = [*self._command, "node", *own, "--listen", "/ip4/127.0.0.1/tcp/0", *flags]
-        with open(self._folder / f"n{at}.log", "wb") as output:
-            self._processes.append(subprocess.Popen(command, cwd=self._folder, stdout=output, stderr=output))
+        self._processes.append(spawn_node(self._command, self._folder, f"n{at}", ["--mesh", "test", *flags]))
         return at
 
     def _await_ready(self, at: int) -> list[str]:
-        file, ends_at = self._folder / f"n{at}.log", time.monotonic() + START_SECONDS
-        while self._processes[at].poll() is None and time.monotonic() < ends_at:
-            lines = file.read_text(errors="replace").split("\n")[:-1]
-            for ready in (json.loads(line) for line in lines if line.startswith("{") and '"msg":"ready"' in line):
-                origin = f"http{ready['agentUrl'][2:].removesuffix('/amp/mesh')}"
-                self._nodes.append(Node(origin, Path(ready["agentTokenFile"]).read_text().strip(), origin))
-                return list(ready["addresses"])
-            time.sleep(0.05)
-        raise AmpError("AMP-1503", f"The node did not start: {file.read_text(errors='replace')[-500:]}")
+        ready = await_node(self._processes[at], self._folder, f"n{at}")
+        self._nodes.append(Node(ready["origin"], ready["token"], ready["origin"]))
+        return list(ready["addresses"])
 
     def _play(self, test: Callable[[], Awaitable[object]]) -> None:
         asyncio.run(self._run(test))
@@ -301,13 +298,7 @@ class Mesh:
 
 
 def _find_command(named: str | None) -> list[str]:
-    if named:
-        return shlex.split(named)
-    near = [str(folder / "node_modules/.bin") for folder in (Path.cwd(), *Path.cwd().parents)]
-    found = shutil.which("ampmesh", path=os.pathsep.join([*near, os.environ.get("PATH", "")]))
-    if found is None:
-        raise AmpError("AMP-1503", "The fixture needs the `ampmesh` command. Install it, or give --ampmesh-command.")
-    return [found]
+    return shlex.split(named) if named else require_command()
 
 
 def _import_virtual_mesh() -> type[Mesh]:
@@ -334,6 +325,8 @@ def mesh(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     with pytest.MonkeyPatch.context() as patch:
         for name in [one for one in os.environ if one.startswith("AMPMESH_")]:
             patch.delenv(name)
+        # A module under test may have called `start_mesh`.
+        patch.setattr("ampmesh.node.private_mesh", None)
         patch.setenv("AMPMESH_HOME", str(made._folder / "home"))
         patch.setenv("AMPMESH_EMBEDDER", "builtin")
         try:

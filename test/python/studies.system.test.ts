@@ -163,7 +163,7 @@ test.each(interpreters)('a seed repeats the event log of a new study byte for by
   expect(await readLog('12', 'other')).not.toBe(first);
 });
 
-test('the tests of the fixture with a seed pass', async () => {
+test.each(['test_virtual.py', 'test_scripts.py'])('pytest passes %s', async (file) => {
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   const words = [
     '-B',
@@ -173,7 +173,7 @@ test('the tests of the fixture with a seed pass', async () => {
     '-p',
     'no:cacheprovider',
     command,
-    fromRoot('python/tests/test_virtual.py'),
+    fromRoot(`python/tests/${file}`),
   ];
   const ended = await promisify(execFile)(venv.python, words, { cwd: folder }).catch((error) => error);
 

@@ -40,7 +40,7 @@ describe('with the development tools', () => {
     'ruff format --check source/ampmesh source/tests',
     'mypy --strict --cache-dir example-cache example.py',
     'mypy --strict source/ampmesh',
-    'pytest -q source/tests --ignore source/tests/test_defined_agents.py --ignore source/tests/test_calls.py --ignore source/tests/test_state.py --ignore source/tests/test_runs.py --ignore source/tests/test_crowds.py --ignore source/tests/test_liveness.py --ignore source/tests/test_virtual.py',
+    'pytest -q source/tests --ignore source/tests/test_defined_agents.py --ignore source/tests/test_calls.py --ignore source/tests/test_state.py --ignore source/tests/test_runs.py --ignore source/tests/test_crowds.py --ignore source/tests/test_liveness.py --ignore source/tests/test_virtual.py --ignore source/tests/test_scripts.py',
   ])('%s', async (command) => {
     const env = { OPENAI_BASE_URL: `${mesh.nodes[0]!.httpUrl}/v1` };
     const { code, stdout, stderr } = await launch([venv.python, '-m', ...command.split(' ')], env).ended;
