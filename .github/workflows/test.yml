@@ -39,6 +39,27 @@ jobs:
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-pip python3-setuptools python3-wheel
       - run: .ci/run ${{ matrix.part }}
 
+  downloads:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - name: Build the npm package, both wheels, and the archive for servers
+        run: |
+          mkdir "$RUNNER_TEMP/release"
+          npm pack --pack-destination "$RUNNER_TEMP/release"
+          npm run downloads -- "$RUNNER_TEMP"/release/*.tgz
+      - uses: actions/upload-artifact@v4
+        with:
+          name: downloads
+          path: ${{ runner.temp }}/release
+          retention-days: 7
+
   install:
     strategy:
       fail-fast: false

@@ -73,7 +73,9 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
       ? []
       : [
           '  ampmesh mcp install --undo        # if your assistants use ampmesh',
-          '  npm uninstall --global ampmesh',
+          process.env.AMPMESH_PYTHON
+            ? '  pip uninstall ampmesh-node ampmesh'
+            : '  npm uninstall --global ampmesh',
         ]),
     '  ampmesh mesh remove MACHINE       # on an operator node, to end its membership',
   );

@@ -1,12 +1,11 @@
 /** The client as a file that a project carries in `vendor/`, so that the project installs on any machine. */
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { readPackageInfo } from '../../../node/package-info.ts';
-import { type ArchiveFile, packZip } from './archives.ts';
+import { type ArchiveFile, packWheel } from './archives.ts';
 
 interface PyProject {
   readonly project: {
@@ -44,12 +43,7 @@ export function listPythonPins(names: readonly string[]): readonly string[] {
 export function buildWheel(): ArchiveFile {
   const { project } = readPyProject();
   const source = join(readPackageInfo().root, 'python/ampmesh');
-  const info = `ampmesh-${project.version}.dist-info`;
-  const lines = (...all: readonly string[]) => Buffer.from(`${all.join('\n')}\n`);
-  const metadata = lines(
-    'Metadata-Version: 2.1',
-    'Name: ampmesh',
-    `Version: ${project.version}`,
+  const metadata = [
     `Summary: ${project.description}`,
     ...project.classifiers.map((one) => `Classifier: ${one}`),
     `Requires-Python: ${project['requires-python']}`,
@@ -58,27 +52,21 @@ export function buildWheel(): ArchiveFile {
       `Provides-Extra: ${extra}`,
       ...needs.map((one) => `Requires-Dist: ${one}; extra == "${extra}"`),
     ]),
-  );
-  const tags = ['Wheel-Version: 1.0', 'Generator: ampmesh', 'Root-Is-Purelib: true', 'Tag: py3-none-any'];
-  const files: readonly ArchiveFile[] = [
-    ...readdirSync(source, { recursive: true, encoding: 'utf8' })
-      .map((name) => name.replaceAll('\\', '/'))
-      .filter((name) => /\.(py|typed)$/.test(name))
-      .sort()
-      .map((name): ArchiveFile => [`ampmesh/${name}`, readFileSync(join(source, name))]),
-    [`${info}/METADATA`, metadata],
-    [`${info}/WHEEL`, lines(...tags)],
-    [
-      `${info}/entry_points.txt`,
-      lines('[pytest11]', `ampmesh = ${project['entry-points'].pytest11.ampmesh}`),
-    ],
   ];
-  const record = files.map(
-    ([path, bytes]) =>
-      `${path},sha256=${createHash('sha256').update(bytes).digest('base64url')},${bytes.length}`,
-  );
-  const wheel = packZip([...files, [`${info}/RECORD`, lines(...record, `${info}/RECORD,,`)]]);
-  return [`ampmesh-${project.version}-py3-none-any.whl`, wheel];
+  const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
+    .map((name) => name.replaceAll('\\', '/'))
+    .filter((name) => /\.(py|typed)$/.test(name))
+    .sort()
+    .map((name): ArchiveFile => [`ampmesh/${name}`, readFileSync(join(source, name))]);
+  const entryPoints = ['[pytest11]', `ampmesh = ${project['entry-points'].pytest11.ampmesh}`];
+  return packWheel({
+    name: 'ampmesh',
+    version: project.version,
+    platform: 'any',
+    metadata,
+    entryPoints,
+    files,
+  });
 }
 
 function readPyProject(): PyProject {

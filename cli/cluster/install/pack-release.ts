@@ -1,13 +1,23 @@
 /** Packs this installation with its libraries and its Node.js, for hosts that have neither. */
 import { execFile, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { toCommand } from './installed-releases.ts';
 
 type Compressor = 'gzip' | 'zstd';
 
@@ -16,7 +26,7 @@ export interface Release {
   readonly id: string;
   /** Whether this machine has zstd, which takes a fraction of gzip's time. */
   readonly hasZstd: boolean;
-  /** Resolves with the path of a compressed tar file, which has `ID/node` and `ID/ampmesh/`. It is made at the first call. */
+  /** Resolves with the path of a compressed tar file, which has `ID/node`, `ID/bin/ampmesh` and `ID/ampmesh/`. It is made at the first call. */
   pack(compressor: Compressor): Promise<string>;
 }
 
@@ -25,6 +35,8 @@ const ownEntries = [
   'cli/ampmesh.js',
   'dist',
   'deploy',
+  'docs',
+  'examples',
   'protocol/schema',
   'python/ampmesh',
   'python/pyproject.toml',
@@ -36,10 +48,14 @@ const processors = ['arm64', 'x64'];
 
 const readManifest = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 
-/** `scratch` is an empty folder, which the caller removes. */
-export async function prepareRelease(scratch: string): Promise<Release> {
+/**
+ * `scratch` is a folder that the caller removes.
+ * @param unpacked the result of `npm pack`, in place of this installation's own files
+ */
+export async function prepareRelease(scratch: string, unpacked?: string): Promise<Release> {
   const { root, version } = readPackageInfo();
-  const built = await buildIfClone(root, join(scratch, 'build'));
+  const own = unpacked ?? root;
+  const built = await buildIfClone(own, join(scratch, 'build'));
   const libraries = placeLibraries(root);
   const id = `${version}-${digestProgram(join(built, 'dist'), [...libraries.values()])}`;
 
@@ -52,7 +68,15 @@ export async function prepareRelease(scratch: string): Promise<Release> {
 
   function linkAll(): void {
     link(process.execPath, 'node');
-    for (const entry of ownEntries) link(join(entry === 'dist' ? built : root, entry), 'ampmesh', entry);
+    // Node.js has its licence above `bin`, and npm's package `node` in a package for each platform.
+    const above = join(process.execPath, '../..');
+    const [licence] = globSync('{.,node_modules/node-*}/LICENSE', { cwd: above });
+    if (licence !== undefined) link(join(above, licence), 'node.LICENSE');
+    mkdirSync(join(scratch, id, 'bin'));
+    const launcher = `#!/bin/sh\nrelease=$(dirname "$(readlink -f "$0")")/..\nexec ${toCommand('"$release"')} "$@"\n`;
+    writeFileSync(join(scratch, id, 'bin/ampmesh'), launcher, { mode: 0o755 });
+
+    for (const entry of ownEntries) link(join(entry === 'dist' ? built : own, entry), 'ampmesh', entry);
     for (const [place, folder] of libraries)
       for (const entry of readdirSync(folder))
         if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);
@@ -85,7 +109,7 @@ function listUnused(): string[] {
   const otherPlatforms = platforms.filter((one) => one !== process.platform);
   const otherProcessors = processors.filter((one) => one !== process.arch);
   return [
-    ...['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules'],
+    ...['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules', '__pycache__'],
     // Node.js runs no TypeScript inside `node_modules`.
     ...['node_modules/*.ts', '*.d.[cm]ts', 'node_modules/*/CHANGELOG.md'],
     ...otherPlatforms.flatMap((one) => [`prebuilds/${one}-*`, `napi-v3/${one}`]),
