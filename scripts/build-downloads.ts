@@ -26,8 +26,8 @@ import { readPackageInfo } from '../node/package-info.ts';
 const wheelBytesMax = 100_000_000;
 /** Node.js itself needs glibc 2.28. */
 const glibcMinorMin = 28;
-/** esbuild's library starts the copy in its platform package. */
-const duplicate = 'node_modules/esbuild/bin/esbuild';
+/** esbuild's library starts the copy in its platform package, and this wheel is not for musl. */
+const unused = /^node_modules\/esbuild\/bin\/esbuild$|-musl\//;
 
 const { root, version } = readPackageInfo();
 const [packed = ''] = process.argv.slice(2);
@@ -63,7 +63,7 @@ function buildNodeWheel(program: string): ArchiveFile {
   for (const name of readdirSync(program, { recursive: true, encoding: 'utf8' }).sort()) {
     const path = join(program, name);
     const stats = statSync(path);
-    if (stats.isFile() && name !== duplicate)
+    if (stats.isFile() && !unused.test(name))
       files.push([`ampmesh_node/ampmesh/${name}`, readFileSync(path), stats.mode]);
   }
 
