@@ -103,7 +103,7 @@ test('the service shares a folder, and answers a query and a search', { timeout 
   );
 
   expect(await retry('ampmesh query --whole "SELECT sum(count) FROM sales"')).toMatch(/1,?234/);
-  if (isLong) expect(await retry('ampmesh status --json | grep MiniLM')).toContain('MiniLM');
+  if (isLong) expect(await retry('ampmesh status --json | grep minilm')).toContain('minilm');
   const question = isLong ? 'how long may staff go on holiday' : 'paid vacation';
   expect(await retry(`ampmesh search "${question}" --limit 1`)).toContain('leave.md');
 });
