@@ -8,6 +8,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from .broadcasts import DECLINE_MARK, DECLINING_MAX, await_receivers, is_offer_or_decline, list_receivers
 from .connection import Connection
 from .directory import Peer, discover_all, find_by_skill, list_agents
 from .instances import list_serving
@@ -43,17 +44,20 @@ class Coalition:
 
 
 async def collect_offers(connection: Connection, text: str, seconds: float | None) -> list[Offer]:
-    """Without `seconds`, a crowd of fitting agents gets longer."""
+    """Returns early once all agents have offered or declined. Without `seconds`, a crowd gets longer."""
     key = new_id()
-    with connection.inbox(lambda one: one["type"] == "capability_match" and one.get("parent") == key) as inbox:
-        await connection.send(type="broadcast", id=key, query=text)
-        waiting = asyncio.sleep(OFFER_SECONDS if seconds is None else seconds)
+    expected = await list_receivers(connection)
+    terms = {DECLINE_MARK: True} if 0 < len(expected) < DECLINING_MAX else None
+
+    with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
+        await connection.send(type="broadcast", id=key, query=text, ext=terms)
+        waiting = await_receivers(inbox, expected, OFFER_SECONDS if seconds is None else seconds)
         silent, _ = await asyncio.gather(_find_crowd(connection, text), waiting)
         replies = await read_replies(inbox, silent, OFFER_SECONDS if seconds is None else 0)
 
     if silent:
         log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
-    latest = {identify_sender(one): one for one in replies}.values()
+    latest = {identify_sender(one): one for one in replies if one["type"] == "capability_match"}.values()
     offers = [
         Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""), identify_sender(one))
         for one in latest

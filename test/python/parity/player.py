@@ -39,7 +39,7 @@ def define_worker(name: str, confidence: float) -> Agent:
     agent.on_topic(news)(lambda text: print("reads", text))
     agent.on_bid(lambda _: TimedBid(confidence, row["promisedSeconds"]) if "promisedSeconds" in row else confidence)
     agent.on_ballot(lambda _: work(2, "yes"))
-    agent.on_broadcast(lambda _: Offer("I can", confidence))
+    agent.on_broadcast(lambda _: None if sickness else Offer("I can", confidence))
     agent.on_claim(lambda _: "support")
     agent.on_fact(lambda claim: print("learns", claim.text))
     agent.on_trace("dock/")(lambda trace: print("senses", round(trace.amount)))

@@ -41,7 +41,7 @@ function defineWorker(row: Row, name: string, confidence: number) {
     topics: [news.handle((text, self) => self.log(`reads ${text}`))],
     onBid: () => (row.promisedSeconds ? { confidence, timeMs: 1000 * row.promisedSeconds } : confidence),
     onBallot: (_, self) => work(self, 2, 'yes'),
-    onBroadcast: () => ({ offer: 'I can', confidence }),
+    onBroadcast: () => (sickness ? undefined : { offer: 'I can', confidence }),
     onClaim: () => 'support',
     onFact: ({ text }, self) => self.log(`learns ${text}`),
     onTrace: { 'dock/': ({ amount }, self) => self.log(`senses ${Math.round(amount)}`) },

@@ -13,7 +13,7 @@ export interface Row {
   readonly fault?: 'crash' | 'freeze' | 'cut';
   /** @default until the end */
   readonly faultSeconds?: number;
-  /** What the skill and the ballots of `best` do. */
+  /** What the skill and the ballots of `best` do. It then also declines broadcasts. */
   readonly sickness?: 'fails' | 'hangs';
   readonly hasSideEffects?: boolean;
   /** The time that both bidders promise. */
@@ -196,6 +196,13 @@ const knowledge: readonly Row[] = [
 ];
 
 const messaging: readonly Row[] = [
+  { name: 'a broadcast that one agent declines', uses: ['broadcast'], sickness: 'fails', expected: /^next$/ },
+  {
+    name: 'a broadcast beside a frozen agent',
+    uses: ['sleep', 'broadcast'],
+    fault: 'freeze',
+    expected: / next$/,
+  },
   {
     name: 'a search, a broadcast and a topic',
     uses: ['find', 'broadcast', 'publish'],

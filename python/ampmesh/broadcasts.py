@@ -1,0 +1,52 @@
+"""Lets a broadcast end once every agent has offered or declined, as in client/work/collect-offers.ts."""
+
+import asyncio
+from contextlib import suppress
+
+from .connection import Connection
+from .environment import is_own_environment
+from .wire import Message
+
+DECLINE_MARK = "amp/decline"
+# Among more agents, the declines would cost more than the wait.
+DECLINING_MAX = 32
+
+
+async def list_receivers(connection: Connection) -> set[str]:
+    """The other agents that are online. It is empty if the node does not know all of them."""
+    found = await connection.request(type="query", what="agents")
+    if not found.get("explain", {}).get("knowsAll"):
+        return set()
+
+    online = {one["did"] for one in found["items"] if one["isOnline"] and is_own_environment(one["name"])}
+    return online - {connection.did}
+
+
+async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], seconds: float) -> None:
+    """Waits until all have replied, or without receivers for the whole time. The replies stay in `inbox`."""
+    silent = set(receivers)
+    replies: list[Message] = []
+
+    async def read() -> None:
+        while silent or not receivers or not inbox.empty():
+            replies.append(await inbox.get())
+            silent.discard(replies[-1]["from"])
+
+    with suppress(asyncio.TimeoutError):
+        await asyncio.wait_for(read(), seconds)
+    for reply in replies:
+        inbox.put_nowait(reply)
+
+
+def is_offer_or_decline(message: Message) -> bool:
+    match message:
+        case {"type": "capability_match"} | {"type": "progress", "content": {"judging": {"forMs": 0}}}:
+            return True
+    return False
+
+
+async def decline(connection: Connection, asked: Message) -> None:
+    """Reports that no offer will come, if the requester wants to know."""
+    if asked.get("ext", {}).get(DECLINE_MARK) is True:
+        head = {"to": asked["from"], "parent": asked["id"], "thread": asked.get("thread", asked["id"])}
+        await connection.send(type="progress", task=asked["id"], fencing=0, content={"judging": {"forMs": 0}}, **head)
