@@ -21,7 +21,7 @@ import {
 } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
-import { chooseTeam } from '../../protocol/coalition/index.ts';
+import { dealItems } from '../../protocol/coalition/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { rankWorkers } from '../sim/models/rank-workers.ts';
@@ -286,9 +286,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
         ]),
       ),
     }));
-    const choice = chooseTeam({ skills, budget: {}, sizeMax: 4, candidates });
-    if (!choice.found) return [];
-    return skills.map((skill, s) => [s, agents.indexOf(choice.assignment[skill]!)]);
+    return dealItems(candidates, skills).map((winner, s) => [s, agents.indexOf(winner!)]);
   }
 }
 

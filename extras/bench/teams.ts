@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { medianOf } from '../../analysis/statistics.ts';
+import { assignParts, strangerTrust } from '../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { addAmounts, fitsCeiling, nothing } from '../../protocol/budget/index.ts';
 import { chooseTeam, type TeamCandidate } from '../../protocol/coalition/index.ts';
@@ -39,6 +40,7 @@ export async function runTeamsBench(options: TeamsBenchOptions = {}): Promise<Be
       contractsPerSecondSpread: spread(rates),
     },
     goals: [
+      atLeast('value of `formCoalition` over the optimum, median', allocation.auctionMedian, 0.95),
       atLeast('allocation value over the optimum, worst instance', allocation.allocationWorst, 0.95),
       atLeast('team value over the optimum, worst instance', teams.teamWorst, 0.95),
     ],
@@ -49,6 +51,7 @@ export async function runTeamsBench(options: TeamsBenchOptions = {}): Promise<Be
 function measureAllocation(instances: number) {
   const shares: number[] = [];
   const greedyShares: number[] = [];
+  const auctionShares: number[] = [];
   for (let seed = 1; seed <= instances; seed++) {
     const next = createRandom(seed);
     const [tasks, agents] = [2 + Math.floor(next() * 9), 2 + Math.floor(next() * 9)];
@@ -58,14 +61,29 @@ function measureAllocation(instances: number) {
     const optimum = assignExactly(values);
     if (optimum === 0) continue;
     shares.push(allocateTasks(values).value / optimum);
+    // With more parts than bidders, the auction does parts that a one-to-one assignment leaves out.
+    if (tasks <= agents) auctionShares.push(assignByAuction(values) / optimum);
     greedyShares.push(assignInTurn(values) / optimum);
   }
   return {
+    auctionWorst: Math.min(...auctionShares),
+    auctionMedian: medianOf(auctionShares),
     allocationWorst: Math.min(...shares),
     allocationMedian: medianOf(shares),
     inTurnWorst: Math.min(...greedyShares),
     inTurnMedian: medianOf(greedyShares),
   };
+}
+
+/** The rule of `self.formCoalition`, for idle bidders with one place. A part may wait for a bidder, so this can exceed the optimum. */
+function assignByAuction(values: readonly (readonly number[])[]): number {
+  const capacity = { placeCount: 1, freeCount: 1, waitMs: 0, usualMs: 0, idleMs: 0 };
+  const toBid = (confidence: number, at: number) =>
+    confidence > 0 ? { bidder: `${at}`, pool: `${at}`, capacity, confidence, trust: strangerTrust } : [];
+
+  const lots = values.map((row) => ({ count: 1, bids: row.flatMap(toBid) }));
+  const awards = assignParts({ lots, members: new Map(), pairs: [], leftMs: 60_000 });
+  return awards.reduce((sum, { winner }) => sum + winner.confidence, 0);
 }
 
 function assignExactly(values: readonly (readonly number[])[]): number {

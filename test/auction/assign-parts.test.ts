@@ -65,11 +65,11 @@ test('random bids reach 95 % of the best one-to-one assignment', () => {
 test.each([
   ['a stranger', 0, 0, undefined, 0.5],
   ['twenty wins', 20, 0, undefined, 0.5],
-  ['one failure', 0, 1, undefined, 0.333],
+  ['one failure', 0, 1, undefined, 0.25],
   ['one failure in a hundred', 99, 1, undefined, 0.5],
-  ['twenty ratings of 0.6', 12, 8, undefined, 0.318],
+  ['twenty ratings of 0.6', 12, 8, undefined, 0.3095],
   ['a rated quality of 0.9', 20, 0, 0.9, 0.9],
-  ['that quality and a failure', 0, 1, 0.9, 0.6],
+  ['that quality and a failure', 0, 1, 0.9, 0.45],
 ])('the trust of %s', (_, good, bad, rated, trust) => {
   const weight = good + bad;
   expect(trustOf({ mean: (good + 1) / (weight + 2), weight, rated })).toBeCloseTo(trust, 3);

@@ -1,5 +1,5 @@
 /** The Python package as users get it: a wheel in a fresh virtual environment. Then ruff, mypy and pytest. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { startChatTeam } from '../integrations/chat-team.ts';
@@ -30,6 +30,7 @@ test("the guide's example runs", async () => {
 
 describe('with the development tools', () => {
   beforeAll(async () => {
+    cpSync(fromRoot('examples/model-pool'), join(mesh.folder, 'model-pool'), { recursive: true });
     const [, listed] = /^dev = (.*)$/m.exec(readFileSync(fromRoot('python/pyproject.toml'), 'utf8'))!;
     await Promise.all([venv.install(...JSON.parse(listed!)), startChatTeam({ mesh, atEnd })]);
   }, 300_000);
@@ -38,6 +39,7 @@ describe('with the development tools', () => {
   test.concurrent.each([
     'ruff check source/ampmesh source/tests',
     'ruff format --check source/ampmesh source/tests',
+    'ruff check --line-length 120 model-pool',
     'mypy --strict --cache-dir example-cache example.py',
     'mypy --strict source/ampmesh',
     'pytest -q source/tests --ignore source/tests/test_defined_agents.py --ignore source/tests/test_calls.py --ignore source/tests/test_state.py --ignore source/tests/test_runs.py --ignore source/tests/test_crowds.py --ignore source/tests/test_liveness.py --ignore source/tests/test_virtual.py --ignore source/tests/test_scripts.py',
