@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from .connection import Connection
 from .environment import is_own_environment
+from .liveness import Liveness, watch_after
 from .wire import Message
 
 DECLINE_MARK = "amp/decline"
@@ -22,19 +23,33 @@ async def list_receivers(connection: Connection) -> set[str]:
     return online - {connection.did}
 
 
-async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], seconds: float) -> None:
-    """Waits until all have replied, or without receivers for the whole time. The replies stay in `inbox`."""
+async def await_receivers(
+    connection: Connection, inbox: asyncio.Queue[Message], receivers: set[str], seconds: float
+) -> None:
+    """Waits until all have replied or are lost, or without receivers for the whole time. Replies stay in `inbox`."""
+    if not receivers:
+        return await asyncio.sleep(seconds)
+
     silent = set(receivers)
     replies: list[Message] = []
 
+    def on_verdict(event: Liveness) -> None:
+        if event.verdict == "lost":
+            inbox.put_nowait({"type": "lost", "from": event.agent})
+
     async def read() -> None:
-        while silent or not receivers or not inbox.empty():
+        while silent or not inbox.empty():
             replies.append(await inbox.get())
             silent.discard(replies[-1]["from"])
 
-    with suppress(asyncio.TimeoutError):
-        await asyncio.wait_for(read(), seconds)
-    for reply in replies:
+    stop_watching = watch_after(connection, sorted(receivers), on_verdict)
+    try:
+        with suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(read(), seconds)
+    finally:
+        stop_watching()
+
+    for reply in filter(is_offer_or_decline, replies):
         inbox.put_nowait(reply)
 
 

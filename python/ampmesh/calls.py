@@ -40,7 +40,7 @@ async def collect_offers(connection: Connection, text: str, seconds: float | Non
 
     with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
         await connection.send(type="broadcast", id=key, query=text, ext=terms)
-        waiting = await_receivers(inbox, expected, OFFER_SECONDS if seconds is None else seconds)
+        waiting = await_receivers(connection, inbox, expected, OFFER_SECONDS if seconds is None else seconds)
         silent, _ = await asyncio.gather(_find_crowd(connection, text), waiting)
         replies = await read_replies(inbox, silent, OFFER_SECONDS if seconds is None else 0)
 
