@@ -11,7 +11,7 @@ import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
 import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
-import { createVenv, openSharedVenv } from './venv.ts';
+import { openSharedVenv } from './venv.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-python-studies-'));
 let venv: Awaited<ReturnType<typeof openSharedVenv>>;
@@ -145,7 +145,9 @@ const interpreters = ['python3', ...(process.env.AMPMESH_TEST_PYTHONS?.split(','
 test.each(interpreters)('a seed repeats the event log of a new study byte for byte on %s', async (python) => {
   const cwd = mkdtempSync(join(folder, 'new-'));
   if (python !== 'python3') {
-    await (await createVenv(cwd, python)).install('websockets', 'time-machine');
+    // The shared pip may be too old for this interpreter.
+    await promisify(execFile)(python, ['-m', 'venv', 'venv'], { cwd });
+    await promisify(execFile)(join(cwd, 'venv/bin/pip'), ['install', 'websockets', 'time-machine']);
     vi.stubEnv('VIRTUAL_ENV', join(cwd, 'venv'));
   }
   const sim = (...args: string[]) =>

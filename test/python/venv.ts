@@ -17,13 +17,13 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 
-export async function createVenv(folder: string, interpreter = 'python3') {
+export async function createVenv(folder: string) {
   const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder });
   const python = join(folder, 'venv/bin/python');
   const installer = await prepareInstaller();
   const pip = (...args: string[]) =>
     run(installer, '-m', 'pip', '--python', python, '--quiet', '--disable-pip-version-check', ...args);
-  await run(interpreter, '-m', 'venv', '--without-pip', 'venv');
+  await run('python3', '-m', 'venv', '--without-pip', 'venv');
   return { python, pip, install: (...args: string[]) => pip('install', '--no-compile', ...args) };
 }
 
