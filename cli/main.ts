@@ -92,10 +92,11 @@ function createRoot(): Command {
     'before',
     `Examples:
   ampmesh up                                  create a mesh, and keep this machine in it
+  ampmesh agent new my-agents --typescript    write an agent
+  ampmesh events --follow                     watch agents bid, claim and vote
+  ampmesh sim new my-swarm                    start an experiment
   ampmesh add /var/log                        share logs, documents, a repository or a database
   ampmesh ask "what failed?" --since 1h       ask all machines
-  ampmesh query --whole "SELECT …"            compute an exact answer on all machines
-  ampmesh agent new my-agents --typescript    write an agent
 `,
   );
 }

@@ -22,7 +22,7 @@ export async function hasRows(
     return coverage.isComplete ? false : undefined;
   } catch (error) {
     if (!(error instanceof AmpError && error.code === 'AMP-1502')) throw error;
-    self.log(`cannot run "${sql}": the SQL is wrong, or nobody shares its table`);
+    self.log(`skips a check that no shared source can answer: ${sql}`);
     return false;
   }
 }
@@ -56,7 +56,7 @@ export async function verify(self: Self, runbook: Runbook, claim: GraphClaim) {
     (key) => required[key] === hypothesis[key],
   );
   const isMet = isSame || (await hasRows(self, runbook, required));
-  if (isMet === false) self.log(`finds no row for what the runbook requires of ${remedy}`);
+  if (isMet === false) self.log(`finds no evidence for the remedy ${remedy}`);
   return isMet;
 }
 

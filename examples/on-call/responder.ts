@@ -63,10 +63,7 @@ async function takeAlarm(self: Self, runbook: Runbook, raisedAt: number, work: K
     tried: state.handover && raisedAt < state.handover.at + handoverMs ? state.handover.tried : [],
     problems: new Set<string>(),
   };
-  await report(
-    incident,
-    `opens ${id}: the alarm's trace is strong, and "${symptom}" is on ${failing.join(', ')}`,
-  );
+  await report(incident, `opens ${id}: requests keep failing with "${symptom}" on ${failing.join(', ')}`);
 
   const outcome = await resolve(incident, state);
   const isOver = outcome === 'repaired' || outcome === 'recovered';

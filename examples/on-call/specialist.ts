@@ -12,7 +12,7 @@ export function defineSpecialist(name: string, runbook: Runbook) {
   return defineAgent({
     name,
     onBid({ goal }, self) {
-      // Bids are weighted by reputation. The wide gap lets a new expert outbid a well-known agent.
+      // With this wide gap, an expert takes every seat.
       const confidence = symptoms.test(goal) ? 0.8 : 0.2;
       self.log(`bids ${confidence}`);
       return confidence;

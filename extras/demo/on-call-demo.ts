@@ -18,6 +18,15 @@ const sql =
 /** A node sends no event for the approval of a durable call. */
 const pollMs = 250;
 const pollsMax = 1_200;
+/** The agent's next line tells what follows from these. `--json` has them. */
+const detail = /^(skips a check|finds no evidence)/;
+
+/** The demo has one incident, and ends with a link to its history. */
+function withoutIds(text: string): string {
+  return text
+    .replaceAll(/incident\/\w+\/[\w-]+/g, 'the incident')
+    .replace(/\s*History: ampmesh why [\w-]+/, '');
+}
 
 export function runOnCallDemo(init: DemoInit): Promise<void> {
   return runIncidentDemo(init, (root) => openRepair(root, init));
@@ -41,10 +50,10 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
         leader = machine;
         onEvent('demo', `the responder on ${machine} ${killed ? 'has taken over' : 'leads the response'}`);
       }
-      // An agent bids once for each seat.
+      // Replicas and renewed bids repeat lines.
       if (events.includes(`${name}: ${line}`)) return;
       events.push(`${name}: ${line}`);
-      if (!isOver) show(`  ${name.padEnd(10)} ${printableLine(line)}`);
+      if (!isOver && !detail.test(line)) show(`  ${name.padEnd(10)} ${withoutIds(printableLine(line))}`);
     }
 
     show('');
@@ -129,7 +138,7 @@ async function askPerson(question: string, signal: AbortSignal): Promise<boolean
 
   try {
     const answer = await Promise.race([
-      input.question(`\n${printableLine(question)} [Y/n] `, { signal }),
+      input.question(`\n${withoutIds(printableLine(question))} [Y/n] `, { signal }),
       closed,
     ]);
     return /^(y|yes)?$/i.test(answer.trim());

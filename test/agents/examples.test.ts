@@ -7,6 +7,7 @@ import { listExportedAgents } from '../../protocol/study.ts';
 
 const logs: Readonly<Record<string, readonly (string | RegExp)[]>> = {
   first: ['reader: counter {"words":3}'],
+  survey: ['grower: water: yes'],
   offers: ['host: cook offers: I plan the food', 'host: The menu: Risotto with Soave'],
   coalition: ['traveller: 320 euros, with airline and palace'],
   claims: ['ada: supports 42', 'bo: disputes 44', 'guesser: I claimed: 42 is divisible by 7'],

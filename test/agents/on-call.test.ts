@@ -259,5 +259,5 @@ test('the page names a specialist that failed, and a dispute has its reason', ()
 
     expect(await end()).toBe('handed to a person');
     expect(service.pages).toEqual([expect.stringMatching(/was incomplete: .*no such column/)]);
-    expect(logs).toContain('releases: finds no row for what the runbook requires of end-blockers');
+    expect(logs).toContain('releases: finds no evidence for the remedy end-blockers');
   }));

@@ -42,6 +42,8 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(first, take('npm start -- swarm'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
   await type(first, take('npm start -- company'), /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);
 
+  await type(first, take('cli/ampmesh.js agent dev'), /wins "soil".*gets the outcome: yes/s, demo);
+
   const create = take('ampmesh agent new');
   await type(first, create, /my-agents/);
   await type(other, create.replace('--typescript', '--python'), /my-agents/);
@@ -65,15 +67,15 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(other, take('ampmesh add'), /Documents/);
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
-  await type(first, take('ampmesh query'), /lines of pump/);
+  await type(first, 'ampmesh query', /lines of pump/);
   await type(first, take('ampmesh query'), /pump\.md\W+1/);
 
   await type(first, `echo y | ${take('ampmesh mcp install')}`, /Claude Code/);
 
   const samples = blocks.filter(([, kind]) => kind !== 'sh');
-  expect(samples.map(([, kind]) => kind)).toEqual(['diff', 'ts']);
-  const [change, agent] = samples.map(([, , text]) => text!) as [string, string];
-  expect(agent).toBe(readFileSync(join(installed, 'examples/reviewer/agent.ts'), 'utf8'));
+  expect(samples.map(([, kind]) => kind)).toEqual(['ts']);
+  expect(samples[0]![2]).toBe(readFileSync(join(installed, 'examples/agents/survey.ts'), 'utf8'));
+  const agent = readFileSync(join(installed, 'examples/reviewer/agent.ts'), 'utf8');
   first.write('examples/reviewer/agent.ts', agent);
   await type(first, take('ampmesh deploy allow'), /may now run code/);
   await type(first, take('ampmesh deploy'), /Version 1 of reviewer runs: 1 replica/);
@@ -91,7 +93,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
     'chat.mjs',
     `import OpenAI from '${import.meta.resolve('openai')}';
     const [openai, messages] = [new OpenAI(), [{ role: 'user', content: 'Hello' }]];
-    ${change.replaceAll(/^-.*|^\+/gm, '')}
+    const reply = await openai.chat.completions.create({ model: 'ampmesh:auto', messages });
     console.log(reply.choices[0].message.content);`,
   );
   await type(first, `${take('export')} && node chat.mjs`, /echo read: Hello/);

@@ -1,4 +1,4 @@
-/** Three machines of release 0.8.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
+/** Three machines of release 0.9.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -14,18 +14,19 @@ import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { untilRedundant } from '../work/stores.ts';
+import { startTeamwork } from './teamwork.ts';
 import { unpackRelease } from './unpack-release.ts';
 
 const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no call, job or task is lost', {
+test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const old = unpackRelease('0.8.0', join(mesh.folder, 'old'));
+  const old = unpackRelease('0.9.0', join(mesh.folder, 'old'));
   const commands = machines.map(() => old);
   for (const command of commands) await mesh.start({ command });
 
@@ -90,6 +91,7 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
     startProgram('new-caller', mesh.nodes[0]!, calling),
   ]);
 
+  const teamwork = await startTeamwork(mesh.nodes.map(addressOf), oldClient.client, reconnectMs);
   const failures: string[] = [];
   const owner = await createAgentKey();
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
@@ -112,6 +114,7 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
     });
     return [
       repeat(100, async (count) => tasks[at]!.set(await queues[at]!.add(`${at}/${count}`), `${at}/${count}`)),
+      repeat(1_000, (count) => teamwork.playRound(at, count)),
       repeat(1_000, async (count) => {
         const code = `live-m${at}n${count}`;
         const job = await ask(agents[at]!, { query: `Has the order ${code} shipped?` });
@@ -129,7 +132,7 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
       ...callers.flatMap(({ list }) =>
         calling.workers.map((to) => list('ok').filter((id) => id.includes(to)).length / 10),
       ),
-      ...machines.flatMap((at) => [tasks[at]!.size / 10, jobs[at]!.length / 2]),
+      ...machines.flatMap((at) => [tasks[at]!.size / 10, jobs[at]!.length / 2, teamwork.claims[at]!.length]),
     ];
     const before = count();
     await until(() => count().every((now, at) => now >= before[at]! + 1) || listFailures().length > 0);
@@ -151,7 +154,7 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
     changed = Promise.withResolvers();
     await untilAllAdvance();
     expect(JSON.parse(await run(at, 'doctor', '--peers', '2', '--json'))).toMatchObject({
-      release: command === old ? '0.8.0' : readPackageInfo().version,
+      release: command === old ? '0.9.0' : readPackageInfo().version,
       toleratedLosses: { queues: 1 },
     });
   }
@@ -159,6 +162,7 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
   await Promise.all([...lanes, ...callers.map(({ child }) => child.stdin.end() && once(child, 'close'))]);
 
   expect(listFailures()).toEqual([]);
+  await teamwork.expectClaimsEverywhere();
   const calls = callers.flatMap(({ list }) => list('ok')).sort();
   expect(workers.flatMap(({ list }) => list('ran')).sort()).toEqual(calls);
   const added = tasks.flatMap((own) => [...own]);
@@ -174,6 +178,6 @@ test('a cluster of 0.8.0 is upgraded node by node and one node goes back, and no
       expect(contributions.map(({ id }) => id)).toContain(deliverable!.id);
     }
   console.log(
-    `${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
+    `${teamwork.claims.flat().length} rounds of a coalition, a claim and a vote, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
   );
 });

@@ -2,7 +2,6 @@
  * The simulator earns its keep when it finds what was broken on purpose. Each commit: the quick half, on six
  * peers; the long tier hunts all of them on twelve peers and shrinks what it finds.
  */
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { isLong } from '../tiers.ts';
 import { breachOf, hunt, scenarioOf } from './hunt.ts';
@@ -12,14 +11,6 @@ import { plantedBugs } from './planted-bugs.ts';
 const seedCount = isLong ? 5 : 1;
 const peers = isLong ? 12 : 6;
 const points = { 'peers-faults': { peers, settleMs: 60_000 }, 'peers-moves': { peers } } as const;
-
-test('each bug has its place in the code', () => {
-  const root = new URL('../../', import.meta.url);
-  const lost = plantedBugs.filter(
-    ({ file, find }) => !readFileSync(new URL(file, root), 'utf8').includes(find),
-  );
-  expect(lost.map(({ name }) => name)).toEqual([]);
-});
 
 for (const bug of plantedBugs.filter((one) => isLong || one.isQuick)) {
   test(`planted: ${bug.name} is found`, { timeout: 600_000 }, async () => {

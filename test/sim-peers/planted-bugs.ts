@@ -31,8 +31,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     scenario: 'peers-faults',
     checker: handing,
     file: 'node/runtime/core/replay-service.ts',
-    find: "if (verdict !== 'new') return verdict;",
-    replace: "if (verdict === 'duplicate') return 'new';\n      if (verdict !== 'new') return verdict;",
+    find: "if (verdict === 'new') this.#persist(",
+    replace: "if (verdict === 'duplicate') return 'new';\n    if (verdict === 'new') this.#persist(",
   },
   {
     name: 'an accepted message is not written down',
@@ -98,17 +98,16 @@ export const plantedBugs: readonly PlantedBug[] = [
     scenario: 'peers-faults',
     checker: converge,
     file: space,
-    find: 'if (isEqual) return',
-    replace: 'if (isEqual || digest.count > 0) return',
+    find: 'if (!isEqual) return',
+    replace: 'if (!isEqual && digest.count === 0) return',
   },
   {
     name: 'spaces are forgotten in a restart',
     scenario: 'peers-faults',
     checker: converge,
     file: space,
-    find: 'for (const entry of entries) {\n      const space = this.#spaces.get(entry.space);\n      if (space === undefined) continue;',
-    replace:
-      'for (const entry of entries) {\n      const space = this.#spaces.get(entry.space);\n      if (space !== undefined) { space.xorLow ^= 1; space.bytes = 1e12; }\n      if (space === undefined) continue;',
+    find: 'for (const entry of entries) {',
+    replace: 'space.bytes = 1e12;\n    for (const entry of entries.slice(1)) {',
   },
   {
     name: 'an old attachment beats a new one',

@@ -46,6 +46,7 @@ const others: Readonly<Record<string, Expected>> = {
     says: /Lower the MTU[\s\S]*SIGKILL[\s\S]*has taken over[\s\S]*: repaired[\s\S]*received: roll-back\n[\s\S]*Ctrl-C ends it/,
     staysUp: true,
   },
+  'cli/ampmesh.js agent dev': { says: /water: yes/, staysUp: true },
   'ampmesh agent dev': { says: /counter.*"words":3/, staysUp: true },
   'ampmesh agent new': { says: /my-agents/ },
   'ampmesh demo latency': { says: /certificate verify/ },
@@ -64,7 +65,7 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .filter((line) => line !== 'npm test'),
 );
 /** Some blocks need the service on several machines, so `test/package/readme.ts` runs them. */
-const needsService = /^(ampmesh up|ampmesh query|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
+const needsService = /^(ampmesh up|ampmesh add|ampmesh query|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
 const blocks = allBlocks.filter(([first]) => !needsService.test(first!));
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
@@ -130,7 +131,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
 test('each command of the README has a test', () => {
-  expect(readme).toContain(readFileSync(join(root, 'examples/reviewer/agent.ts'), 'utf8'));
+  expect(readme).toContain(readFileSync(join(root, 'examples/agents/survey.ts'), 'utf8'));
   const known = [...Object.keys(firstMinutes), ...Object.keys(others)];
   for (const line of blocks.flat())
     expect(

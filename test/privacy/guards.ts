@@ -1,0 +1,25 @@
+/** The guards that `remove-guards.ts` removes: the file, the guard's code, and its replacement. */
+export const guards: Record<string, readonly [string, string, string]> = {
+  audience: ['apps/documents/client/gate.ts', '!decision.isAllowed', 'false'],
+  'open-job': ['apps/documents/client/gate.ts', 'if (delegation === undefined)', 'if (true)'],
+  runner: ['protocol/privacy/audience.ts', 'isSamePerson(owner, reader) ||', 'true ||'],
+  hosted: ['protocol/privacy/audience.ts', 'if (allowsHosted === false)', 'if (false)'],
+  'equal-job': ['apps/jobs/ask/equal-job.ts', 'isPrivateJob(job.space.view())', 'false'],
+  watcher: ['apps/jobs/job/requester/run-job.ts', 'isOpen && (init.isWatched', '(init.isWatched'],
+  'late-offer': [
+    'apps/jobs/job/requester/team-space.ts',
+    'if (isPrivateJob({ team: team.brief }))',
+    'if (false)',
+  ],
+  'follow-up': ['apps/jobs/job/requester/private-job.ts', '...inherited, ', ''],
+  memory: ['apps/llm/agent/agent-loop.ts', 'callContext.isPrivate === true ||', ''],
+  tools: ['apps/llm/agent/confine.ts', 'isPrivate !== true &&', ''],
+  journal: ['apps/llm/agent/confine.ts', 'context.isPrivate === true', 'false'],
+  subtask: ['apps/llm/agent/model-work.ts', 'ignores: isSubtask,', ''],
+  outsider: ['apps/llm/agent/team/team-tools.ts', 'callContext.isPrivate === true ||', ''],
+  label: ['apps/documents/client/check-label.ts', 'refusing === undefined', 'true'],
+  'own-identity': ['client/connection/identity.ts', 'servants.add(agent);', ''],
+  'own-folder': ['apps/llm/agent/documents/own-documents.ts', '!isOpenSource(documents)', 'false'],
+  logs: ['node/runtime/core/private-spaces.ts', 'return this.covers(about) ?', 'return false ?'],
+  erase: ['node/runtime/mesh-peer.ts', 'this.agents.eraseOutdated();', ''],
+};
