@@ -4,10 +4,17 @@ import type { Did } from '../protocol/brand.ts';
 import { signingBytes } from '../protocol/canonical.ts';
 import { outcomeSignature, type TeamOutcome, teamOutcomeSchema } from '../protocol/coalition/index.ts';
 import { type VerifiedAgreement, verifyAgreement } from '../protocol/consensus/index.ts';
-import { type BallotCertificate, verifyBallotCertificate } from '../protocol/decisions/index.ts';
+import {
+  type BallotCertificate,
+  type CertifiedVoter,
+  checkExpectedVoters,
+  listCertifiedVoters,
+  readKeyProofs,
+  verifyBallotCertificate,
+} from '../protocol/decisions/index.ts';
 import { envelopeDomain, matchSchema } from '../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
-import { readJsonObject } from '../protocol/json.ts';
+import { type JsonObject, readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { checkSignature } from '../protocol/signing.ts';
@@ -17,31 +24,81 @@ const fileBytesMax = 1024 * 1024;
 /** The maximum length of a line, so that a long question does not push the verdict off the screen. */
 const lineCharsMax = 500;
 
-export type VerifiedCertificate =
+/** What the certificate of a vote proves. */
+export interface VerifiedCount {
+  readonly count: BallotCertificate;
+  readonly voters: readonly CertifiedVoter[];
+  /** Whether the keys of all voters are proven. */
+  readonly isProven: boolean;
+}
+
+export type VerifiedCertificate = VerifiedFile & { readonly vote?: VerifiedCount };
+
+type VerifiedFile =
   | { readonly type: 'agreement'; readonly agreement: VerifiedAgreement; readonly text: string }
   | { readonly type: 'team-outcome'; readonly team: TeamOutcome; readonly text: string }
   | { readonly type: 'result'; readonly text: string }
   | { readonly type: 'ballots'; readonly ballots: BallotCertificate; readonly text: string };
 
-/** Verifies the JSON text of a certificate file. The result's `text` summarises what the certificate proves. */
+type VerifyKeys = Pick<Keys, 'verify' | 'hash'>;
+
+/**
+ * Verifies the JSON text of a certificate file. The result's `text` summarises what the certificate proves.
+ * @param expected the DIDs that must be exactly its voters, each with a proven key
+ */
 export function verifyCertificateFile(
   json: string,
-  keys: Pick<Keys, 'verify' | 'hash'>,
+  keys: VerifyKeys,
+  expected?: readonly string[],
 ): Checked<VerifiedCertificate> {
   const object = readJsonObject(json, fileBytesMax);
   if (!object.ok) return object;
-  if (object.value.certificate === 'ballots') {
-    const ballots = verifyBallotCertificate(keys, object.value);
-    return ballots.ok
-      ? accept({ type: 'ballots', ballots: ballots.value, text: describeBallots(ballots.value) })
-      : ballots;
+
+  const verified = verifyObject(object.value, keys);
+  if (!verified.ok || expected === undefined) return verified;
+
+  const { vote } = verified.value;
+  if (vote === undefined) return refuse('AMP-1852', 'The certificate holds no count of ballots.', 'voters');
+  const checked = checkExpectedVoters(vote.voters, expected);
+  return checked.ok ? verified : checked;
+}
+
+function verifyObject(file: JsonObject, keys: VerifyKeys): Checked<VerifiedCertificate> {
+  if (file.certificate === 'ballots') {
+    const checked = verifyCount(file, file, keys);
+    if (!checked.ok) return checked;
+    const vote = checked.value;
+    return accept({ type: 'ballots', ballots: vote.count, vote, text: describeBallots(vote) });
   }
-  if (object.value.record === 'team-outcome') return verifyTeamOutcome(object.value, keys);
-  if (object.value.type === 'result') return verifyResult(object.value, keys);
-  const agreement = verifyAgreement(keys, object.value);
-  return agreement.ok
-    ? accept({ type: 'agreement', agreement: agreement.value, text: describeAgreement(agreement.value) })
-    : agreement;
+  if (file.record === 'team-outcome') return verifyTeamOutcome(file, keys);
+  if (file.type === 'result') return verifyResult(file, keys);
+  return verifyAgreedValue(file, keys);
+}
+
+/** An agreement on a count of ballots is valid only if that count is. */
+function verifyAgreedValue(file: JsonObject, keys: VerifyKeys): Checked<VerifiedCertificate> {
+  const verified = verifyAgreement(keys, file);
+  if (!verified.ok) return verified;
+  const agreement = verified.value;
+  if (Object(agreement.value).certificate !== 'ballots')
+    return accept({ type: 'agreement', agreement, text: describeAgreement(agreement) });
+
+  const checked = verifyCount(agreement.value, file, keys);
+  if (!checked.ok) return checked;
+  const vote = checked.value;
+  if (vote.count.decision.id !== agreement.instance)
+    return refuse('AMP-1852', 'The count belongs to another vote.', 'decision');
+  return accept({ type: 'agreement', agreement, vote, text: describeAgreement(agreement, vote) });
+}
+
+function verifyCount(value: unknown, file: JsonObject, keys: VerifyKeys): Checked<VerifiedCount> {
+  const count = verifyBallotCertificate(keys, value);
+  if (!count.ok) return count;
+  const proofs = readKeyProofs(keys, file);
+  if (!proofs.ok) return proofs;
+
+  const voters = listCertifiedVoters(count.value, proofs.value);
+  return accept({ count: count.value, voters, isProven: voters.every(({ isProven }) => isProven) });
 }
 
 /** A worker's answer to a task, as a flow keeps it. */
@@ -102,11 +159,12 @@ function describeTeam({
   ]);
 }
 
-function describeAgreement(agreement: VerifiedAgreement): string {
+function describeAgreement(agreement: VerifiedAgreement, vote?: VerifiedCount): string {
   const { kind, memberCount, faultMax, label, signers } = agreement;
   const lines = [`instance ${agreement.instance} in space ${agreement.space} of mesh ${agreement.mesh}`];
   if (kind === 'decision') {
-    lines.push(`decided in round ${agreement.round}: ${JSON.stringify(agreement.value)}`);
+    const what = vote?.count.decision.question ?? JSON.stringify(agreement.value);
+    lines.push(`decided in round ${agreement.round}: ${what}`);
   } else if (kind === 'undecided') {
     lines.push(`undecided (${agreement.level})`);
   } else if (kind === 'evidence') {
@@ -119,10 +177,43 @@ function describeAgreement(agreement: VerifiedAgreement): string {
       ? `valid unless more than ${faultMax} of ${memberCount} members are Byzantine`
       : `not Byzantine fault tolerant: one malicious member of ${memberCount} can change it`;
   lines.push(strength, `roster ${agreement.roster}`, `signed by ${signers.length}:`, ...signers);
-  return inLines(lines);
+  if (vote === undefined) return inLines(lines);
+
+  const { decision, outcome, ballots, equivocations } = vote.count;
+  return inLines([
+    ...lines,
+    outcome.type === 'decided' ? `outcome: ${outcome.option}` : 'outcome: undecided',
+    `${ballots.length} of ${decision.voters.length} signed ballots counted, ${equivocations.length} voted twice:`,
+    ...describeVoters(vote),
+  ]);
 }
 
-function describeBallots({ decision, ballots, equivocations, outcome }: BallotCertificate): string {
+function describeVoters({ count, voters, isProven }: VerifiedCount): readonly string[] {
+  const opinions = new Map(count.ballots.map(({ voter, opinion }) => [voter, opinion]));
+  const lines = voters.map((voter) => describeVoter(voter, opinions.get(voter.did)));
+  if (isProven) return lines;
+
+  return [
+    ...lines,
+    'unproven: nothing shows that these voters own their keys, so anybody could have signed for them. Releases up to 0.9.0 wrote no such proof',
+  ];
+}
+
+/** The mark comes before any text of the certificate, because a long line is cut. */
+function describeVoter({ did, name, weight, choice, isProven }: CertifiedVoter, opinion?: string): string {
+  const words = [
+    did,
+    !isProven && '[unproven]',
+    weight !== 1 && `[weight ${weight}]`,
+    choice === undefined ? '[no ballot]' : choice.join(', ') || '[abstains]',
+    opinion && `(${opinion})`,
+    name && `[named ${name}]`,
+  ];
+  return words.filter(Boolean).join(' ');
+}
+
+function describeBallots(vote: VerifiedCount): string {
+  const { decision, ballots, equivocations, outcome } = vote.count;
   const result =
     outcome.type === 'decided'
       ? `decided: ${outcome.option}`
@@ -133,11 +224,12 @@ function describeBallots({ decision, ballots, equivocations, outcome }: BallotCe
     `question: ${decision.question}`,
     `${result} (by ${decision.rule.method})`,
     `${ballots.length} of ${decision.voters.length} voters counted, ${equivocations.length} voted twice`,
+    ...describeVoters(vote),
     'not Byzantine fault tolerant: one node counted the ballots and could have omitted some',
   ]);
 }
 
 /** Keeps each quoted value on one line, so that a certificate cannot forge a verdict line. */
-export function inLines(lines: readonly string[]): string {
+function inLines(lines: readonly string[]): string {
   return lines.map((line) => printableLine(line, lineCharsMax)).join('\n');
 }

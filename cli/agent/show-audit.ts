@@ -12,7 +12,7 @@ import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { createCheckingKeys } from '../commands/certificate.ts';
+import { createCheckingKeys } from '../../server/verify-vote.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
 

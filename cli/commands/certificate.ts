@@ -4,11 +4,10 @@
  */
 import { readFileSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
-import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
+import { decodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Store } from '../../protocol/ports.ts';
-import { inLines, type VerifiedCertificate, verifyCertificateFile } from '../../server/verify-certificate.ts';
+import { type VerifiedCertificate, verifyCertificateFile } from '../../server/verify-certificate.ts';
+import { createCheckingKeys } from '../../server/verify-vote.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
 
@@ -26,17 +25,29 @@ export function addCertificateCommand(program: Command): void {
       `Examples:
   ampmesh certificate verify diagnosis.json
   ampmesh certificate verify diagnosis.json --json | jq .outcome
+  ampmesh certificate verify diagnosis.json --voters "$ALICE_DID,$BOB_DID"
   ampmesh certificate verify team-outcome.json      # a coalition's outcome, signed by its requester
 
 Exit codes: 0 valid; 1 invalid; 2 the file cannot be read.
 `,
     )
+    .option('--voters <dids>', 'fail unless exactly these agents are the voters, with proven keys', readDids)
     .option('--json', 'print JSON')
     .action(verify);
 }
 
-function verify(file: string, flags: { readonly json?: boolean }): void {
-  const checked = verifyCertificateFile(readCertificate(file), createCheckingKeys());
+function readDids(list: string, earlier: readonly string[] = []): readonly string[] {
+  const dids = list.split(',').map((did) => did.trim());
+  const wrong = dids.find((did) => decodeDid(did) === undefined);
+  if (wrong === undefined) return [...earlier, ...dids];
+  throw new AmpError(
+    'AMP-1502',
+    `--voters takes DIDs separated by commas, and "${wrong}" is none. Any agent can take any name.`,
+  );
+}
+
+function verify(file: string, flags: { readonly json?: boolean; readonly voters?: readonly string[] }): void {
+  const checked = verifyCertificateFile(readCertificate(file), createCheckingKeys(), flags.voters);
   if (!checked.ok) {
     const { code, message, path } = checked.refusal;
     if (flags.json === true) print(json({ ok: false, code, message, path }));
@@ -48,56 +59,36 @@ function verify(file: string, flags: { readonly json?: boolean }): void {
   if (flags.json === true) print(json({ ok: true, ...facts }));
   else {
     print(...facts.text.split('\n'));
-    note('The certificate is valid.');
+    note(
+      facts.isProven === false
+        ? 'The count is right, but the certificate does not prove who voted.'
+        : 'The certificate is valid.',
+    );
   }
 }
 
-/**
- * Describes a verified certificate. A BFT agreement on a vote count is shown as that count, with its ballots verified
- * too.
- */
+/** Describes a verified certificate. A BFT agreement on a vote count is shown as that count. */
 function describe(verified: VerifiedCertificate): {
   readonly text: string;
   readonly [fact: string]: unknown;
 } {
-  if (verified.type === 'result') return verified;
-  if (verified.type === 'ballots') {
-    const { decision, outcome } = verified.ballots;
-    return { type: 'ballots', question: decision.question, outcome, text: verified.text };
-  }
+  if (verified.type === 'result') return { type: 'result', text: verified.text };
+  const { vote, text } = verified;
+  const counted = vote && {
+    question: vote.count.decision.question,
+    outcome: vote.count.outcome,
+    voters: vote.voters,
+    isProven: vote.isProven,
+  };
+  if (verified.type === 'ballots') return { type: 'ballots', ...counted, text };
   if (verified.type === 'team-outcome') {
     const { record: _, sig: _sig, ...facts } = verified.team;
     return { type: 'team-outcome', ...facts, text: verified.text };
   }
   const { agreement } = verified;
   const { value, ...facts } = agreement;
-  const count = value === undefined ? undefined : verifyBallotCertificate(createCheckingKeys(), value);
-  if (count?.ok !== true) return { type: agreement.kind, ...facts, value, text: verified.text };
-  const { decision, outcome, ballots, equivocations } = count.value;
-  const lines = verified.text
-    .split('\n')
-    .map((line) =>
-      line.startsWith('decided in round')
-        ? `decided in round ${agreement.round}: ${decision.question}`
-        : line,
-    );
-  const text = inLines([
-    ...lines,
-    outcome.type === 'decided' ? `outcome: ${outcome.option}` : 'outcome: undecided',
-    `${ballots.length} of ${decision.voters.length} signed ballots counted, ${equivocations.length} voted twice:`,
-    ...ballots.map(
-      ({ voter, choice, opinion }) =>
-        `${voter} ${choice.join(', ')}${opinion === undefined ? '' : ` (${opinion})`}`,
-    ),
-  ]);
-  return {
-    type: agreement.kind,
-    ...facts,
-    question: decision.question,
-    outcome,
-    ballots: ballots.length,
-    text,
-  };
+  if (vote === undefined) return { type: agreement.kind, ...facts, value, text };
+  return { type: agreement.kind, ...facts, ...counted, ballots: vote.count.ballots.length, text };
 }
 
 /** @throws AmpError AMP-1502 for a file that is not there or far too large. */
@@ -116,15 +107,4 @@ function readCertificate(file: string): string {
     if (error instanceof AmpError) throw error;
     throw new AmpError('AMP-1502', `${file} cannot be read: ${(error as Error).message}.`, { file }, error);
   }
-}
-
-/** Keys for verification only, backed by a no-op store and generator. */
-export function createCheckingKeys(): ReturnType<typeof createEd25519Keys> {
-  const store: Store = {
-    get: () => undefined,
-    scan: () => [],
-    commit: () => undefined,
-    close: () => undefined,
-  };
-  return createEd25519Keys({ store, rng: { uint32: () => 0, bytes: (count) => new Uint8Array(count) } });
 }

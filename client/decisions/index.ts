@@ -13,13 +13,12 @@ export {
   type Answer,
   answerBallots,
   answerTopic,
-  type DecideInit,
-  type DecideOutcome,
-  type DecideRule,
   decide,
+  holdDecision,
   onBallot,
   type Question,
 } from './decide.ts';
+export type { DecideInit, DecideOutcome, DecideRule } from './decide-types.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { listBallots } from './list-ballots.ts';
 export { reportUndecided } from './report-vote.ts';

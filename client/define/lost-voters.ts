@@ -3,6 +3,7 @@
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { generalTopic } from '../../protocol/decisions/index.ts';
 import {
   type AttachedAgent,
   type DeliveredOf,
@@ -15,21 +16,32 @@ import type { Caller } from './call-skills.ts';
 import { readSurely } from './reconnect.ts';
 import { MachineLoads, type Voter } from './vote-machines.ts';
 
-/** In an invitation: an id that all rounds of one vote share. */
+/** In an invitation: an id that all rounds of one vote share. Voters up to 0.9.0 read it only there. */
 export const voteMark = 'amp/vote';
+
+/** Carries that id in the ballot, because a kept space has one invitation for many votes. */
+export const topicOfVote = (id: string) => ({ ...generalTopic, item: `${voteMark} ${id}` });
+
+/** One round of a vote. */
+export interface Round {
+  readonly voters: readonly Voter[];
+  /** The voters whose ballots have arrived. */
+  readonly cast: Set<Did>;
+  /** The instances that were replaced before. */
+  readonly lost: ReadonlySet<Did>;
+}
 
 /** No event announces a new instance, so a voter that is lost has its substitute sought this often. */
 const pollMs = 1_000;
 const rememberedMax = 1_000;
 
 /**
- * Replaces the instances that are offline, suspect or `silent`, and adds them to `lost`.
- * Returns `undefined` if there is none that can be replaced.
+ * Replaces the instances that are offline, suspect or `silent`.
+ * Returns `undefined` if another round would gain no ballot, or would lose one.
  */
 export async function replaceVoters(
   { agent, signal }: Caller,
-  voters: readonly Voter[],
-  lost: Set<Did>,
+  { voters, cast, lost }: Round,
   silent: readonly Did[] = [],
 ): Promise<readonly Voter[] | undefined> {
   const identities = voters.map(({ did, identity = did }) => identity);
@@ -51,19 +63,20 @@ export async function replaceVoters(
       instances.filter((one) => one !== own && isAnswering(one) && !lost.has(one.did)),
     );
     const other = loads.take(others.filter(({ node }) => node !== own?.node)) ?? others[0];
-    if (other === undefined) return voter;
-
-    lost.add(voter.did);
-    return { ...voter, did: other.did };
+    return other === undefined ? voter : { ...voter, did: other.did };
   });
-  return next.some((one, at) => one !== voters[at]) ? next : undefined;
+
+  const answering = new Set(listed.filter(isAnswering).map(({ did }) => did));
+  const gainsBallot = voters.some((one, at) => one !== next[at] && !cast.has(one.did));
+  const losesBallot = next.some(({ did }) => cast.has(did) && !answering.has(did));
+  return gainsBallot && !losesBallot ? next : undefined;
 }
 
 /** Resolves with the next round's voters, as soon as one of these is lost. */
-export async function awaitLostVoter(caller: Caller, voters: readonly Voter[], lost: Set<Did>) {
+export async function awaitLostVoter(caller: Caller, round: Round) {
   const away = new Set<Did>();
   let wake: (() => void) | undefined;
-  const listInstances = () => voters.flatMap(({ did, identity }) => (identity ? did : []));
+  const listInstances = () => round.voters.flatMap(({ did, identity }) => (identity ? did : []));
   const unwatch = watchIfSlow(caller.agent, listInstances, ({ agent, isOnline, verdict }) => {
     away[isOnline && verdict === 'alive' ? 'delete' : 'add'](agent);
     if (away.has(agent)) wake?.();
@@ -75,7 +88,7 @@ export async function awaitLostVoter(caller: Caller, voters: readonly Voter[], l
         wake = end;
         return () => undefined;
       });
-      const next = await replaceVoters(caller, voters, lost);
+      const next = await replaceVoters(caller, round);
       if (next !== undefined) return next;
     }
   } finally {
@@ -91,13 +104,14 @@ export class CastBallots<Choice> {
   readonly #choices = new Map<string, Choice>();
 
   noteInvitation({ space, ext }: DeliveredOf<'invite'>): void {
-    if (typeof ext?.[voteMark] === 'string') remember(this.#votes, space, ext[voteMark]);
+    if (typeof ext?.[voteMark] === 'string') remember(this.#votes, space, topicOfVote(ext[voteMark]).item);
   }
 
-  castOnce({ space, from, question, options, rule }: Question, choose: () => Choice): Choice {
-    if (!this.#votes.has(space)) return choose();
+  castOnce({ space, from, question, options, rule, topic }: Question, choose: () => Choice): Choice {
+    const vote = topic.item?.startsWith(voteMark) ? topic.item : this.#votes.get(space);
+    if (vote === undefined) return choose();
 
-    const key = JSON.stringify([this.#votes.get(space), from, question, options, rule]);
+    const key = JSON.stringify([vote, from, question, options, rule]);
     if (!this.#choices.has(key)) remember(this.#choices, key, choose());
     return this.#choices.get(key)!;
   }

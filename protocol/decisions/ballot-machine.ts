@@ -1,6 +1,5 @@
 /**
- * Collects the ballots of one decision: closes when all have voted or at the deadline; asks the elected leader
- * once when there is a tie.
+ * Collects the ballots of one decision until `closing.ts` closes it, and asks the elected leader once if there is a tie.
  */
 
 import type { Did } from '../brand.ts';
@@ -12,9 +11,10 @@ import { electLeader } from './leader.ts';
 import type { Ballot, DecisionRecord, TieBreak } from './records.ts';
 
 export type BallotInput =
-  | (MachineInput & { readonly type: 'start' })
-  /** Counts the ballots so far, as the deadline would. */
-  | (MachineInput & { readonly type: 'close' })
+  /** Counts the ballots. The leader has `tieBreakMs` to break a tie, and is not asked if that is 0. */
+  | (MachineInput & { readonly type: 'close'; readonly tieBreakMs: number })
+  /** The leader abstains, or its machine is lost. */
+  | (MachineInput & { readonly type: 'tie-abandoned' })
   | (MachineInput & { readonly type: 'ballot-received'; readonly ballot: Verified<Ballot> })
   | (MachineInput & { readonly type: 'tie-break-received'; readonly tieBreak: Verified<TieBreak> })
   | TimerFired;
@@ -22,13 +22,16 @@ export type BallotInput =
 export type BallotEffect =
   | ShellEffect
   /** Ask the leader to choose among the tied options. */
-  | { readonly type: 'ask-leader'; readonly leader: Did; readonly options: readonly string[] }
+  | {
+      readonly type: 'ask-leader';
+      readonly leader: Did;
+      readonly options: readonly string[];
+      readonly deadlineAt: number;
+    }
   | { readonly type: 'report-outcome'; readonly certificate: BallotCertificate };
 
 export interface BallotInit {
   readonly decision: DecisionRecord;
-  /** How long the leader has to break a tie, in ms. */
-  readonly tieBreakMs: number;
   /** Ballots that were stored before a restart. */
   readonly restored: readonly Ballot[];
 }
@@ -40,7 +43,7 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
   readonly #init: BallotInit;
   readonly #hash: string;
   readonly #ballots: Ballot[];
-  #state: 'new' | 'open' | 'tied' | 'closed' = 'new';
+  #state: 'open' | 'tied' | 'closed' = 'open';
   #leader: Did | undefined;
   #effects: BallotEffect[] = [];
 
@@ -59,32 +62,19 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
 
   #dispatch(input: BallotInput): string | undefined {
     switch (input.type) {
-      case 'start':
-        return this.#start(input.atMs);
       case 'close':
-        return this.#fire({ type: 'timer-fired', timer: this.#timer('close'), atMs: input.atMs });
+        return this.#close(input.atMs, input.tieBreakMs);
       case 'ballot-received':
-        return this.#admitBallot(input.ballot, input.atMs);
+        return this.#admitBallot(input.ballot);
       case 'tie-break-received':
         return this.#breakTie(input.tieBreak);
+      case 'tie-abandoned':
       case 'timer-fired':
-        return this.#fire(input);
+        return this.#leaveTied();
     }
   }
 
-  #start(atMs: number): string | undefined {
-    if (this.#state !== 'new') return 'already-started';
-    this.#state = 'open';
-    this.#effects.push({
-      type: 'set-timer',
-      timer: this.#timer('close'),
-      dueAtMs: this.#init.decision.closesAt,
-    });
-    this.#closeIfComplete(atMs);
-    return undefined;
-  }
-
-  #admitBallot(ballot: Ballot, atMs: number): string | undefined {
+  #admitBallot(ballot: Ballot): string | undefined {
     if (this.#state !== 'open') return 'closed';
     if (!checkBallot(this.#init.decision, this.#hash, ballot).ok) return 'bad-ballot';
     const own = this.#ballots.filter((other) => other.voter === ballot.voter);
@@ -94,33 +84,26 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     this.#ballots.push(ballot);
     const key = `${this.#hash}/${ballot.voter}/${own.length}`;
     this.#effects.push({ type: 'persist', bucket: ballotBucket, key, value: JSON.stringify(ballot) });
-    this.#closeIfComplete(atMs);
     return undefined;
   }
 
-  /**
-   * Closes early only once all have voted, even if the result seems clear, since a second ballot would void the first.
-   */
-  #closeIfComplete(atMs: number): void {
-    const voters = new Set(this.#ballots.map((ballot) => ballot.voter));
-    if (voters.size === this.#init.decision.voters.length) this.#close(atMs);
-  }
+  #close(atMs: number, tieBreakMs: number): string | undefined {
+    if (this.#state !== 'open') return 'closed';
 
-  #close(atMs: number): void {
-    this.#effects.push({ type: 'cancel-timer', timer: this.#timer('close') });
-    const certificate = closeDecision(this.#keys, { decision: this.#init.decision, ballots: this.#ballots });
-    if (certificate.outcome.type !== 'tied') {
+    const { decision } = this.#init;
+    const certificate = closeDecision(this.#keys, { decision, ballots: this.#ballots });
+    const { outcome } = certificate;
+    if (outcome.type !== 'tied' || decision.tieBreak === false || tieBreakMs <= 0) {
       this.#report(certificate);
-      return;
+      return undefined;
     }
+
+    const deadlineAt = atMs + tieBreakMs;
     this.#state = 'tied';
-    this.#leader = electLeader(this.#keys, this.#init.decision, this.#hash, certificate.ballots);
-    this.#effects.push({ type: 'ask-leader', leader: this.#leader, options: certificate.outcome.options });
-    this.#effects.push({
-      type: 'set-timer',
-      timer: this.#timer('tie-break'),
-      dueAtMs: atMs + this.#init.tieBreakMs,
-    });
+    this.#leader = electLeader(this.#keys, decision, this.#hash, certificate.ballots);
+    this.#effects.push({ type: 'ask-leader', leader: this.#leader, options: outcome.options, deadlineAt });
+    this.#effects.push({ type: 'set-timer', timer: this.#timer, dueAtMs: deadlineAt });
+    return undefined;
   }
 
   #breakTie(tieBreak: TieBreak): string | undefined {
@@ -132,17 +115,14 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
       tieBreak,
     });
     if (certificate.outcome.type !== 'decided') return 'option-not-tied';
-    this.#effects.push({ type: 'cancel-timer', timer: this.#timer('tie-break') });
+    this.#effects.push({ type: 'cancel-timer', timer: this.#timer });
     this.#report(certificate);
     return undefined;
   }
 
-  #fire(input: TimerFired): string | undefined {
-    if (input.timer === this.#timer('close') && this.#state === 'open') {
-      this.#close(input.atMs);
-      return undefined;
-    }
-    if (input.timer !== this.#timer('tie-break') || this.#state !== 'tied') return 'stale-timer';
+  #leaveTied(): string | undefined {
+    if (this.#state !== 'tied') return 'no-tie';
+    this.#effects.push({ type: 'cancel-timer', timer: this.#timer });
     this.#report(closeDecision(this.#keys, { decision: this.#init.decision, ballots: this.#ballots }));
     return undefined;
   }
@@ -152,7 +132,7 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     this.#effects.push({ type: 'report-outcome', certificate });
   }
 
-  #timer(kind: 'close' | 'tie-break'): string {
-    return `ballot/${this.#init.decision.id}/${kind}`;
+  get #timer(): string {
+    return `ballot/${this.#init.decision.id}/tie-break`;
   }
 }

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { matchReceived } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { Keys } from '../ports.ts';
+import { attachmentSchema } from '../records.ts';
 import { checkSignature, hashObject } from '../signing.ts';
 import { electLeader } from './leader.ts';
 import {
@@ -36,6 +37,8 @@ export const ballotCertificateSchema = z.strictObject({
   equivocations: z.array(z.tuple([ballotSchema, ballotSchema])).max(votersMax),
   tieBreak: tieBreakSchema.optional(),
   outcome: decisionOutcomeSchema,
+  /** The proofs of the signers' keys, which `readKeyProofs` checks. Releases up to 0.9.0 wrote none. */
+  attachments: z.array(attachmentSchema).optional(),
 });
 export type BallotCertificate = Readonly<z.infer<typeof ballotCertificateSchema>>;
 
@@ -114,7 +117,7 @@ export function checkBallot(decision: DecisionRecord, decisionHash: string, ball
   return accept(ballot);
 }
 
-/** Check a certificate offline: every signature, every ballot, and the outcome by counting again. */
+/** Check a certificate offline: every signature, every ballot, and the outcome by counting again. It trusts the listed keys. */
 export function verifyBallotCertificate(
   keys: Pick<Keys, 'verify' | 'hash'>,
   input: unknown,
@@ -127,6 +130,10 @@ export function verifyBallotCertificate(
   if (refusal !== undefined) return refusal;
   const all = [...certificate.ballots, ...certificate.equivocations.flat()];
   const again = closeDecision(keys, { decision, ballots: all, tieBreak });
+  const isEachOnce =
+    again.ballots.length === certificate.ballots.length &&
+    again.equivocations.length === certificate.equivocations.length;
+  if (!isEachOnce) return refuse('AMP-1852', 'A voter is counted twice.', 'ballots');
   if (hashObject(keys, again.outcome) !== hashObject(keys, certificate.outcome)) {
     const found = JSON.stringify(again.outcome);
     return refuse('AMP-1856', `The ballots give ${found}.`, 'outcome');
@@ -147,6 +154,8 @@ function checkRecords(keys: Keys, certificate: BallotCertificate): Checked<Ballo
   }
   if (tieBreak !== undefined && tieBreak.decision !== hash)
     return refuse('AMP-1855', 'The tie-break answers another question.', 'tieBreak');
+  if (tieBreak !== undefined && decision.tieBreak === false)
+    return refuse('AMP-1855', 'This vote allows no tie-break.', 'tieBreak');
   for (const record of [decision, ...ballots, ...(tieBreak ? [tieBreak] : [])]) {
     if (checkSignature(keys, decisionSignature(record, keyOf))) continue;
     return refuse('AMP-1101', `A ${record.record} is not signed by the agent that it names.`, record.record);

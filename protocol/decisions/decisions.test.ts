@@ -298,44 +298,36 @@ test('without nominations all compute the same leader, and it changes with the q
 // ---- the ballot machine
 
 function machineOf(decision: DecisionRecord, restored: Ballot[] = []) {
-  const machine = new BallotMachine(keys, { decision, tieBreakMs: 100, restored });
-  const log: MachineEffect[] = [...machine.step({ type: 'start', atMs: 0 })];
+  const machine = new BallotMachine(keys, { decision, restored });
+  const log: MachineEffect[] = [];
   const vote = (ballot: Ballot) => {
     const effects = machine.step({ type: 'ballot-received', atMs: 1, ballot: ballot as Verified<Ballot> });
     log.push(...effects);
     return effects;
   };
-  return { machine, vote, log };
+  const close = () => machine.step({ type: 'close', atMs: 1, tieBreakMs: 100 });
+  return { machine, vote, close, log };
 }
 
-test('a ballot is stored before it counts, the last one closes', () => {
+test('a ballot is stored before it counts, and none counts after the close', () => {
   const decision = decisionOf({ method: 'majority' }, [1, 1, 1]);
-  const { vote } = machineOf(decision);
+  const { vote, close } = machineOf(decision);
   expect(vote(ballotOf(decision, 0, 'a')).map((effect) => effect.type)).toEqual(['persist']);
   expect(vote(ballotOf(decision, 0, 'a'))).toEqual([{ type: 'ignored', reason: 'duplicate' }]);
   vote(ballotOf(decision, 1, 'a'));
-  const effects = vote(ballotOf(decision, 2, 'b'));
-  expect(effects.map((effect) => effect.type)).toEqual(['persist', 'cancel-timer', 'report-outcome']);
+  expect(close()).toMatchObject([{ certificate: { outcome: { type: 'decided', option: 'a' } } }]);
+  expect(close()).toEqual([{ type: 'ignored', reason: 'closed' }]);
   expect(vote(ballotOf(decision, 2, 'b'))).toEqual([{ type: 'ignored', reason: 'closed' }]);
-});
-
-test('at the deadline what is there is counted, and a stale timer does nothing', () => {
-  const decision = decisionOf({ method: 'majority' }, [1, 1, 1]);
-  const { machine, vote } = machineOf(decision);
-  vote(ballotOf(decision, 0, 'a'));
-  vote(ballotOf(decision, 1, 'a'));
-  const fire = () => machine.step({ type: 'timer-fired', atMs: 1_000, timer: `ballot/${id}/close` });
-  expect(fire().at(-1)).toMatchObject({ certificate: { outcome: { type: 'decided', option: 'a' } } });
-  expect(fire()).toEqual([{ type: 'ignored', reason: 'stale-timer' }]);
 });
 
 test('a tie asks the elected leader once; silence leaves it tied', () => {
   const decision = decisionOf({ method: 'majority' }, [1, 1]);
   for (const answers of [true, false]) {
-    const { machine, vote } = machineOf(decision);
+    const { machine, vote, close } = machineOf(decision);
     vote(ballotOf(decision, 0, 'a', { leader: didOf(1) }));
-    const [, , ask] = vote(ballotOf(decision, 1, 'b', { leader: didOf(1) }));
-    expect(ask).toEqual({ type: 'ask-leader', leader: didOf(1), options: ['a', 'b'] });
+    vote(ballotOf(decision, 1, 'b', { leader: didOf(1) }));
+    const [ask] = close();
+    expect(ask).toEqual({ type: 'ask-leader', leader: didOf(1), options: ['a', 'b'], deadlineAt: 101 });
     const effects = answers
       ? machine.step({
           type: 'tie-break-received',
@@ -350,8 +342,8 @@ test('a tie asks the elected leader once; silence leaves it tied', () => {
 
 test('after a restart the stored ballots still count', () => {
   const decision = decisionOf({ method: 'majority' }, [1, 1, 1]);
-  const { vote } = machineOf(decision, [ballotOf(decision, 0, 'a'), ballotOf(decision, 1, 'a')]);
-  expect(vote(ballotOf(decision, 2, 'b')).at(-1)).toMatchObject({ type: 'report-outcome' });
+  const { close } = machineOf(decision, [ballotOf(decision, 0, 'a'), ballotOf(decision, 1, 'a')]);
+  expect(close()).toMatchObject([{ certificate: { outcome: { option: 'a' } } }]);
 });
 
 // ---- tiers and people

@@ -57,6 +57,8 @@ export const decisionSchema = z.strictObject({
   asker: f.did,
   /** The session key that signs for a requester that is not a voter and holds its own private key. */
   askerKey: f.did.optional(),
+  /** A tie stays undecided. */
+  tieBreak: z.literal(false).optional(),
   sig: signature,
 });
 export type DecisionRecord = Readonly<z.infer<typeof decisionSchema>>;

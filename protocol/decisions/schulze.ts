@@ -20,7 +20,7 @@ export function schulzeWinners(options: readonly string[], ballots: readonly Ran
 }
 
 /** How much weight prefers option a to option b. */
-function countPairs(options: readonly string[], ballots: readonly RankedBallot[]): number[][] {
+export function countPairs(options: readonly string[], ballots: readonly RankedBallot[]): number[][] {
   const pairs = options.map(() => options.map(() => 0));
   for (const { ranking, weight } of ballots) {
     const rank = options.map((option) => {

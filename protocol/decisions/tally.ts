@@ -10,12 +10,16 @@ export type Tally =
   /** `missed`: enough voted, no option reached the threshold. */
   | { readonly type: 'undecided'; readonly reason: 'missed' | 'too-few-ballots' };
 
+/** The part of a decision record that a count reads. */
+export interface Electorate extends Pick<DecisionRecord, 'rule' | 'options'> {
+  readonly voters: readonly { readonly did: string; readonly weight: number }[];
+}
+
+export type Choice = Pick<Ballot, 'voter' | 'choice'>;
+
 /** Counts at most one ballot per voter. Voters without a ballot in the list are left out. */
-export function tally(decision: DecisionRecord, ballots: readonly Ballot[]): Tally {
-  const counted = decision.voters.flatMap((voter) => {
-    const ballot = ballots.find((candidate) => candidate.voter === voter.did);
-    return ballot === undefined ? [] : [{ choice: ballot.choice, weight: voter.weight }];
-  });
+export function tally(decision: Electorate, ballots: readonly Choice[]): Tally {
+  const counted = weighBallots(decision, ballots);
   switch (decision.rule.method) {
     case 'approval':
     case 'ranked':
@@ -25,39 +29,15 @@ export function tally(decision: DecisionRecord, ballots: readonly Ballot[]): Tal
   }
 }
 
-/** Whether these ballots decide, whatever the other voters and `absentWeight` further ones choose. */
-export function isOutcomeCertain(
-  decision: DecisionRecord,
-  ballots: readonly Ballot[],
-  absentWeight: number,
-): boolean {
-  const outcome = tally(decision, ballots);
-  if (outcome.type !== 'decided') return false;
+/** Returns each voter's first ballot, with the weight that the rule gives it. */
+export function weighBallots({ rule, voters }: Electorate, ballots: readonly Choice[]): readonly Counted[] {
+  const hasWeights = rule.method === 'weighted' || rule.method === 'approval' || rule.method === 'ranked';
+  const choices = new Map(ballots.toReversed().map(({ voter, choice }) => [voter, choice]));
 
-  const { method } = decision.rule;
-  const hasWeights = method === 'weighted' || method === 'approval' || method === 'ranked';
-  const choices = new Map(ballots.map(({ voter, choice }) => [voter, choice]));
-  const weigh = (counts: (choice: readonly string[] | undefined) => boolean) =>
-    sum(
-      decision.voters
-        .filter(({ did }) => counts(choices.get(did)))
-        .map(({ weight }) => (hasWeights ? weight : 1)),
-    );
-
-  // Under `ranked` too, the first choice of a majority wins.
-  if (method !== 'approval')
-    return reaches(
-      decision,
-      weigh((choice) => choice?.[0] === outcome.option),
-      weigh(() => true) + absentWeight,
-    );
-
-  const approval = weigh((choice) => choice?.includes(outcome.option) === true);
-  const rivals = decision.options.filter((option) => option !== outcome.option);
-  const isAhead = rivals.every(
-    (rival) => approval > weigh((choice) => choice?.includes(rival) ?? true) + absentWeight,
-  );
-  return isAhead && 2 * weigh((choice) => Boolean(choice?.length)) > weigh(() => true) + absentWeight;
+  return voters.flatMap(({ did, weight }) => {
+    const choice = choices.get(did);
+    return choice === undefined ? [] : { choice, weight: hasWeights ? weight : 1 };
+  });
 }
 
 interface Counted {
@@ -66,20 +46,20 @@ interface Counted {
 }
 
 /** Counts rules with a threshold over all voters, which at most one option can reach. */
-function reach(decision: DecisionRecord, ballots: readonly Counted[]): Tally {
+function reach(decision: Electorate, ballots: readonly Counted[]): Tally {
   const byHead = decision.rule.method !== 'weighted';
   const total = sum(decision.voters.map((voter) => (byHead ? 1 : voter.weight)));
   const support = decision.options.map((option) =>
-    sum(ballots.filter(({ choice }) => choice[0] === option).map(({ weight }) => (byHead ? 1 : weight))),
+    sum(ballots.filter(({ choice }) => choice[0] === option).map(({ weight }) => weight)),
   );
   const winner = support.findIndex((count) => reaches(decision, count, total));
   if (winner >= 0) return { type: 'decided', option: decision.options[winner]! };
-  const cast = sum(ballots.map(({ weight }) => (byHead ? 1 : weight)));
+  const cast = sum(ballots.map(({ weight }) => weight));
   return 2 * cast > total ? tieOrMissed(decision, support) : { type: 'undecided', reason: 'too-few-ballots' };
 }
 
 /** Reports a tie only for `majority` and `weighted`. A leader's tie-break cannot satisfy a higher threshold. */
-function tieOrMissed(decision: DecisionRecord, support: readonly number[]): Tally {
+function tieOrMissed(decision: Electorate, support: readonly number[]): Tally {
   const best = Math.max(...support);
   const leading = decision.options.filter((_, i) => support[i] === best);
   const isSimple = decision.rule.method === 'majority' || decision.rule.method === 'weighted';
@@ -87,7 +67,7 @@ function tieOrMissed(decision: DecisionRecord, support: readonly number[]): Tall
   return { type: 'undecided', reason: 'missed' };
 }
 
-function reaches(decision: DecisionRecord, count: number, total: number): boolean {
+function reaches(decision: Electorate, count: number, total: number): boolean {
   const { rule } = decision;
   switch (rule.method) {
     case 'supermajority':
@@ -100,7 +80,7 @@ function reaches(decision: DecisionRecord, count: number, total: number): boolea
 }
 
 /** Rules that compare among the ballots cast, once more than half of the weight has voted. */
-function compare(decision: DecisionRecord, ballots: readonly Counted[]): Tally {
+function compare(decision: Electorate, ballots: readonly Counted[]): Tally {
   const cast = ballots.filter(({ choice }) => choice.length > 0);
   const total = sum(decision.voters.map((voter) => voter.weight));
   if (2 * sum(cast.map(({ weight }) => weight)) <= total)

@@ -60,6 +60,8 @@ export interface SpaceArchive {
 
 /** Closed spaces that stay in memory and are compared with a node that connects. Heuristic: about 6 MB of lookups. */
 export const idleSpacesMax = 256;
+/** The size of their entries. A space with a series of votes is much larger than that of a job. */
+export const idleBytesMax = 16 * 1024 * 1024;
 
 /** A private space stays in memory, because the node must redact its messages and erase it when its folder changes. */
 export function mayArchive({ space, closed, policy }: Members, isErased = false): boolean {

@@ -23,6 +23,7 @@ import {
   addEntry,
   digestOf,
   entryKeyOf,
+  idleBytesMax,
   idleSpacesMax,
   inOrder,
   mayArchive,
@@ -59,7 +60,8 @@ export type SpaceInput =
       readonly record: Verified<Members>;
       readonly hash: string;
     })
-  | (MachineInput & { readonly type: 'entry-seen'; readonly entry: SpaceEntry })
+  /** An entry that `isMailed` to every holder, with retries, does not hasten the next comparison. */
+  | (MachineInput & { readonly type: 'entry-seen'; readonly entry: SpaceEntry; readonly isMailed?: boolean })
   | (MachineInput & {
       readonly type: 'packet';
       readonly node: NodeId;
@@ -113,8 +115,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   readonly #spaces = new CompactMap<SpaceId, SpaceContent>();
   /** The spaces whose anti-entropy has not ended. Old jobs are not among them, so they cost no time. */
   readonly #syncing = new CompactMap<SpaceId, SpaceContent>();
-  /** The spaces in memory that may be archived, oldest first. */
-  readonly #idle = new CompactMap<SpaceId, true>();
+  /** The spaces in memory that may be archived, with their sizes, oldest first. */
+  readonly #idle = new CompactMap<SpaceId, number>();
   readonly #archive: SpaceArchive | undefined;
   /** When the timer fires, which is when the earliest anti-entropy round is due. */
   #timerDueAtMs = Number.POSITIVE_INFINITY;
@@ -130,7 +132,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       case 'members-seen':
         return this.#seeMembers(input.record, input.hash, input.atMs);
       case 'entry-seen':
-        return this.#seeEntry(input.entry, input.atMs);
+        return this.#seeEntry(input.entry, input.atMs, input.isMailed);
       case 'packet':
         return this.#answerPacket(input.node, input.packet, input.isHolder, input.atMs);
       case 'erased':
@@ -220,7 +222,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return ready.flatMap((entry) => this.#seeEntry(entry, atMs));
   }
 
-  #seeEntry(entry: SpaceEntry, atMs: number): readonly SpaceEffect[] {
+  #seeEntry(entry: SpaceEntry, atMs: number, isMailed = false): readonly SpaceEffect[] {
     const space = this.#find(entry.space);
     if (space?.members === undefined) return ignore('unknown-space');
     if (space.isErased) return ignore('erased-space');
@@ -237,7 +239,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
         value: JSON.stringify(entry),
       },
       { type: 'entry-added', entry },
-      ...this.#wake(space, atMs),
+      ...(isMailed && space.members.closed !== true ? [] : this.#wake(space, atMs)),
     ];
   }
 
@@ -316,7 +318,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     this.#timerDueAtMs = Number.POSITIVE_INFINITY;
     const effects: SpaceEffect[] = [];
     for (const space of this.#syncing.values()) {
-      if (space.nextSyncAtMs > atMs) continue;
+      // Rounds that are nearly due go along, so that their digests share packets.
+      if (space.nextSyncAtMs > atMs + syncFirstMs / 2) continue;
       space.idleRounds += 1;
       space.nextSyncAtMs = atMs + Math.min(syncCapMs, syncFirstMs * 2 ** Math.min(space.idleRounds, 10));
       if (space.members?.closed === true && space.idleRounds >= closedRoundsMax) this.#endSync(space);
@@ -330,11 +333,16 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     space.inStep = undefined;
     this.#syncing.delete(space.id);
     if (this.#archive === undefined || !mayArchive(space.members!, space.isErased)) return;
-    if (this.#idle.set(space.id, true).size <= idleSpacesMax) return;
-    const oldest = this.#idle.keys().next().value!;
-    this.#idle.delete(oldest);
-    this.#spaces.delete(oldest);
-    this.#archive.put(oldest);
+    this.#idle.set(space.id, space.bytes);
+
+    let bytes = this.#idle.values().reduce((sum, size) => sum + size, 0);
+    while (this.#idle.size > idleSpacesMax || (bytes > idleBytesMax && this.#idle.size > 1)) {
+      const [oldest, size] = this.#idle.entries().next().value!;
+      bytes -= size;
+      this.#idle.delete(oldest);
+      this.#spaces.delete(oldest);
+      this.#archive.put(oldest);
+    }
   }
 
   /** Resets the anti-entropy backoff after a change. It never postpones a round, so busy spaces still sync. */

@@ -3,7 +3,7 @@
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from .connection import Connection
 from .directory import Peer, list_agents
@@ -11,39 +11,55 @@ from .instances import list_serving
 from .liveness import Liveness, watch_after
 from .vote_machines import take_least_loaded
 from .votes import Decision
-from .wire import activity
+from .wire import activity, now_ms
 
 ROUNDS_MAX = 3
 # No event announces a new instance, so a voter that is lost has its substitute sought this often.
 POLL_SECONDS = 1
 
 
-async def hold_rounds(
-    connection: Connection, voters: list[Peer], hold: Callable[[list[Peer]], Awaitable[Decision]]
-) -> Decision:
-    lost: set[str] = set()
+@dataclass(frozen=True)
+class Round:
+    voters: list[Peer]
+    lost: frozenset[str] = frozenset()
+    """The instances that were replaced before."""
+    cast: set[str] = field(default_factory=set)
+    """The voters whose ballots have arrived."""
 
-    for count in range(1, ROUNDS_MAX if any(one.identity for one in voters) else 1):
-        holding = asyncio.ensure_future(hold(voters))
-        replacing = asyncio.ensure_future(_await_lost_voter(connection, voters, lost))
+    @property
+    def has_replicas(self) -> bool:
+        return any(one.identity for one in self.voters)
+
+    @property
+    def names(self) -> dict[str, str]:
+        """The voters' names by DID."""
+        are_unique = len({one.name for one in self.voters}) == len(self.voters)
+        return {one.did: one.name if are_unique else f"{one.name} {one.did}" for one in self.voters}
+
+
+async def hold_rounds(
+    connection: Connection, voters: list[Peer], ends_at: int, hold: Callable[[Round], Awaitable[Decision]]
+) -> Decision:
+    current = Round(voters)
+
+    for _ in range(1, ROUNDS_MAX if current.has_replicas else 1):
+        holding = asyncio.ensure_future(hold(current))
+        replacing = asyncio.ensure_future(_await_lost_voter(connection, current))
         try:
             await asyncio.wait([holding, replacing], return_when=asyncio.FIRST_COMPLETED)
-            following = replacing.result() if replacing.done() else voters
-            # A host may be lost shortly before the deadline, when its instance still counts as online.
-            if following == voters and (silent := _list_silent(holding, voters)):
-                following = await _replace_voters(connection, voters, lost, silent if count == 1 else ())
-            if following == voters:
+            following = await (_replace_after(connection, current, ends_at, holding) if holding.done() else replacing)
+            if following is None:
                 return holding.result()
         finally:
             holding.cancel()
             replacing.cancel()
 
         activity(connection.name, "asks another replica for a lost ballot")
-        voters = following
-    return await hold(voters)
+        current = Round(following, current.lost | {one.did for one in current.voters if one not in following})
+    return await hold(current)
 
 
-async def _await_lost_voter(connection: Connection, voters: list[Peer], lost: set[str]) -> list[Peer]:
+async def _await_lost_voter(connection: Connection, current: Round) -> list[Peer]:
     """Returns the next round's voters, as soon as one of these is lost."""
     is_any_away = asyncio.Event()
 
@@ -51,43 +67,54 @@ async def _await_lost_voter(connection: Connection, voters: list[Peer], lost: se
         if not event.is_online or event.verdict != "alive":
             is_any_away.set()
 
-    stop = watch_after(connection, [one.did for one in voters if one.identity], on_event)
+    stop = watch_after(connection, [one.did for one in current.voters if one.identity], on_event)
     try:
         await is_any_away.wait()
         while True:
-            if (following := await _replace_voters(connection, voters, lost)) != voters:
+            if following := await replace_voters(connection, current):
                 return following
             await asyncio.sleep(POLL_SECONDS)
     finally:
         stop()
 
 
-def _list_silent(held: asyncio.Future[Decision], voters: list[Peer]) -> list[str]:
+async def _replace_after(
+    connection: Connection, current: Round, ends_at: int, held: asyncio.Future[Decision]
+) -> list[Peer] | None:
+    """The voters of another round, if this one has failed for lack of ballots that other instances can cast."""
     if (error := held.exception()) is not None:
-        return list(getattr(error, "facts", {}).get("absent", []))
+        absent = getattr(error, "facts", {}).get("absent")
+        return await replace_voters(connection, current, () if current.lost else absent) if absent else None
 
-    missing = held.result().missing if held.result().outcome == "undecided" else []
-    return [one.did for one in voters if one.name in missing or f"{one.name} {one.did}" in missing]
+    result = held.result()
+    if result.outcome != "undecided" or not result.missing:
+        return None
+
+    # A host may be lost shortly before the deadline, when its instance still counts as online.
+    silent = {did for did, name in current.names.items() if name in result.missing}
+    ended = replace(current, cast=current.names.keys() - silent)
+    return await replace_voters(connection, ended, silent if not current.lost and now_ms() >= ends_at else ())
 
 
-async def _replace_voters(
-    connection: Connection, voters: list[Peer], lost: set[str], silent: Collection[str] = ()
-) -> list[Peer]:
-    """Replaces the instances that are offline, suspect or `silent`, and adds them to `lost`."""
-    listed = await list_agents(connection, [one.identity for one in voters if one.identity])
+async def replace_voters(connection: Connection, current: Round, silent: Collection[str] = ()) -> list[Peer] | None:
+    """Replaces the instances that are offline, suspect or `silent`, unless that would gain no ballot or lose one."""
+    dids = {one.did for one in current.voters}
+    listed = await list_agents(connection, [one.identity or one.did for one in current.voters])
     listed = [one for one in listed if "verdict" not in one]
-    current = {one.did for one in voters}
-    loads = Counter(one["node"] for one in listed if one["did"] in current)
+    loads = Counter(one["node"] for one in listed if one["did"] in dids)
 
     def choose(voter: Peer) -> Peer:
         online = {one["did"]: one for one in listed if one.get("identity") == voter.identity and one["isOnline"]}
         own = online.pop(voter.did, {})
-        others = list_serving([one for did, one in online.items() if did not in lost])
-        if not others or (own and voter.did not in silent):
+        others = list_serving([one for did, one in online.items() if did not in current.lost])
+        if not voter.identity or not others or (own and voter.did not in silent):
             return voter
 
-        lost.add(voter.did)
         elsewhere = [one for one in others if one["node"] != own.get("node")]
         return replace(voter, did=take_least_loaded(elsewhere or others, loads)["did"])
 
-    return [choose(one) for one in voters]
+    following = [choose(one) for one in current.voters]
+    staying = {one.did for one in following}
+    gained = dids - staying - current.cast
+    forfeited = (staying & current.cast) - {one["did"] for one in listed if one["isOnline"]}
+    return following if gained and not forfeited else None

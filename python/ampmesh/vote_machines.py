@@ -41,13 +41,17 @@ async def spread_voters(connection: Connection, voters: list[Peer], refs: Sequen
     return spread
 
 
-async def judge_machines(connection: Connection, cast: list[str], rule: str) -> tuple[int, int, str | None]:
+async def judge_machines(
+    connection: Connection, cast: list[str], voter_count: int, rule: str
+) -> tuple[int, int, str | None]:
     """The number of machines that cast these ballots, how many of them together cannot decide, and a warning."""
     listed = await list_agents(connection, cast) if cast else []
     counts = sorted(Counter(one["node"] for one in listed).values(), reverse=True)
 
     # Half of the ballots cause a tie, which one of their voters may break.
-    decisive = {"unanimity": len(cast), "two-thirds": 2 * len(cast) / 3}.get(rule, len(cast) / 2)
+    # A threshold is a share of all listed voters.
+    thresholds = {"unanimity": voter_count, "two-thirds": 2 * voter_count / 3, "majority": voter_count / 2}
+    decisive = thresholds.get(rule, len(cast) / 2)
     harmless = sum(held + len(cast) - len(listed) < decisive for held in accumulate(counts))
     if harmless or not counts:
         return len(counts), harmless, None

@@ -37,8 +37,7 @@ export class MajorityQuestion {
 
   /** Casts the votes (true for the right option) and returns whether the right option won. */
   isRight(votes: readonly boolean[]): boolean {
-    const machine = new BallotMachine(keys, { decision: this.#decision, tieBreakMs: 1, restored: [] });
-    const effects = [...machine.step({ type: 'start', atMs: 0 })];
+    const machine = new BallotMachine(keys, { decision: this.#decision, restored: [] });
     votes.forEach((isRight, i) => {
       const ballot = {
         record: 'ballot',
@@ -49,8 +48,9 @@ export class MajorityQuestion {
         choice: [isRight ? 'right' : 'wrong'],
         sig: String(i),
       } as Ballot as Verified<Ballot>;
-      effects.push(...machine.step({ type: 'ballot-received', atMs: i + 1, ballot }));
+      machine.step({ type: 'ballot-received', atMs: i + 1, ballot });
     });
+    const effects = machine.step({ type: 'close', atMs: votes.length, tieBreakMs: 0 });
     const report = effects.find((effect) => effect.type === 'report-outcome');
     const outcome = report?.type === 'report-outcome' ? report.certificate.outcome : undefined;
     return outcome?.type === 'decided' && outcome.option === 'right';

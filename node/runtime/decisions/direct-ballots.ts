@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import {
+  addKeyProofs,
   ballotSchema,
   checkBallot,
   closeDecision,
@@ -12,6 +13,7 @@ import {
   decisionDomains,
   decisionSchema,
   decisionSignature,
+  findKeyProof,
   hashDecision,
   keysOf,
   votersMax,
@@ -102,11 +104,15 @@ function count(parts: Parts, agent: LocalAgent, { decision, ballots: given }: St
     .flatMap((one) => ballotSchema.safeParse(one).data ?? [])
     .filter((one) => checkBallot(decision, head.decision, one).ok)
     .filter((one) => checkSignature(keys, decisionSignature(one, keysOf(decision))));
+  const attached = decision.voters.flatMap(({ did }) => parts.presence.registry.locate(did as Did) ?? []);
+  const proofs = decision.voters
+    .filter(({ did, key }) => did !== key)
+    .flatMap((voter) => findKeyProof(attached, decision.mesh, voter) ?? []);
   const certificate = closeDecision(keys, { decision, ballots });
-  if (certificate.outcome.type !== 'tied') return accept(certificate);
+  if (certificate.outcome.type !== 'tied') return accept(addKeyProofs(certificate, proofs));
   const tieBreak = signObject(keys, agent.attachment.sessionKey as Did, decisionDomains['tie-break'], {
     ...{ record: 'tie-break' as const, ...head },
     ...{ option: certificate.outcome.options[0]!, leader: agent.did },
   });
-  return accept(closeDecision(keys, { decision, ballots, tieBreak }));
+  return accept(addKeyProofs(closeDecision(keys, { decision, ballots, tieBreak }), proofs));
 }

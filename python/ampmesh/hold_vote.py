@@ -1,0 +1,249 @@
+"""Puts a question to a vote. It is the counterpart of client/define/hold-vote.ts. The node closes and counts it."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, get_args
+
+from .connection import Connection
+from .directory import Peer, list_agents
+from .liveness import FEATURE
+from .lost_voters import Round, hold_rounds, replace_voters
+from .timeline import LISTED_MAX, WorkReporter
+from .vote_machines import judge_machines
+from .vote_spaces import NO_ANSWER, TERMS_FEATURE, VoteSpace, VoteSpaces
+from .votes import GRACE_SECONDS, VOTE_MARK, VOTE_ONLY, Decision, Rule
+from .wire import AmpError, Message, activity, log, new_id, now_ms
+
+VOTE_SECONDS = 10
+
+
+@dataclass(frozen=True)
+class Vote:
+    question: str
+    options: Sequence[str]
+    rule: Rule
+    timeout: float | None
+    machines_min: int
+    tie_break: bool
+    must_all_vote: bool
+    """Whether a voter that refuses is an error."""
+    id: str = field(default_factory=new_id)
+    started_at: int = field(default_factory=now_ms)
+
+    @property
+    def seconds(self) -> float:
+        return VOTE_SECONDS if self.timeout is None else self.timeout
+
+    @property
+    def ends_at(self) -> int:
+        return self.started_at + round(self.seconds * 1000)
+
+
+async def hold_vote(spaces: VoteSpaces, vote: Vote, voters: list[Peer]) -> Decision:
+    if isinstance(vote.options, str):
+        raise AmpError("AMP-1857", '`options` must be a list, such as ["yes", "no"].')
+    if vote.rule not in get_args(Rule):
+        raise AmpError("AMP-1857", f"`rule` must be one of {get_args(Rule)}, not {vote.rule!r}.")
+    if not isinstance(vote.tie_break, bool):
+        raise AmpError("AMP-1857", f"`tie_break` must be True or False, not {vote.tie_break!r}.")
+    if not vote.tie_break and vote.rule != "byzantine" and TERMS_FEATURE not in spaces.connection.features:
+        raise AmpError("AMP-1857", "`tie_break=False` needs a node of 0.10.0 or later.")
+
+    return await hold_rounds(spaces.connection, voters, vote.ends_at, partial(_hold_round, spaces, vote))
+
+
+async def _hold_round(spaces: VoteSpaces, vote: Vote, current: Round) -> Decision:
+    voters = [*current.names]
+    ext = {**VOTE_ONLY, VOTE_MARK: vote.id} if current.has_replicas else VOTE_ONLY
+    space = await spaces.enter(voters, vote.rule == "byzantine", {"goal": vote.question, "ext": ext})
+
+    async def has_voter_moved() -> bool:
+        """A voter that has just moved to another node cannot sign with the key that this vote has listed."""
+        return space.is_kept and now_ms() < vote.ends_at and await spaces.locate(voters) not in (None, space.places)
+
+    result = None
+    try:
+        result = await _vote_in(space, vote, current)
+    except AmpError as error:
+        if "absent" not in error.facts or not await has_voter_moved():
+            raise
+    finally:
+        # A node that is away must not hold back the error.
+        leaving = space.leave(result is not None and not result.missing)
+    await leaving
+
+    if result is None or (result.outcome == "undecided" and result.missing and await has_voter_moved()):
+        return await _hold_round(spaces, vote, current)
+    return result
+
+
+async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
+    connection = space.connection
+    names = current.names
+    reporter = WorkReporter(connection)
+
+    await _check_replies(space, vote, current)
+    if not _have_enough_joined(names, space.absent):
+        await space.await_replies((vote.ends_at - now_ms()) / 1000, lambda: _have_enough_joined(names, space.absent))
+    _require_enough(reporter, names, space.absent)
+
+    invited = space.list_silent()
+    refused = {did: reason for did, reason in space.absent.items() if reason != NO_ANSWER}
+    decided = await _ask_node(space, vote, current)
+    unreached = dict.fromkeys(decided.get("absent", []), NO_ANSWER)
+    if space.is_kept:
+        # Without invitations, only the vote itself shows who is absent.
+        _require_enough(reporter, names, unreached)
+
+    result = await _read_result(connection, vote, names, decided, invited, {**refused, **unreached})
+    if result.reason in ("too-few-joined", "too-few-machines"):
+        reporter.send("undecided", cause=result.reason)
+    activity(connection.name, f"the vote ends: {result.outcome}")
+    return result
+
+
+async def _check_replies(space: VoteSpace, vote: Vote, current: Round) -> None:
+    """Ends a round if a voter refuses, or if a silent one has a substitute. Another replica may then vote for it."""
+    facts = {"absent": [*space.absent]}
+    for did, reason in space.absent.items():
+        if vote.must_all_vote and reason != NO_ANSWER:
+            what = f"{current.names[did]} does not vote: {reason}. Leave it out of `voters`."
+            raise AmpError("AMP-1857", what, facts)
+
+    silent = space.list_silent()
+    may_replace = silent and not current.lost and current.has_replicas
+    if may_replace and await replace_voters(space.connection, current, silent):
+        raise AmpError("AMP-1857", "A replica did not answer the invitation.", facts)
+
+
+def _have_enough_joined(voters: Collection[str], absent: Mapping[str, str]) -> bool:
+    return len(voters) - len(absent) > [*absent.values()].count(NO_ANSWER)
+
+
+def _require_enough(reporter: WorkReporter, voters: Collection[str], absent: Mapping[str, str]) -> None:
+    if silent := [did for did, reason in absent.items() if reason == NO_ANSWER]:
+        reporter.send("absent", missing=silent[:LISTED_MAX], missingCount=len(silent))
+    if _have_enough_joined(voters, absent):
+        return
+
+    reporter.send("undecided", cause="too-few-joined")
+    what = f"Only {len(voters) - len(absent)} of {len(voters)} voters joined: {'; '.join(set(absent.values()))}."
+    raise AmpError("AMP-1857", what, {"absent": [*absent]})
+
+
+async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
+    asked = {
+        "type": "decide",
+        "decision": new_id(),
+        "space": space.id,
+        "question": vote.question,
+        "options": list(vote.options),
+        "rule": vote.rule,
+        "voters": [did for did in current.names if did not in space.absent],
+        # Voters get at least half of the time, however long the invitations or an earlier round took.
+        "deadlineAt": max(vote.ends_at, now_ms() + round(vote.seconds * 500)),
+        **_describe_closing(space, vote),
+    }
+
+    def note_ballots(message: Message) -> None:
+        if message.get("subscription") == f"decision:{asked['decision']}" and message["event"]["kind"] == "ballots":
+            current.cast.update(message["event"]["voters"])
+
+    tie_break_seconds = vote.seconds if vote.tie_break and vote.rule != "byzantine" else 0
+    space.connection.listeners.add(note_ballots)
+    try:
+        return await space.connection.decision(asked, vote.seconds + tie_break_seconds + GRACE_SECONDS)
+    finally:
+        space.connection.listeners.remove(note_ballots)
+
+
+def _describe_closing(space: VoteSpace, vote: Vote) -> Message:
+    """The fields of `decide` that say when the vote closes, as far as the node knows them."""
+    if TERMS_FEATURE in space.connection.features:
+        return {
+            "closeEarly": {"waitForLive": vote.timeout is not None, "machinesMin": vote.machines_min},
+            "tieBreak": vote.tie_break,
+            "invited": space.list_silent(),
+            "keepSpace": space.is_kept,
+            "topic": {"kind": "general", "item": f"{VOTE_MARK} {vote.id}"},
+        }
+
+    # A node of 0.9.0 would close early without regard to these two.
+    may_close = vote.timeout is None and vote.machines_min == 1 and FEATURE in space.connection.features
+    return {"closeEarly": {"absentWeight": len(space.list_silent())}} if may_close else {}
+
+
+async def _read_result(
+    connection: Connection,
+    vote: Vote,
+    names: Mapping[str, str],
+    decided: Message,
+    invited: Sequence[str],
+    absent: Mapping[str, str],
+) -> Decision:
+    count = _find_count(decided["certificate"])
+    choices = {one["voter"]: one["choice"] for one in count.get("ballots", [])}
+    listed = {one["did"] for one in count.get("decision", {}).get("voters", [])}
+    # Beside a node up to 0.9.0, the count omits the voters that had not joined.
+    omitted = {did: NO_ANSWER for did in invited if did not in listed}
+    voter_count = len(listed) + len(omitted)
+    machine_count, harmless, warning = await judge_machines(connection, [*choices], voter_count, vote.rule)
+
+    outcome = decided["outcome"]
+    objection = None
+    if outcome != "undecided" and omitted and not _is_upheld(vote.rule, outcome, [*choices.values()], voter_count):
+        objection = "too-few-joined"
+    elif outcome != "undecided" and max(1, machine_count) < vote.machines_min:
+        objection = "too-few-machines"
+
+    roster = decided["certificate"].get("roster", {})
+    faults = (len(roster["members"]) - 1) // 3 if roster.get("label") == "byzantine" else 0
+    if vote.rule == "byzantine":
+        warning = " ".join(filter(None, [warning, _warn_of_older_nodes(connection, decided)])) or None
+        if faults == 0:
+            log.warning("This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.")
+        elif warning:
+            log.warning(warning)
+
+    missing = [did for did in names if did not in choices]
+    silent = await list_agents(connection, missing) if missing else []
+    return Decision(
+        outcome="undecided" if objection else outcome,
+        reason=objection or decided.get("reason", "tie-break" if "tieBreak" in count else None),
+        absent={**absent, **omitted},
+        certificate=decided["certificate"],
+        ballots={names[did]: choice for did, choice in choices.items()},
+        missing=[names[did] for did in missing],
+        tolerated_faults=min(faults, harmless),
+        silent_machines=sorted({one["machine"] for one in silent if "machine" in one}),
+        machine_count=machine_count,
+        warning=warning,
+    )
+
+
+def _warn_of_older_nodes(connection: Connection, decided: Message) -> str:
+    older = ", ".join(decided.get("olderMachines", [])) if TERMS_FEATURE in connection.features else "this agent's node"
+    return older and f"Nodes before 0.10.0 can close a BFT vote before its slow ballots arrive. Upgrade {older}."
+
+
+def _find_count(value: Any) -> Message:
+    """A certificate of BFT consensus holds the count inside the value that was agreed."""
+    if isinstance(value, dict) and {"decision", "ballots"} <= value.keys():
+        return value
+    inner = value.values() if isinstance(value, dict) else value if isinstance(value, list) else []
+    return next(filter(None, map(_find_count, inner)), {})
+
+
+def _is_upheld(rule: Rule, outcome: str, choices: list[list[str]], voter_count: int) -> bool:
+    """The node counted only those that joined. Whether the outcome also holds among all who were meant to vote."""
+    support = choices.count([outcome])
+    match rule:
+        case "unanimity":
+            return support == voter_count
+        case "two-thirds":
+            return 3 * support >= 2 * voter_count
+        case "majority" | "weighted":
+            return 2 * support > voter_count
+        case _:
+            return 2 * sum(map(bool, choices)) > voter_count
