@@ -11,5 +11,7 @@
 
 export { type LlmSettings, openLlm } from '../apps/llm/agent-file/open-llm.ts';
 export { attachmentReader } from '../apps/sources/attachment-reader.ts';
+export type { CertifiedVoter } from '../protocol/decisions/index.ts';
 export type { NodeSettings } from './settings.ts';
 export { type CompleteNode, type NodeListeners, type NodeOptions, startNode } from './start-node.ts';
+export { type VerifiedVote, type VerifyVoteInit, verifyVote } from './verify-vote.ts';
