@@ -1,0 +1,79 @@
+/** Voters with scripted ballots on simulated nodes. */
+import {
+  type AgentDefinition,
+  createAgentKey,
+  defineAgent,
+  type RunningAgent,
+  startAgents,
+  type VoteInit,
+} from '../../client/index.ts';
+import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
+import { pause } from '../liveness/scene.ts';
+
+export interface CommitteeInit {
+  readonly nodes?: number;
+  readonly seed?: number;
+  readonly createPeer?: typeof createMeshPeer;
+}
+
+export type Committee = Awaited<ReturnType<typeof startCommittee>>;
+
+const link = { latency: { kind: 'constant', ms: 20 } } as const;
+export const roundTripMs = 2 * link.latency.ms;
+
+/**
+ * The requester is on node 0, and the voters are on the nodes 0, 1, 2, … in turn.
+ * @param ballots such as `yes no@20 -`: an option or an abstention, and the seconds that it takes
+ */
+export function inCommittee<Value>(
+  ballots: string,
+  init: CommitteeInit,
+  play: (committee: Committee) => Promise<Value>,
+) {
+  const { nodes = 4, seed = 1, createPeer = createMeshPeer } = init;
+  return runVirtually({ nodes, seed, link, timeLimitMs: 1e6, peers: { createPeer } }, async (virtual) =>
+    play(await startCommittee(virtual, ballots)),
+  );
+}
+
+async function startCommittee(virtual: VirtualWorld, ballots: string) {
+  const { world, runOn } = virtual;
+  const peers = world.places.map(({ index }) => world.boot(index));
+  const asked: string[] = [];
+
+  async function start(node: number, definition: AgentDefinition): Promise<RunningAgent> {
+    const nodes = [node, (node + 1) % peers.length].map((place) => addressOfPlace(place));
+    const connect = async () => ({ key: await createAgentKey(), nodes });
+    const [agent] = await runOn(node, () =>
+      startAgents([defineAgent(definition)], { connect, onWarning: () => undefined }),
+    );
+    return agent!;
+  }
+
+  function startVoter(ballot: string, at: number) {
+    const [choice, seconds = 0] = ballot.split('@');
+    return start(at % peers.length, {
+      name: `voter${at}`,
+      async onBallot(_, { name }) {
+        asked.push(name);
+        await pause(1_000 * Number(seconds));
+        return choice === '-' ? undefined : choice;
+      },
+    });
+  }
+
+  const chair = await start(0, { name: 'chair' });
+  const voters = await Promise.all(ballots.split(' ').map(startVoter));
+  await pause(3_000);
+
+  async function vote(init: Partial<VoteInit<string>> = {}) {
+    const startedAt = Date.now();
+    const result = await chair.decide({ question: 'Restart?', options: ['yes', 'no'], voters, ...init });
+    const ms = Date.now() - startedAt;
+    return { ...result, ms, seconds: Math.floor(ms / 1_000) };
+  }
+
+  return { ...virtual, peers, chair, voters, asked, start, vote };
+}
