@@ -86,7 +86,8 @@ class VoteSpace:
 
     def leave(self, is_complete: bool) -> asyncio.Task[None]:
         """Unless all have voted, the next vote invites them again. The task ends when an unused space is dissolved."""
-        self.connection.listeners.discard(self._on_message)
+        if self._on_message in self.connection.listeners:
+            self.connection.listeners.remove(self._on_message)
         self.open_count -= 1
         if not is_complete and self.series.space is self:
             self.series.space = None

@@ -18,6 +18,8 @@ VOTE_ONLY = {"amp/vote-only": True}
 VOTE_MARK = "amp/vote"
 # Time after the deadline for the outcome to arrive.
 GRACE_SECONDS = 15
+# The event loop's clock and the wall clock differ a little.
+TIMER_SLACK_MS = 50
 
 
 @dataclass(frozen=True)
@@ -68,18 +70,26 @@ class CastBallots:
         if vote := invite.get("ext", {}).get(VOTE_MARK):
             remember(self._votes, invite["space"], f"{VOTE_MARK} {vote}")
 
-    def once(self, message: Message, function: Callable[[Ballot], Any]) -> Callable[[Ballot], Any]:
-        async def choose(ballot: Ballot) -> Any:
-            if (key := f"{vote} {ballot}") not in self._choices:
-                remember(self._choices, key, asyncio.ensure_future(call(function, ballot)))
-            choice = self._choices[key]
-            if may_outlast:
-                return await asyncio.shield(choice)
+    def once(
+        self, connection: Connection, message: Message, function: Callable[[Ballot], Any]
+    ) -> Callable[[Ballot], Any]:
+        async def attempt(ballot: Ballot) -> Any:
             try:
-                return await choice
-            finally:
-                if choice.cancelled():
-                    self._choices.pop(key, None)
+                return await call(function, ballot)
+            except Exception as error:
+                # Each round that awaits it reports the error.
+                return error
+
+        async def choose(ballot: Ballot) -> Any:
+            key = f"{vote} {ballot}"
+            if key not in self._choices or self._choices[key].cancelled():
+                remember(self._choices, key, connection.spawn(attempt(ballot)))
+
+            running = self._choices[key]
+            answer = await (asyncio.shield(running) if may_outlast else running)
+            if isinstance(answer, Exception):
+                raise answer
+            return answer
 
         topic = message.get("ext", {}).get("amp/ballot-topic")
         item = str(topic.get("item")) if isinstance(topic, dict) else ""
@@ -123,7 +133,10 @@ async def answer_ballot(connection: Connection, message: Message, function: Call
                 len(choice) > 1 and ballot.rule not in ("approval", "ranked")
             ):
                 raise ValueError(f"{answer!r} is not among the options {ballot.options}")
-        except Exception:
+        except Exception as error:
+            if isinstance(error, asyncio.TimeoutError) and now_ms() >= message["deadlineAt"] - TIMER_SLACK_MS:
+                activity(connection.name, "could not vote: the time is over")
+                return
             log.exception("abstains", extra={"agent": connection.name})
             choice = []
         activity(connection.name, f"votes {', '.join(map(str, choice))}" if choice else "abstains")

@@ -78,9 +78,7 @@ test("the terms of a vote survive a restart of the requester's node", () =>
     const voting = vote({ timeoutMs: 60_000 });
     await pause(2_000);
     crash(0);
-    const peer = world.boot(0);
-    await Promise.race([voting, pause(10_000)]);
+    world.boot(0);
 
-    const [{ decision }] = peer.decisions.list() as [{ decision: string; outcome: 'open' }];
-    expect(peer.decisions.listVoters(decision).map(({ isCounted }) => isCounted)).toEqual([true, true, true]);
+    expect(await voting).toMatchObject({ outcome: 'yes', missing: [] });
   }));

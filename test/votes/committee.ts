@@ -1,11 +1,11 @@
 /** Voters with scripted ballots on simulated nodes. */
+import type { VoteInit } from '../../client/define/types.ts';
 import {
   type AgentDefinition,
   createAgentKey,
   defineAgent,
   type RunningAgent,
   startAgents,
-  type VoteInit,
 } from '../../client/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -43,8 +43,10 @@ async function startCommittee(virtual: VirtualWorld, ballots: string) {
   const peers = world.places.map(({ index }) => world.boot(index));
   const asked: string[] = [];
 
-  async function start(node: number, definition: AgentDefinition): Promise<RunningAgent> {
-    const nodes = [node, (node + 1) % peers.length].map((place) => addressOfPlace(place));
+  async function start(node: number, definition: AgentDefinition, mayMove = true): Promise<RunningAgent> {
+    const nodes = (mayMove ? [node, (node + 1) % peers.length] : [node]).map((place) =>
+      addressOfPlace(place),
+    );
     const connect = async () => ({ key: await createAgentKey(), nodes });
     const [agent] = await runOn(node, () =>
       startAgents([defineAgent(definition)], { connect, onWarning: () => undefined }),
@@ -64,7 +66,7 @@ async function startCommittee(virtual: VirtualWorld, ballots: string) {
     });
   }
 
-  const chair = await start(0, { name: 'chair' });
+  const chair = await start(0, { name: 'chair' }, false);
   const voters = await Promise.all(ballots.split(' ').map(startVoter));
   await pause(3_000);
 

@@ -1,5 +1,5 @@
 /** Counts a generated vote as docs/votes.md describes it. It imports nothing of the product. */
-import type { DrawnVote, DrawnVoter } from './draw-vote.ts';
+import type { DrawnVote, DrawnVoter, Scene } from './draw-vote.ts';
 
 export interface HeldVote {
   /** `undecided` also if too few voters joined to hold the vote. */
@@ -14,8 +14,15 @@ export interface HeldVote {
 
 type Cast = DrawnVoter & { readonly machine: number };
 
-/** Lists how the result differs from the count on paper. */
-export function compareWithPaper(vote: DrawnVote, held: HeldVote): string[] {
+/** Lists how the results differ from the counts on paper, each with the facts of its vote. */
+export function compareWithPaper({ votes, ...scene }: Scene, results: readonly HeldVote[]): string[] {
+  return votes.flatMap((vote, at) => {
+    const facts = JSON.stringify({ ...scene, agents: undefined, ...vote, held: results[at] });
+    return compareVote({ ...scene, ...vote }, results[at]!).map((problem) => `${problem}: ${facts}`);
+  });
+}
+
+function compareVote(vote: DrawnVote, held: HeldVote): string[] {
   const cast = listCast(vote, held);
   const problems: string[] = [];
 

@@ -107,6 +107,29 @@ test("`tieBreak: false` holds beside older nodes, and is refused on the requeste
   await expect(inMixedCommittee('yes no', [0], 1, tie)).rejects.toMatchObject({ code: 'AMP-1857' });
 });
 
+test('older nodes take part in votes by every rule', () =>
+  inMixedCommittee('yes yes yes yes', [1, 2], 1, async ({ vote }) => {
+    for (const rule of ['majority', 'two-thirds', 'unanimity', 'approval', 'ranked', 'byzantine'] as const)
+      expect(await vote({ rule, tieBreak: false }), rule).toMatchObject({ outcome: 'yes', missing: [] });
+  }));
+
+test.for(['majority', 'byzantine'] as const)(
+  'a %s vote that 0.9.0 has opened ends after an upgrade of two nodes',
+  (rule) => {
+    const places = [0, 1, 2, 3];
+    return inMixedCommittee('yes no no@9 no@9', places, 1, async ({ vote, crash, world }) => {
+      const voting = vote({ rule });
+      await pause(2_000);
+      for (const place of places.splice(0, 2)) {
+        crash(place);
+        world.boot(place);
+      }
+
+      expect(await voting).toMatchObject({ outcome: 'no', missing: [] });
+    });
+  },
+);
+
 test.for([7, 40, 256])('0.9.0 reads the certificates of %i proven voters', (count) =>
   inCommittee(Array(count).fill('yes').join(' '), {}, async ({ vote, voters, world, peers }) => {
     for (const rule of ['majority', 'byzantine'] as const) {

@@ -8,7 +8,7 @@ import {
   type Opening,
 } from '../../node/runtime/decisions/decision-opening.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
-import { findCount, findKeyProof } from '../../protocol/decisions/index.ts';
+import { findCount, findKeyProof, voteTermsMark } from '../../protocol/decisions/index.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { inCommittee } from './committee.ts';
@@ -29,16 +29,29 @@ function holdVotes() {
 
     const keys = world.agentKeys;
     const dids = voters.map(({ did }) => did);
-    const open = (value: unknown) =>
-      checkOpening({ keys, mesh: world.mesh }, value, chair.did, (did) => dids.includes(did));
+    const open = (record: unknown, terms?: unknown) =>
+      checkOpening(
+        { keys, mesh: world.mesh },
+        { record, from: chair.did, ext: { [voteTermsMark]: terms } },
+        (did) => dids.includes(did),
+      );
     const opened: OpenedDecision = Object(open(opening)).value;
     const verify = (value: unknown, expected = dids) =>
       verifyCertificateFile(JSON.stringify(value), keys, expected);
 
-    const records = { ballot: count.ballots[0]!, opening, count, certificate, agreement, expected: dids };
+    const records = {
+      ballot: count.ballots[0]!,
+      opening,
+      terms: opened.terms,
+      count,
+      certificate,
+      agreement,
+      expected: dids,
+    };
     const checks: Record<keyof typeof records, (value: unknown) => Checked<unknown>> = {
       ballot: (value) => checkReceivedBallot(keys, opened, value),
       opening: open,
+      terms: (value) => open(opening, value),
       count: (value) => checkCount(keys, opened, value),
       certificate: verify,
       agreement: verify,
@@ -94,7 +107,7 @@ const rows: readonly (readonly [field: string, value: Spoiled, refusal: string])
   // The signature of the envelope covers these three.
   ['opening.openedAt', 'now', 'AMP-1005 openedAt'],
   ['opening.escalate', 'yes', 'AMP-1005 escalate'],
-  ['opening.terms.patience', 'endless', 'AMP-1005 terms.patience'],
+  ['terms.patience', 'endless', 'AMP-1005 patience'],
 
   ['count', ({ other }) => other, 'AMP-1852 decision'],
   [

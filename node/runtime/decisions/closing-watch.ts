@@ -55,8 +55,8 @@ export class ClosingWatch {
     this.#slowestMs = this.#openMs;
 
     // A crowd's ballots must not each cost a pass over all voters. The next tick judges the other cases.
-    const { decision, terms } = this.#known.opened;
-    const joinedCount = decision.voters.length - (terms.invited?.length ?? 0);
+    const { decision, invited } = this.#known.opened;
+    const joinedCount = decision.voters.length - invited.size;
     if (this.#known.ballots.size >= joinedCount) this.#check();
   }
 
@@ -131,15 +131,14 @@ export class ClosingWatch {
 
   #listMissing(): readonly MissingVoter[] {
     const { core, spaces } = this.#parts;
-    const { decision, terms } = this.#known.opened;
+    const { decision, invited } = this.#known.opened;
 
     return decision.voters
       .filter(({ did }) => !this.#known.ballots.has(did as Did))
       .map(({ did }) => {
         const node = this.#machines.get(did);
         const state = this.#stateOf(node);
-        const hasJoined =
-          !terms.invited?.includes(did) || spaces.machine.isMember(decision.space as SpaceId, did as Did);
+        const hasJoined = !invited.has(did) || spaces.machine.isMember(decision.space as SpaceId, did as Did);
         const wasNeverHeard = state !== 'alive' && this.#unheard.has(node) && this.#openMs >= answerMs;
         return { did, state, isReached: hasJoined && !wasNeverHeard, travelMs: core.travelMs(node) };
       });

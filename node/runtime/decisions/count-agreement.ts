@@ -54,7 +54,7 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
     isValid: (value) => checkCount(core.keys, opened, value).ok,
     isUnwanted: (value) => omitsDecisiveBallot(known, value),
     openedAtMs: opening.openedAt,
-    deadlineAtMs: opening.terms === undefined ? decision.closesAt : opening.terms.ballotsCloseAt + overtimeMs,
+    deadlineAtMs: opened.hasTerms ? opened.terms.ballotsCloseAt + overtimeMs : decision.closesAt,
     onDecision: (agreed, file) => onEnd(known, { file, count: agreed.proposed.value as BallotCertificate }),
     onUndecided: (level, file) => onEnd(known, { file, level }),
     onEvidence: (culprit, evidence, file) => onLie(known, culprit, evidence, file),

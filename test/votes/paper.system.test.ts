@@ -1,0 +1,82 @@
+import { beforeEach, expect, test, vi } from 'vitest';
+import { defineAgent } from '../../client/index.ts';
+import { type TestMesh, testMesh } from '../../testing/index.ts';
+import { pause } from '../liveness/scene.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
+import { compareWithPaper, type HeldVote } from './count-on-paper.ts';
+import { drawScene, type Scene, votesPerScene } from './draw-vote.ts';
+
+const sceneCount = Number(process.env.VOTE_CASES ?? (isLong ? 5_000 : 60)) / votesPerScene;
+
+beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
+
+/** The question of a vote is its position. */
+async function hold(mesh: TestMesh, scene: Scene): Promise<HeldVote[]> {
+  const { timeoutMs, loss, votes } = scene;
+  const machines = new Map<string, number>();
+  const seen = votes.map((): { asked: Record<string, number[]>; tieMachine?: number } => ({ asked: {} }));
+  let startedAt = 0;
+
+  async function start({ name, machines: replicas }: Scene['agents'][number], position: number) {
+    const voter = defineAgent({
+      name,
+      async onBallot({ question, rule, options }, { did }) {
+        if (question === 'Earlier') return 'b';
+
+        const { choice, atMs } = votes[Number(question)]!.voters[position]!;
+        const own = seen[Number(question)]!;
+        if (rule === 'tie') {
+          own.tieMachine = machines.get(did)!;
+          await pause(atMs < scene.deadlineMs ? atMs / 2 : 0);
+          return options[0];
+        }
+
+        own.asked[name] = [...(own.asked[name] ?? []), machines.get(did)!];
+        await pause(Math.max(0, startedAt + atMs - Date.now()));
+        return choice;
+      },
+    });
+
+    const isReplicated = replicas.length > 1;
+    const started = isReplicated
+      ? (await mesh.deploy(voter, { replicas })).replicas
+      : await mesh.startOn(replicas[0]!, voter);
+    for (const [at, { did }] of started.entries()) machines.set(did, replicas[at]!);
+    return isReplicated ? name : started[0]!;
+  }
+
+  const witnesses = mesh.addresses.map((_, at) => defineAgent({ name: `witness${at}` }));
+  const [voters] = await Promise.all([Promise.all(scene.agents.map(start)), mesh.start(...witnesses)]);
+  for (const rule of scene.earlierRules)
+    await mesh.user.decide({ question: 'Earlier', options: ['a', 'b'], voters, rule });
+
+  async function decide(vote: Scene['votes'][number], at: number): Promise<HeldVote> {
+    const init = { ...vote, voters, question: String(at), ...(timeoutMs && { timeoutMs }) };
+    const { outcome, reason, ballots } = await mesh.user.decide(init).catch((error) => {
+      if (error.facts?.absent === undefined) throw error;
+      return { outcome: 'undecided', reason: 'not-held', ballots: {} };
+    });
+    return { outcome, reason, ballots, ...structuredClone(seen[at]!) };
+  }
+
+  const losing = loss && pause(Math.max(0, loss.atMs)).then(() => mesh[loss.kind](loss.machine));
+  await pause(Math.max(0, -(loss?.atMs ?? 0)));
+
+  startedAt = Date.now();
+  const results = await Promise.all(votes.map(decide));
+  await losing;
+  return results;
+}
+
+test('a vote equals a count on paper of the ballots that were cast in time', async () => {
+  const ends: Record<string, number> = {};
+
+  for (let seed = readFirstSeed(1); seed < readFirstSeed(1) + sceneCount; seed++) {
+    const scene = drawScene(seed);
+    const results = await testMesh({ nodes: scene.machineCount, seed }, (mesh) => hold(mesh, scene));
+    expect.soft(compareWithPaper(scene, results)).toEqual([]);
+
+    for (const end of results.map(({ reason }) => reason ?? 'decided')) ends[end] = (ends[end] ?? 0) + 1;
+  }
+  if (isLong) console.log(ends);
+});
