@@ -27,6 +27,8 @@ export interface Round {
   readonly voters: readonly Voter[];
   /** The voters whose ballots have arrived. */
   readonly cast: Set<Did>;
+  /** Those of them that this round can count without their machines. */
+  readonly counted: Set<Did>;
   /** The instances that were replaced before. */
   readonly lost: ReadonlySet<Did>;
 }
@@ -41,7 +43,7 @@ const rememberedMax = 1_000;
  */
 export async function replaceVoters(
   { agent, signal }: Caller,
-  { voters, cast, lost }: Round,
+  { voters, cast, counted, lost }: Round,
   silent: readonly Did[] = [],
 ): Promise<readonly Voter[] | undefined> {
   const identities = voters.map(({ did, identity = did }) => identity);
@@ -67,7 +69,7 @@ export async function replaceVoters(
   });
 
   const answering = new Set(listed.filter(isAnswering).map(({ did }) => did));
-  const gainsBallot = voters.some((one, at) => one !== next[at] && !cast.has(one.did));
+  const gainsBallot = voters.some((one, at) => one !== next[at] && !counted.has(one.did));
   const losesBallot = next.some(({ did }) => cast.has(did) && !answering.has(did));
   return gainsBallot && !losesBallot ? next : undefined;
 }

@@ -149,6 +149,8 @@ async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
     def note_ballots(message: Message) -> None:
         if message.get("subscription") == f"decision:{asked['decision']}" and message["event"]["kind"] == "ballots":
             current.cast.update(message["event"]["voters"])
+            if not message["event"]["isFragile"]:
+                current.counted.update(message["event"]["voters"])
 
     tie_break_seconds = vote.seconds if vote.tie_break and vote.rule != "byzantine" else 0
     space.connection.listeners.add(note_ballots)

@@ -25,6 +25,8 @@ class Round:
     """The instances that were replaced before."""
     cast: set[str] = field(default_factory=set)
     """The voters whose ballots have arrived."""
+    counted: set[str] = field(default_factory=set)
+    """Those of them that this round can count without their machines."""
 
     @property
     def has_replicas(self) -> bool:
@@ -92,7 +94,8 @@ async def _replace_after(
 
     # A host may be lost shortly before the deadline, when its instance still counts as online.
     silent = {did for did, name in current.names.items() if name in result.missing}
-    ended = replace(current, cast=current.names.keys() - silent)
+    counted = current.names.keys() - silent
+    ended = replace(current, cast=current.cast | counted, counted=counted)
     return await replace_voters(connection, ended, silent if not current.lost and now_ms() >= ends_at else ())
 
 
@@ -115,6 +118,6 @@ async def replace_voters(connection: Connection, current: Round, silent: Collect
 
     following = [choose(one) for one in current.voters]
     staying = {one.did for one in following}
-    gained = dids - staying - current.cast
+    gained = dids - staying - current.counted
     forfeited = (staying & current.cast) - {one["did"] for one in listed if one["isOnline"]}
     return following if gained and not forfeited else None

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-
 from ampmesh import Agent, AmpError, Ballot
 from ampmesh.testing import Mesh
 

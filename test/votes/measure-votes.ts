@@ -6,7 +6,7 @@ import type { RunningAgent } from '../../client/index.ts';
 import { killSpawnedNodes, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 
 const [root, folder] = process.argv.slice(2) as [string, string];
-const counts = { warmUp: 20, measured: 100 };
+const counts = { warmUp: 20, measured: 64 };
 /** Receipts, digests and repetitions follow a vote. */
 const settleMs = 5_000;
 const client: typeof import('../../client/index.ts') = await import(join(root, 'client/index.ts'));

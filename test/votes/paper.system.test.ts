@@ -68,6 +68,14 @@ async function hold(mesh: TestMesh, scene: Scene): Promise<HeldVote[]> {
   return results;
 }
 
+test('a second round with another replica drops no ballot of the lost machine', async () => {
+  const scene = drawScene(1_239);
+  const results = await testMesh({ nodes: scene.machineCount, seed: scene.seed }, (mesh) =>
+    hold(mesh, scene),
+  );
+  expect(compareWithPaper(scene, results)).toEqual([]);
+});
+
 test('a vote equals a count on paper of the ballots that were cast in time', async () => {
   const ends: Record<string, number> = {};
 

@@ -162,11 +162,11 @@ export class ClosingWatch {
   #reportBallots(): void {
     const asker = this.#asker;
     const voters = [...this.#known.ballots.keys()].slice(this.#reportedCount);
-    // Such a committee cannot finish without a lost machine, so no ballot is safe yet.
+    // Such a committee cannot finish without a lost machine, even if it has that machine's ballots.
     const isFragile = this.#known.opened.roster?.record.label === 'not-byzantine';
-    if (asker === undefined || voters.length === 0 || isFragile) return;
+    if (asker === undefined || voters.length === 0) return;
 
     this.#reportedCount += voters.length;
-    sendDecisionEvent(asker, { kind: 'ballots', decision: this.#id, voters });
+    sendDecisionEvent(asker, { kind: 'ballots', decision: this.#id, voters, isFragile });
   }
 }
