@@ -65,7 +65,8 @@ async def form_coalition() -> Any:
 
 
 async def decide() -> str:
-    vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=row.get("rule", "majority"))
+    rule = row.get("rule", "majority")
+    vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=rule, timeout=10)
     return f"{vote.outcome}:{','.join(sorted(vote.ballots))}"
 
 

@@ -76,7 +76,7 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
         options: ['yes', 'no'],
         voters: ['lead', 'best', 'next'],
         rule: row.rule ?? 'majority',
-        // Python's default. That of TypeScript is longer.
+        // The released defaults of the two clients differ.
         timeoutMs: 10_000,
       });
       return `${outcome}:${Object.keys(ballots).sort()}`;
