@@ -141,3 +141,13 @@ async def test_a_bidder_outside_the_audience_sees_no_input(mesh: Mesh, by_mail: 
     with pytest.raises(AmpError, match="not in its audience"):
         await form(mesh, carve.with_input("Secret"))
     assert seen == []
+
+
+async def test_a_bidder_that_has_just_stopped_delays_nothing(mesh: Mesh) -> None:
+    best = gpu("best", lambda call: 0.9)
+    await mesh.start_on(1, best, gpu("other"))
+    assert await form(mesh, train.with_input("0")) == ["best"]
+
+    await best._connection.close()
+    for _ in range(3):
+        assert await seconds_of(form(mesh, train.with_input("0.3"))) == 0
