@@ -68,14 +68,15 @@ test('traces add up and decay, and stay on their side of a partition', () => {
 });
 
 test.each([
-  ['majority', 'i < 4', 'yes'],
-  ['unanimity', 'i < 4', 'undecided'],
-  ['majority', 'i < 3', 'no'],
-])('a vote by %s with %s for yes ends with %s', (rule, isFor, outcome) => {
+  ['majority', 'i < 4', 'yes', true],
+  ['unanimity', 'i < 4', 'undecided', true],
+  ['majority', 'i < 3', 'no', true],
+  ['majority', 'i < 3', 'undecided', false],
+])('a vote by %s with %s for yes ends with %s', (rule, isFor, outcome, tieBreak) => {
   const on = `const vote = (choice) => c.send({ type: 'vote', decision: space, choice: [choice] });
     if (m.word === 'go' && i === 0) { for (const to of c.neighbours()) c.send({ type: 'invite', to, space, goal: 'vote' }); c.after(1000, 'ask'); c.after(1500, 'vote'); }
     if (m.type === 'invite') c.send({ type: 'accept', to: m.from, space, invitation: m.id });
-    if (m.word === 'ask') c.send({ type: 'decide', decision: space, space, question: 'Go?', options: ['yes', 'no'], rule: '${rule}', deadlineAt: c.nowMs() + 3000 });
+    if (m.word === 'ask') c.send({ type: 'decide', decision: space, space, question: 'Go?', options: ['yes', 'no'], rule: '${rule}', tieBreak: ${tieBreak}, deadlineAt: c.nowMs() + 3000 });
     if (m.type === 'ballot' || m.word === 'vote') vote(${isFor} ? 'yes' : 'no');
     if (m.event?.kind === 'tie') vote('no');
     if (m.event?.kind === 'decided') c.count(m.event.outcome);`;

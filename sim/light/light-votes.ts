@@ -21,6 +21,7 @@ interface OpenVote {
 
 /** The same limits as on a node. */
 const [tieBreakMs, votersMax, ballotBytes] = [10_000, 256, 500];
+const tied = { outcome: 'undecided', reason: 'tied' };
 
 export class LightVotes {
   readonly #world: LightWorld;
@@ -37,6 +38,7 @@ export class LightVotes {
     const { dids, kernel } = this.#world;
     const { decision, space, question, options, rule, deadlineAt } = asked;
     if (rule === 'byzantine' || asked.escalate === true) throw needsFullMode('BFT consensus or escalation');
+    if (asked.invited !== undefined || asked.keepSpace) throw needsFullMode('`invited` or `keepSpace`');
     const voters = asked.voters?.map((did) => this.#world.indexOf(did as Did)) ?? [...members];
     if (!Object.hasOwn(recordRules, rule)) return invalid(`There is no rule "${rule}".`, 'rule');
     if (deadlineAt <= kernel.nowMs()) return invalid('The deadline is in the past.', 'deadlineAt');
@@ -82,12 +84,11 @@ export class LightVotes {
     if (state === 'open' && !ballots.has(voter)) {
       ballots.set(voter, ballot);
       if (ballots.size === vote.voters.length) this.#count(vote);
-    } else if (
-      typeof state === 'object' &&
-      state.leader === voter &&
-      state.options.includes(ballot.choice[0] ?? '')
-    )
-      this.#announce(vote, { outcome: ballot.choice[0] });
+    } else if (typeof state === 'object' && state.leader === voter) {
+      const [outcome] = ballot.choice;
+      if (outcome === undefined) this.#announce(vote, tied);
+      else if (state.options.includes(outcome)) this.#announce(vote, { outcome });
+    }
   }
 
   #count(vote: OpenVote): void {
@@ -99,12 +100,11 @@ export class LightVotes {
     if (counted.type === 'decided') return this.#announce(vote, { outcome: counted.option });
     if (counted.type === 'undecided')
       return this.#announce(vote, { outcome: 'undecided', reason: counted.reason });
+    if (vote.asked.tieBreak === false) return this.#announce(vote, tied);
     const leader = this.#world.indexOf(electLeader({ hash: hashBytes }, vote.record, decision, ballots));
     vote.state = { leader, options: counted.options };
     this.#tell(vote.asker, leader, eventOf({ kind: 'tie', decision, question, options: counted.options }));
-    kernel.schedule(kernel.nowMs() + tieBreakMs, () =>
-      this.#announce(vote, { outcome: 'undecided', reason: 'tied' }),
-    );
+    kernel.schedule(kernel.nowMs() + tieBreakMs, () => this.#announce(vote, tied));
   }
 
   #announce(vote: OpenVote, outcome: object): void {
