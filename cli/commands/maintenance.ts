@@ -177,7 +177,7 @@ function restoreService(list: BackupList, data: string): boolean {
 
 async function compact(flags: OperatorFlags & { readonly history?: boolean }): Promise<void> {
   type Done = Record<'bytesBefore' | 'bytesAfter' | 'fileCount' | 'agentCount' | 'frameCount', number>;
-  const done = await callAsOperator<Done>(flags, 'POST /upkeep', {
+  const done = await callAsOperator<Done & { keptEpochCount?: number }>(flags, 'POST /upkeep', {
     chore: 'compact',
     history: flags.history,
   });
@@ -185,6 +185,8 @@ async function compact(flags: OperatorFlags & { readonly history?: boolean }): P
   print(
     `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${countOf(done.fileCount, 'old file')}, ${countOf(done.agentCount, 'stale agent')}, ${countOf(done.frameCount, 'frame')} of history.`,
   );
+  if (done.keptEpochCount)
+    print('Some history was kept, because it holds lost writes. "ampmesh doctor" lists them.');
 }
 
 async function purge(flags: OperatorFlags): Promise<void> {

@@ -77,9 +77,9 @@ function readHeads(heads: readonly string[]): ReadonlyMap<string, number> {
   return new Map(heads.map(readCut).flatMap((cut) => (cut === undefined ? [] : [[cut.epoch, cut.seq]])));
 }
 
-/** Retractions of one's own entries, votes on conflicts and an instance's proof are always allowed. */
+/** Retractions of one's own entries, votes on conflicts, an instance's proof and a compaction's notes are always allowed. */
 function isFree(key: string): boolean {
-  return /^[xvi]\//.test(key) || key === 'empty';
+  return /^[xvit]\//.test(key) || key === 'empty';
 }
 
 /** Returns the permission blocks of an entry, or none for an unknown kind of key. */

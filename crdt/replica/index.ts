@@ -12,6 +12,7 @@ export { copyBytesMax, measureEntry } from './copies.ts';
 export {
   checkpointBucket,
   frameBucket,
+  frameRowKey,
   newerFormatOf,
   persistFrame,
   proofBucket,
@@ -32,6 +33,6 @@ export type {
   ReplicaInit,
   ReplicaInput,
 } from './replica-types.ts';
-export { isIndexOfLog, readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
+export { isIndexOfLog, readEpoch, readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
 export { readRanges, readSummary } from './summary-form.ts';
 export { clockLeadMaxMs, normalizeEdits } from './writer.ts';

@@ -3,14 +3,18 @@
  * live replica. Frames alone do not show which epochs are frozen or superseded.
  */
 
+import type { Did } from '../../protocol/brand.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { Refused } from '../frames/byte-reader.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
 import { type Frame, frameName, type HashBytes } from '../frames/frame.ts';
+import { ValuePool } from '../frames/value-pool.ts';
 import { erasureBucket, textBucket } from '../texts/claim-texts.ts';
 import { digestText, readSeal } from '../texts/seal.ts';
 import type { ChainStore } from './chain-store.ts';
+import { EpochLog } from './epoch-log.ts';
 import {
   checkpointBucket,
   frameBucket,
@@ -22,7 +26,7 @@ import {
   spaceRange,
 } from './frame-rows.ts';
 import { createReplica, type Replica } from './replica.ts';
-import type { Membership, ReplicaEffect, ReplicaInput } from './replica-types.ts';
+import type { EntryChange, Membership, ReplicaEffect, ReplicaInput } from './replica-types.ts';
 
 /** Rows read in one go. */
 const rowsMax = 2_000;
@@ -75,6 +79,33 @@ export function readStoredLog(
     erased: new Set(readAll(erasureBucket, ({ key }) => key.slice(space.length + 1))),
     damaged,
   };
+}
+
+interface EpochPlace extends Pick<Frame, 'mesh' | 'space' | 'epoch'> {
+  readonly author: Did;
+  readonly hash: HashBytes;
+}
+
+/** Yields every write of one stored epoch, up to its first damaged row. */
+export function* readEpoch(
+  store: Pick<Store, 'scan'>,
+  { mesh, space, author, epoch, hash }: EpochPlace,
+): Generator<EntryChange> {
+  const log = new EpochLog(author, epoch, undefined);
+  const pool = new ValuePool();
+  const [, end] = spaceRange(`${space}/${author}/${epoch}`);
+
+  for (;;) {
+    const rows = store.scan(frameBucket, frameRowKey(space, author, epoch, log.seq + 1), end, rowsMax);
+    if (rows.length === 0) return;
+
+    for (const row of rows) {
+      const frame = readRow(row, mesh, space, hash);
+      const slots = frame?.seq === log.seq + 1 ? log.append(frame, pool) : undefined;
+      if (slots === undefined || slots instanceof Refused) return;
+      for (const { key, value, mark } of slots) yield { author, key, value: value ?? undefined, mark };
+    }
+  }
 }
 
 /** Whether the log has all that was indexed. After a restore from a backup, for example, it may not. */

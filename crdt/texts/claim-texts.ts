@@ -78,6 +78,10 @@ export class ClaimTexts {
     return this.#wanted.size;
   }
 
+  isErased(entity: string): boolean {
+    return this.#parts.isErased(entity);
+  }
+
   /** Returns the stub of a normalized claim. Its text is stored once the stub is in the log. */
   seal(entity: string, body: EntityBody, salt: Uint8Array, expiresAt?: number): EntityBody {
     const text = encodeText(body, salt);

@@ -1,20 +1,9 @@
 /** Maintenance of the knowledge graph's stored rows. */
 
-import {
-  checkpointBucket,
-  frameBucket,
-  newerFormatOf,
-  readCheckpointRow,
-  readRow,
-  spaceRange,
-  writerBucket,
-} from '../../crdt/replica/index.ts';
-import { textBucket } from '../../crdt/texts/index.ts';
-import type { SpaceId } from '../../protocol/brand.ts';
+import { frameBucket, newerFormatOf, readRow, writerBucket } from '../../crdt/replica/index.ts';
 import type { Keys, Store, StoredRow } from '../../protocol/ports.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
 import { newerFormat } from '../adapters/store-formats.ts';
-import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
 const pageRows = 2_000;
 /** Up to release 0.6.0, the vectors of claims were in the store. */
@@ -59,52 +48,15 @@ export function sortFramesByMesh(store: Store, mesh: string, keys: Pick<Keys, 'h
   move(asideBucket, frameBucket, isOfMesh);
 }
 
-/** Deletes frames that a checkpoint has superseded, which only history queries read. Returns how many. */
-export function dropReplacedFrames(store: Store, peer: MeshPeer): number {
-  const spaces = new Set<SpaceId>();
-  let count = 0;
-  for (const row of [...pagesOf(store, checkpointBucket)].flat()) {
-    const checkpoint = readCheckpointRow(row);
-    const counting = checkpoint && peer.memory.space(checkpoint.space as SpaceId)?.replica.heads();
-    if (checkpoint === undefined || counting === undefined) continue;
-    const { space, author, supersedes } = checkpoint;
-    spaces.add(space as SpaceId);
-    for (const { epoch } of supersedes)
-      if (!counting.some((head) => head.author === author && head.epoch === epoch))
-        count += deleteRows(store, frameBucket, spaceRange(`${space}/${author}/${epoch}`));
-  }
-
-  if (count > 0) for (const space of spaces) dropReplacedTexts(store, peer, space);
-  peer.memory.compactViews();
-  return count;
-}
-
-/** Deletes the sealed texts that only superseded frames have named, and their history in the view. */
-function dropReplacedTexts(store: Store, peer: MeshPeer, id: SpaceId): void {
-  const space = peer.memory.space(id)!;
-  space.file?.view.dropSuperseded();
-  // The texts of another mesh's frames are in the same bucket.
-  if (store.scan(asideBucket, ...spaceRange(id), 1).length > 0) return;
-
-  const named = new Set<string>();
-  for (const page of pagesOf(store, frameBucket, spaceRange(id)))
-    for (const row of page) for (const { name } of space.sealsInRow(row)) named.add(`${id}/${name}`);
-
-  for (const page of pagesOf(store, textBucket, spaceRange(id)))
-    store.commit(
-      page.filter(({ key }) => !named.has(key)).map(({ key }) => ({ bucket: textBucket, key, value: null })),
-    );
-}
-
-function deleteRows(store: Store, bucket: string, range?: [string, string]): number {
+function deleteRows(store: Store, bucket: string): number {
   const writes = [];
-  for (const page of pagesOf(store, bucket, range))
+  for (const page of pagesOf(store, bucket))
     writes.push(...page.map(({ key }) => ({ bucket, key, value: null })));
   store.commit(writes);
   return writes.length;
 }
 
-function* pagesOf(store: Store, bucket: string, [first, end] = ['', '']): Generator<readonly StoredRow[]> {
-  let page = store.scan(bucket, first, end, pageRows);
-  for (; page.length > 0; page = store.scan(bucket, `${page.at(-1)!.key}\0`, end, pageRows)) yield page;
+function* pagesOf(store: Store, bucket: string): Generator<readonly StoredRow[]> {
+  let page = store.scan(bucket, '', '', pageRows);
+  for (; page.length > 0; page = store.scan(bucket, `${page.at(-1)!.key}\0`, '', pageRows)) yield page;
 }

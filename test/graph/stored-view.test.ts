@@ -6,7 +6,6 @@ import { expect, test, vi } from 'vitest';
 import { frameBucket } from '../../crdt/index.ts';
 import { textBucket } from '../../crdt/texts/index.ts';
 import { ViewDatabase } from '../../node/adapters/graph-view/view-database.ts';
-import { dropReplacedFrames } from '../../node/maintenance/stored-memory.ts';
 import { ViewFile } from '../../node/runtime/graph/view-file.ts';
 import { commons, createDiskMesh, equipmentText } from './disk-mesh.ts';
 import { space } from './team.ts';
@@ -98,7 +97,7 @@ test('a compacted log keeps its texts and its view across a restart, also withou
   expect(before.items).toHaveLength(51);
 
   const { store } = mesh.componentsOf(0);
-  expect(dropReplacedFrames(store, mesh.peers[0]!)).toBe(52);
+  expect(mesh.peers[0]!.memory.upkeep.deleteHistory().frameCount).toBe(52);
   expect(store.scan(textBucket, '', '', 99)).toHaveLength(51);
   mesh.crash(0);
   mesh.restart(0);

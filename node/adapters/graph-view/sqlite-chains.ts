@@ -172,9 +172,9 @@ export class SqliteChains implements ChainStore, EditHistory {
     this.#database.run('DELETE FROM edits WHERE author = ? AND chain = ?', this.#numberOf(author), id);
   }
 
-  dropSuperseded(isKept?: (author: string, epoch: string) => boolean): void {
-    for (const chain of this.#chains.values())
-      if (chain.state?.isSuperseded && !isKept?.(chain.author, chain.epoch)) this.#open(chain).delete();
+  dropSuperseded(author: Did, epoch: string): void {
+    const chain = this.#chains.values().find((one) => one.epoch === epoch && one.author === author);
+    if (chain?.state?.isSuperseded) this.#open(chain).delete();
   }
 
   slotsOf(author: Did, key: string): readonly Slot[] {

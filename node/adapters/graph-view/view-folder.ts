@@ -65,7 +65,7 @@ export function openViewFolder(folder: string, onFatal: (error: unknown) => void
       commit: () => database.commit(),
       scrub: () => commitAnd('PRAGMA wal_checkpoint(TRUNCATE)'),
       compact: () => commitAnd('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)'),
-      dropSuperseded: (isKept) => chains.dropSuperseded(isKept),
+      dropSuperseded: (author, epoch) => chains.dropSuperseded(author, epoch),
       close: () => close(space),
     };
   }

@@ -1,6 +1,7 @@
 /** The shared knowledge graph of each space: replication of signed writes, queries and subscriptions. */
 
 export type { GraphUpkeep } from './compaction/graph-upkeep.ts';
+export type { LostEntry } from './compaction/loss-register.ts';
 export { type CompactionThresholds, defaultThresholds } from './compaction/plan-compaction.ts';
 export type { GraphHost, OpenBody, StoredView, ViewFolder } from './graph-host.ts';
 export { readCertified } from './memory-certificates.ts';

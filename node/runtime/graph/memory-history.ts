@@ -18,12 +18,19 @@ import {
   replayLog,
   type StoredLog,
 } from '../../../crdt/index.ts';
-import { isResident } from '../../../crdt/replica/index.ts';
+import {
+  checkpointBucket,
+  isResident,
+  proofBucket,
+  readCheckpointRow,
+  readRow,
+} from '../../../crdt/replica/index.ts';
 import { ClaimTexts, createTextRows } from '../../../crdt/texts/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import type { Members } from '../../../protocol/records.ts';
+import type { PeerCore } from '../core/index.ts';
 
 /** Lists the spaces that have stored frames. Reads one row per space, then skips to the next key prefix. */
 export function listStoredSpaces(store: Store): readonly SpaceId[] {
@@ -43,6 +50,22 @@ export function listStoredAuthors(store: Store): ReadonlySet<string> {
     if (author === undefined) return authors;
     authors.add(author);
     from = `${space}/${author}0`;
+  }
+}
+
+/** Lists the keys that have signed stored epochs and checkpoints. An author's own DID stands for all its keys. */
+export function listStoredKeys({ store, mesh, keys }: PeerCore): ReadonlySet<string> {
+  const rowsOf = (bucket: string) => store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER);
+  const found = new Set<string>(rowsOf(checkpointBucket).flatMap((row) => readCheckpointRow(row)?.key ?? []));
+  for (const { key } of rowsOf(proofBucket)) found.add(key.split('/')[1]!);
+
+  for (let from = ''; ; ) {
+    const [row] = store.scan(frameBucket, from, '', 1);
+    if (row === undefined) return found;
+
+    const [space, author, epoch] = row.key.split('/') as [string, string, string];
+    found.add(readRow(row, mesh, space, keys.hash)?.key ?? author);
+    from = `${space}/${author}/${epoch}0`;
   }
 }
 

@@ -30,6 +30,9 @@ export type ChangeMembers = (
 /** Size limit of the revoked-permission list. It shares a 64 KiB packet with up to 1,000 members. A heuristic value. */
 const earlierTextMax = 16 * 1024;
 
+/** One row of that list has at most this many log heads. */
+const headsMax = 64;
+
 type Stated = Readonly<Record<string, AgentScope>>;
 
 /** Applies a scope change. Returns the new version of the membership record, or an error. */
@@ -90,10 +93,14 @@ export function findEarlierRights(
   const kept = readEarlier(policy).filter((one) => endangered.some((entry) => standsBy(entry, [one])));
   const rest = endangered.filter((entry) => !standsBy(entry, kept));
   const stated = readScopes(policy);
-  const fresh = [...new Set(rest.map(({ author }) => author))].sort().map((agent): EarlierScope => {
+  const fresh = [...new Set(rest.map(({ author }) => author))].sort().flatMap((agent): EarlierScope[] => {
     const write = (stated?.[agent] ?? stated?.['*'])?.write;
     const heads = writeCuts(replica.heads().filter(({ author, seq }) => author === agent && seq >= 0));
-    return { agent, ...(write === undefined ? {} : { write }), heads };
+    return Array.from({ length: Math.ceil(heads.length / headsMax) }, (_, row) => ({
+      agent,
+      ...(write === undefined ? {} : { write }),
+      heads: heads.slice(row * headsMax, (row + 1) * headsMax),
+    }));
   });
   return [...kept, ...fresh];
 }

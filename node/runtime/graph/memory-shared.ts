@@ -27,9 +27,7 @@ export function amendEdit(
     case 'set': {
       if (add === undefined && remove === undefined) return lacks('add');
       const edit = add === undefined ? classic.remove(author, name, remove!) : classic.add(author, name, add);
-      return edit === undefined
-        ? refuse('AMP-1707', 'This agent has reached its size limit in this set.', 'add')
-        : accept(edit);
+      return edit === undefined ? refuseFullSet() : accept(edit);
     }
     case 'last-writer-set': {
       const element = add ?? remove;
@@ -41,6 +39,14 @@ export function amendEdit(
         ? lacks('durationMs')
         : leaseEdit(classic, author, name, durationMs, nowMs);
   }
+}
+
+export function refuseFullSet(): ReturnType<typeof refuse> {
+  return refuse(
+    'AMP-1707',
+    "This agent's part of the set is full. It holds 32 KiB, including records of removed elements, and an adds-win set at most 512 elements. Continue in a set with another name.",
+    'add',
+  );
 }
 
 function lacks(path: string): ReturnType<typeof refuse> {
@@ -168,14 +174,25 @@ export class DocumentStore {
       .sort((a, b) => compareText(a.document, b.document));
   }
 
+  /** Each document's share of its size limit. */
+  measure(): readonly { readonly name: string; readonly share: number }[] {
+    return Array.from(this.bytes, ([name, bytes]) => ({ name, share: bytes / documentBytesMax }));
+  }
+
   /** Returns the edits, for a single frame, that add an update and delete the updates it replaces. */
-  edits({ document, id, update, replaces }: EdgeMessageOf<'document'>): Checked<readonly Edit[]> {
+  edits(
+    author: Did,
+    { document, id, update, replaces }: EdgeMessageOf<'document'>,
+  ): Checked<readonly Edit[]> {
     const bytes = fromBase64Url(update);
     if (bytes === undefined || bytes.length === 0)
       return refuse('AMP-1005', 'The update is not valid base64url of one byte or more.', 'update');
-    if ((this.bytes.get(document) ?? 0) + bytes.length > documentBytesMax)
+
+    const gone = [...new Set(replaces)].filter((one) => one !== id);
+    const stored = this.documents.get(document);
+    const freed = gone.reduce((sum, one) => sum + (stored?.get(`${author}/${one}`)?.update.length ?? 0), 0);
+    if ((this.bytes.get(document) ?? 0) - freed + bytes.length > documentBytesMax)
       return refuse('AMP-1707', `A document has at most ${documentBytesMax} bytes of updates.`, 'update');
-    const gone = (replaces ?? []).filter((one) => one !== id);
     return accept([
       ...gone.map((one) => ({ key: documentKey(document, one), value: undefined })),
       { key: documentKey(document, id), value: bytes },

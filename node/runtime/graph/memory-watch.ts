@@ -21,6 +21,7 @@ export type WatchedEffect = Extract<GraphEffect, { type: 'notify' | 'call-for-he
 export interface MemoryWatch {
   /** Subscribes to graph changes. The caller must have validated `filter`. */
   subscribe(agent: Did, subscription: string, space: MemorySpace, filter: object): void;
+  isWatched(id: SpaceId): boolean;
   /** Renews the subscriptions of a space that was opened again. */
   resubscribe(space: MemorySpace): void;
   /** Subscribes to new updates of one document. */
@@ -110,6 +111,9 @@ export function createMemoryWatch({
       tellGraph({ type: 'subscribe', subscription: name, filter: filter as never });
       names.set(name, (names.get(name) ?? new Map()).set(id, filter));
     },
+    isWatched: (id) =>
+      names.values().some((filters) => filters.has(id)) ||
+      documentOf.values().some((place) => place.startsWith(`${id} `)),
     resubscribe({ id, tellGraph }) {
       for (const [subscription, filters] of names)
         if (filters.has(id)) tellGraph({ type: 'subscribe', subscription, filter: filters.get(id)! });

@@ -6,5 +6,5 @@ export { listAvoided } from './list-health.ts';
 export { livenessFilter } from './liveness-subscriptions.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';
-export type { Moderation } from './moderation-service.ts';
+export { type Moderation, releasesMax, removalsMax } from './moderation-service.ts';
 export { subscriptionFilter } from './subscriptions.ts';

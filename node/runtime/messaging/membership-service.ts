@@ -13,6 +13,7 @@ import { isVoteOnly } from '../delivery/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { invitesBucket } from '../spaces/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
+import { removalsMax } from './moderation-service.ts';
 import type { PermissionService } from './permission-service.ts';
 
 type Member = Members['members'][number];
@@ -141,16 +142,25 @@ export class MembershipService {
 
   /** Removes a member. Its writes up to the `leave` stay valid, and later ones are rejected. */
   #remove(space: SpaceId, owner: LocalAgent, { id, from }: Envelope): void {
-    this.#parts.handover.changeMembers(space, owner, (members) => ({
+    const { core, handover, memory, spaces } = this.#parts;
+    const cuts = memory.made?.cutsOf(space, from as Did) ?? [];
+    const marks = [id, ...cuts].map((lastHead) => ({ agent: from, lastHead }));
+
+    // Other nodes would refuse a longer record, and fewer cut-offs would delete the member's writes.
+    if ((spaces.machine.members(space)?.removed?.length ?? 0) + marks.length > removalsMax) {
+      const what = `${from} stays a member of space ${space}, whose list of former members is full.`;
+      return core.note({
+        kind: 'problem',
+        problem: 'limit',
+        isFault: false,
+        what,
+        todo: 'Continue in a new space.',
+      });
+    }
+
+    handover.changeMembers(space, owner, (members) => ({
       members: members.members.filter((member) => member.agent !== from),
-      removed: [
-        ...(members.removed ?? []),
-        { agent: from, lastHead: id },
-        ...(this.#parts.memory.made?.cutsOf(space, from as Did) ?? []).map((lastHead) => ({
-          agent: from,
-          lastHead,
-        })),
-      ],
+      removed: [...(members.removed ?? []), ...marks],
     }));
   }
 }

@@ -20,8 +20,8 @@ import type { MessagingComponents } from './messaging-components.ts';
 export type Moderation = Omit<EdgeMessageOf<'moderate'>, 'type'>;
 
 /** Removals and releases are both listed in the membership record, whose schema allows no more removals than this. */
-const removalsMax = 1_000;
-const releasesMax = 500;
+export const removalsMax = 1_000;
+export const releasesMax = 500;
 
 /** Handles an agent's `moderate` request and replies on its connection. */
 export function answerModeration(parts: MessagingComponents, owner: LocalAgent, wanted: Moderation): void {

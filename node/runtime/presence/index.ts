@@ -12,6 +12,7 @@ export {
   type LocalAgent,
   type LocalAgents,
   type Speaker,
+  sessionKeysBucket,
 } from './local-agents.ts';
 export { encodeProbe, livenessTickMs, type NodeLiveness } from './node-liveness.ts';
 export { findOperatorAgent } from './operator-agent.ts';

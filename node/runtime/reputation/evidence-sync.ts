@@ -3,12 +3,15 @@
  * Records are signed and identified by their hash. Nodes exchange per-bucket digests on connection, and once a minute
  * with the next neighbour. A node that sees a difference lists its ids in those buckets and receives the missing
  * records.
+ *
+ * Full nodes keep different records, and would fetch what they have just evicted for ever. So a full node asks only for
+ * the records that its neighbour has received since it last asked.
  * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance
  */
 
 import * as z from 'zod';
-import { teamRecordBucket } from '../../../discovery/learning/index.ts';
-import { outcomeBucket } from '../../../discovery/reputation/index.ts';
+import { teamRecordBucket, teamRecordsFull } from '../../../discovery/learning/index.ts';
+import { outcomeBucket, reputationDefaults } from '../../../discovery/reputation/index.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -35,6 +38,7 @@ const recordsMax = 20;
 const compareEveryMs = 60_000;
 /** Maximum number of records served to one neighbour per minute. */
 const servedMax = 2_000;
+const fullCounts = { outcome: reputationDefaults.outcomesMax, play: teamRecordsFull };
 
 const shortId = z.string().regex(/^[0-9a-f]{12}$/, 'is not an id of 12 hexadecimal digits');
 const bodySchema = z.discriminatedUnion('kind', [
@@ -57,6 +61,19 @@ const bodySchema = z.discriminatedUnion('kind', [
       .max(bucketCount),
     ids: z.array(shortId).max(heldMax),
   }),
+  /** A full node asks with `since`, gets the ids of the `recent` records, and names those that are `wanted`. */
+  z.strictObject({ kind: z.literal('since'), source: z.string().max(64), atMs: z.number() }),
+  z.strictObject({
+    kind: z.literal('recent'),
+    source: z.string().max(64),
+    atMs: z.number(),
+    ids: z.array(shortId).max(servedMax),
+  }),
+  z.strictObject({
+    kind: z.literal('wanted'),
+    source: z.string().max(64),
+    ids: z.array(shortId).max(servedMax),
+  }),
   z.strictObject({
     kind: z.literal('records'),
     source: z.string().max(64),
@@ -71,6 +88,10 @@ interface Held {
   readonly ids: Map<string, string>;
   /** Per bucket: the XOR of the short ids, as two 24-bit numbers. */
   readonly sums: Int32Array;
+  /** When the latest records arrived, by short id. Fetched ones are left out, or evicted records would circulate. */
+  readonly recent: Map<string, number>;
+  /** For each neighbour: the time of its last `recent` reply, by its own clock. */
+  readonly cursors: Map<NodeId, number>;
 }
 
 export class EvidenceSync implements TimerOwner {
@@ -79,6 +100,7 @@ export class EvidenceSync implements TimerOwner {
   readonly #held = new CompactMap<string, Held>();
   readonly #served = new CompactMap<NodeId, number>();
   #turn = 0;
+  #isFetching = false;
 
   constructor(core: PeerCore) {
     this.#core = core;
@@ -86,18 +108,28 @@ export class EvidenceSync implements TimerOwner {
 
   /** Updates the digests after a record is stored or deleted. */
   noted(source: string, id: string, isHeld: boolean): void {
-    const { ids, sums } = this.#heldOf(source);
+    const { ids, sums, recent } = this.#heldOf(source);
     const short = id.slice(0, shortIdLength);
     if (ids.has(short) === isHeld) return;
     if (isHeld) ids.set(short, id);
     else ids.delete(short);
+
+    if (!isHeld) recent.delete(short);
+    else if (!this.#isFetching) recent.set(short, this.#core.clock.nowMs());
+    if (recent.size > servedMax) recent.delete(recent.keys().next().value!);
+
     const at = 2 * bucketOf(id);
     sums[at] = sums[at]! ^ Number.parseInt(short.slice(0, 6), 16);
     sums[at + 1] = sums[at + 1]! ^ Number.parseInt(short.slice(6), 16);
   }
 
   #heldOf(source: string): Held {
-    const known = this.#held.get(source) ?? { ids: new Map(), sums: new Int32Array(2 * bucketCount) };
+    const known = this.#held.get(source) ?? {
+      ids: new Map(),
+      sums: new Int32Array(2 * bucketCount),
+      recent: new Map(),
+      cursors: new Map(),
+    };
     this.#held.set(source, known);
     return known;
   }
@@ -114,20 +146,51 @@ export class EvidenceSync implements TimerOwner {
     const body = read.value;
     if (!isSource(body.source)) return this.#core.countIgnored('evidence', 'unknown-source');
     const known = this.#heldOf(body.source);
-    if (body.kind === 'digest') return this.#compare(from, body, known);
-    if (body.kind === 'held') return this.#serve(from, body, known);
-    for (const record of body.records) {
+    const { source } = body;
+    switch (body.kind) {
+      case 'digest':
+        return this.#compare(from, body, known);
+      case 'held':
+        return this.#serve(from, body, known);
+      case 'since': {
+        const ids = [...known.recent].flatMap(([id, atMs]) => (atMs >= body.atMs ? id : []));
+        return this.#send(from, { kind: 'recent', source, atMs: this.#core.clock.nowMs(), ids });
+      }
+      case 'recent': {
+        const ids = body.ids.filter((id) => !known.ids.has(id));
+        known.cursors.set(from, body.atMs);
+        if (ids.length > 0) this.#send(from, { kind: 'wanted', source, ids });
+        return;
+      }
+      case 'wanted':
+        return this.#sendRecords(
+          from,
+          source,
+          body.ids.flatMap((id) => known.ids.get(id) ?? []),
+        );
+      case 'records':
+        return this.#store(source, body.records, keeper);
+    }
+  }
+
+  #store(source: EvidenceSource, records: readonly string[], keeper: EvidenceStore): void {
+    this.#isFetching = true;
+    for (const record of records) {
       const bytes = fromBase64Url(record);
       const taken =
-        bytes === undefined ? refuse('AMP-1601', 'No base64url.') : keeper.storeEvidence(body.source, bytes);
+        bytes === undefined ? refuse('AMP-1601', 'No base64url.') : keeper.storeEvidence(source, bytes);
       if (!taken.ok) this.#core.countIgnored('evidence', taken.refusal.code);
     }
+    this.#isFetching = false;
   }
 
   #compare(from: NodeId, { source, buckets }: Extract<Body, { kind: 'digest' }>, known: Held): void {
     const sums = printSums(known);
     const different = buckets.flatMap((sum, at) => (sum === sums[at] ? [] : [at]));
     if (different.length === 0) return;
+    if (known.ids.size >= fullCounts[source as EvidenceSource])
+      return this.#send(from, { kind: 'since', source, atMs: known.cursors.get(from) ?? 0 });
+
     const byBucket = sortByBucket(known);
     // Send as many whole buckets as fit in one message. The next sync handles the rest.
     const asked: number[] = [];
@@ -148,6 +211,10 @@ export class EvidenceSync implements TimerOwner {
     const missing = [...new Set(buckets)].flatMap((at) =>
       (byBucket.get(at) ?? []).flatMap((short) => (theirs.has(short) ? [] : [known.ids.get(short)!])),
     );
+    this.#sendRecords(from, source, missing);
+  }
+
+  #sendRecords(from: NodeId, source: string, missing: readonly string[]): void {
     const already = this.#served.get(from) ?? 0;
     const allowed = missing.slice(0, Math.max(0, servedMax - already));
     if (allowed.length < missing.length) this.#core.countIgnored('evidence', 'served-in-part');

@@ -2,6 +2,7 @@
 export { type AdmissionChange, otherNodes } from './admissions.ts';
 export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 export type { Identities } from './identities.ts';
+export { operatorChangesMax } from './operator-log.ts';
 export { isMachineRecord, type NameChange, type NameRecord } from './people.ts';
 export {
   type OperatorUpdate,

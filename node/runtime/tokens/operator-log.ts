@@ -18,7 +18,7 @@ import type { PeerCore } from '../core/index.ts';
 
 const bucket = 'operators-1';
 /** Heuristic: far more changes than a mesh sees in its life. Every new neighbour receives all of them. */
-const recordsMax = 1_000;
+export const operatorChangesMax = 1_000;
 
 export class OperatorLog {
   readonly #core: PeerCore;
@@ -29,7 +29,9 @@ export class OperatorLog {
   constructor(core: PeerCore, configured: readonly string[]) {
     this.#core = core;
     this.#configured = configured.length > 0 ? configured : [core.self];
-    this.records = core.store.scan(bucket, '', '', recordsMax).map(({ value }) => JSON.parse(String(value)));
+    this.records = core.store
+      .scan(bucket, '', '', operatorChangesMax)
+      .map(({ value }) => JSON.parse(String(value)));
   }
 
   has(did: string): boolean {
@@ -66,8 +68,11 @@ export class OperatorLog {
       );
     if (at > this.#core.clock.nowMs() + limits.clockSkewMs)
       return refuse('AMP-1012', 'The record is dated in the future.', 'at');
-    if (this.records.length >= recordsMax)
-      return refuse('AMP-1605', `The operators of a mesh can be changed at most ${recordsMax} times.`);
+    if (this.records.length >= operatorChangesMax)
+      return refuse(
+        'AMP-1605',
+        `The operators of a mesh can be changed at most ${operatorChangesMax} times.`,
+      );
     if (
       !checkSignature(this.#core.keys, {
         signer: signer as Did,
