@@ -29,6 +29,8 @@ export type CompactionThresholds = Readonly<typeof defaultThresholds>;
 
 /** Of one compaction: a quarter of an epoch's keys, and half of what peers accept from an author at once. */
 const copiesMax = { count: 32_768, bytes: 4 * 1024 * 1024 };
+/** Checkpoints stay for ever, so a few dead entries wait for this share of the retention, in which more gather. */
+const graceShare = 0.1;
 const shortBytes = 128 * 1024;
 /** A frame's signature, hashes and row key. */
 const frameOverheadBytes = 240;
@@ -41,6 +43,8 @@ export interface EpochSurvey extends EpochFacts {
   readonly liveCount: number;
   readonly liveBytes: number;
   readonly deadKeys: readonly string[];
+  /** The time of the oldest dead entry. */
+  readonly deadSinceMs: number;
 }
 
 export function isShort({ writeCount, bytes }: EpochFacts, thresholds: CompactionThresholds): boolean {
@@ -58,11 +62,20 @@ export function surveyEpoch(
   // Otherwise a few large values would be copied again for each thousand small writes.
   const bytesMax = 2 * thresholds.liveShareMax * (facts.bytes + frameOverheadBytes * facts.writeCount);
   const deadKeys: string[] = [];
-  const survey = { ...facts, isSparse: true, isUncopyable: false, liveCount: 0, liveBytes: 0, deadKeys };
+  const survey = {
+    ...facts,
+    isSparse: true,
+    isUncopyable: false,
+    liveCount: 0,
+    liveBytes: 0,
+    deadKeys,
+    deadSinceMs: Number.POSITIVE_INFINITY,
+  };
 
   for (const entry of entries) {
     if (isDead(entry)) {
       deadKeys.push(entry.key);
+      survey.deadSinceMs = Math.min(survey.deadSinceMs, entry.mark.at);
       continue;
     }
 
@@ -76,18 +89,16 @@ export function surveyEpoch(
   return survey;
 }
 
-/**
- * Returns the epochs to replace, or none if that is not worth a checkpoint.
- * @param beforeMs the start of the retention, or 0
- */
+/** Returns the epochs to replace, or none if that is not worth a checkpoint. Without a retention, both times are 0. */
 export function planCompaction(
   surveys: readonly EpochSurvey[],
-  beforeMs: number,
+  { beforeMs, retentionMs }: { readonly beforeMs: number; readonly retentionMs: number },
   thresholds: CompactionThresholds,
 ): readonly EpochSurvey[] {
   const copyable = surveys.filter(({ isUncopyable }) => !isUncopyable);
   const sparse = copyable.filter(({ isSparse }) => isSparse);
-  const overdue = sparse.filter(({ deadKeys, lastAt }) => deadKeys.length > 0 || lastAt < beforeMs);
+  const overdueMs = beforeMs - graceShare * retentionMs;
+  const overdue = sparse.filter(({ deadSinceMs, lastAt }) => Math.min(deadSinceMs, lastAt) < overdueMs);
   const short = copyable.filter((one) => isShort(one, thresholds));
 
   const isMergeDue = short.length >= thresholds.shortEpochsMin;
