@@ -314,7 +314,10 @@ function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefi
   for (let count = 0; count < pageCheckpointsMax; count++) {
     const checkpoint = checkpoints?.get(epoch);
     if (checkpoint === undefined) return;
-    if (!sent.has(checkpoint)) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
+
+    const isFollowUp = epoch !== log.epoch;
+    if (!isFollowUp || !sent.has(checkpoint))
+      state.effects.push({ type: 'send-checkpoint', checkpoint, to, isFollowUp });
     epoch = checkpoint.next.epoch;
   }
 

@@ -11,10 +11,11 @@ const probe = defineSkill({
   readOnly: true,
 });
 
-export const defineScout = (name: string, confidence: number) =>
+export const defineScout = (name: string, confidence: number, joinsSpaces = false) =>
   defineAgent({
     name,
     skills: [probe.handle(() => ({ moisture: 12 }))],
+    ...(joinsSpaces && { onMessage: () => undefined }),
     onBid: () => confidence,
     onClaim: () => 'support',
     onBallot: () => 'yes',

@@ -51,7 +51,9 @@ test('the graphs of three real nodes equal what the farm wrote', {
   timeout: durationMs + 900_000,
 }, async () => {
   await mesh.startSome(3);
-  const agents = await Promise.all([grower, defineScout('drone', 0.9), defineScout('rover', 0.6)].map(start));
+  const agents = await Promise.all(
+    [grower, defineScout('drone', 0.9, true), defineScout('rover', 0.6, true)].map(start),
+  );
   const self = agents[0]!;
   const scouts = agents.slice(1).map(({ agent }) => agent);
   await untilKnown(self.agent, scouts);

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createAgentKey } from '../../client/index.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
+import type { Did } from '../../protocol/brand.ts';
 import type { Write } from '../../protocol/ports.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
-import { isLong } from '../tiers.ts';
 import { type AgingMesh, dayMs, playMesh, type Release, sleep, thisRelease } from './aging-mesh.ts';
 import { readAnswers } from './answers.ts';
 import { countPages, fillPages, repeat, tick, valveIs } from './writes.ts';
@@ -44,6 +44,15 @@ async function maintain(mesh: AgingMesh, retentionMs = 0): Promise<void> {
     mesh.maintain(node, retentionMs);
     await sleep(10_000);
   }
+}
+
+/** Makes node 0 compact an author 64 times. */
+function useUpCheckpoints(mesh: AgingMesh, author: Did): Promise<void> {
+  return repeat(64, (count) => {
+    const freshEpoch = String(count).padStart(32, 'a');
+    mesh.space(0).give({ type: 'compact-author', author, request: 'c', members: '0', freshEpoch });
+    return sleep(10);
+  });
 }
 
 const upkeepOf = (mesh: AgingMesh, node: number) => mesh.peer(node).memory.upkeep;
@@ -163,19 +172,8 @@ test('epochs that piled up after checkpoint 64 are merged after an upgrade', () 
     await tick(writer, 1);
     mesh.crash(1);
 
-    // Outside the long tier, the first 64 compactions come early.
-    const author = writer.agent.did;
-    for (let count = 0; count < (isLong ? 0 : 64); count++)
-      mesh
-        .space(0)
-        .give({
-          type: 'compact-author',
-          author,
-          request: 'c',
-          members: '0',
-          freshEpoch: String(count).padStart(32, 'a'),
-        });
-    const tickCount = isLong ? 68_000 : 1_600;
+    await useUpCheckpoints(mesh, writer.agent.did);
+    const tickCount = 1_600;
     await tick(writer, tickCount);
     await writer.stop();
     mesh.boot(1);
@@ -185,6 +183,18 @@ test('epochs that piled up after checkpoint 64 are merged after an upgrade', () 
     expect(mesh.space(1).replica.heads()).toHaveLength(1);
     expect(mesh.space(1).classic.counter('ticks')).toBe(tickCount + 1);
     expect([...lossesOf(mesh, 0), ...lossesOf(mesh, 1)]).toEqual([]);
+    expect(await mesh.measureIdle()).toBeLessThan(1_000);
+  }));
+
+test('beside a 0.9.0 node that is past its last checkpoint, traffic returns to idle', () =>
+  playMesh({ nodes: 2, releases: [earlier, thisRelease], isOnDisk: true }, async (mesh) => {
+    mesh.boot(0, 1);
+    const writer = await mesh.connect('writer', 0);
+    await tick(writer, 1);
+    await useUpCheckpoints(mesh, writer.agent.did);
+    await tick(writer);
+
+    expect(mesh.space(1).replica.heads()).toEqual(mesh.space(0).replica.heads());
     expect(await mesh.measureIdle()).toBeLessThan(1_000);
   }));
 

@@ -27,9 +27,7 @@ test('agents work again after a sleep, and ended session keys are deleted', asyn
   for (const agent of [worker, hosted])
     await openMemory(agent, 'commons').claim({ type: 'fact', text: 'Awake' });
   await expect.poll(() => openMemory(asker, 'commons').query()).toHaveLength(2);
-  await expect
-    .poll(async () => (await asker.query('discover', 'measures soil moisture')).items)
-    .toHaveLength(2);
+  await expect.poll(() => asker.findAgents('measures soil moisture')).toHaveLength(2);
   expect(await queue.result(await queue.add(2))).toBe('done');
   console.log(`All worked again after ${Math.round(performance.now() - wokeAtMs)} ms.`);
 
