@@ -147,7 +147,7 @@ test.runIf(isLong)('nodes with a full team history fall quiet, and still fetch w
       const end = await first.promise;
 
       return () => {
-        const space = makeId() as SpaceId;
+        const space = String(makeId()) as SpaceId;
         dissolved({ ...end, space });
         return [self.did, space] as const;
       };

@@ -34,7 +34,8 @@ function playUpgrade(play: (mesh: AgingMesh, upgrade: (days: number) => Promise<
       releases.fill(thisRelease);
       await mesh.skipDays(days, 0, 1);
       await maintain(mesh);
-      expect(before.difference(listFrames()).size).toBe(0);
+      const after = listFrames();
+      expect([...before].filter((key) => !after.has(key))).toEqual([]);
     });
   });
 }

@@ -1,6 +1,6 @@
 /** Real nodes whose machines sleep for longer than an attachment lasts. */
 import { afterAll, expect, test } from 'vitest';
-import { connectAgent, openMemory } from '../../client/index.ts';
+import { connectAgent, findAgents, openMemory } from '../../client/index.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { listKeys, runChore } from './real-nodes.ts';
 import { shiftClocks, withShiftingClock } from './shift-clock.ts';
@@ -27,7 +27,7 @@ test('agents work again after a sleep, and ended session keys are deleted', asyn
   for (const agent of [worker, hosted])
     await openMemory(agent, 'commons').claim({ type: 'fact', text: 'Awake' });
   await expect.poll(() => openMemory(asker, 'commons').query()).toHaveLength(2);
-  await expect.poll(() => asker.findAgents('measures soil moisture')).toHaveLength(2);
+  await expect.poll(() => findAgents(asker, 'measures soil moisture')).toHaveLength(2);
   expect(await queue.result(await queue.add(2))).toBe('done');
   console.log(`All worked again after ${Math.round(performance.now() - wokeAtMs)} ms.`);
 

@@ -77,5 +77,8 @@ test('an upgrade loses no frame, waits for the last old node, and gives back wha
   expect(await untilInStep()).toBeLessThan(500);
   expect(await reader.register('pump').get()).toBe('off');
   expect((JSON.parse(await doctor('--json')) as Checkup).lostWrites).toEqual([]);
-  for (const at of [0, 1]) expect(frames[at]!.difference(await stop(at)).size).toBe(0);
+  for (const at of [0, 1]) {
+    const after = await stop(at);
+    expect([...frames[at]!].filter((key) => !after.has(key))).toEqual([]);
+  }
 });
