@@ -38,6 +38,7 @@ export const slowFiles = [
   'apps/llm/tools/sandbox.test.ts',
   'test/access/servers.test.ts',
   'test/access/votes.test.ts',
+  'test/endurance/traces-guide.test.ts',
   'extras/sim/studies/opinions.test.ts',
   'extras/test/agents/answers.test.ts',
   'extras/test/agents/any-bytes.test.ts',
