@@ -326,7 +326,7 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     await office.run('up', '--name', 'office', ...(await ownPortFlags()));
     const folder = makeCrm(join(office.home, 'crm'));
     await office.run('add', 'crm', '--tables', 'deals', '--mask', 'deals.email,subscribers.e-mail');
-    writeFiles(folder, { 'subscribers-old.csv': csv, 'dump.sql': dump });
+    writeFiles(folder, { 'subscribers-old.csv': csv.replace('Full Name', 'Name'), 'dump.sql': dump });
     await office.run('add', 'crm', '--mask', 'subscribers.phone');
 
     expect(await office.untilOutput(/Pia Lund/, 'search', 'cli-5001')).not.toMatch(/zqx|tel-01/i);
@@ -361,5 +361,40 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     expect(readVariables()).toContain(password);
     await office.run('remove', 'postgres');
     expect(readVariables()).not.toContain(password);
+  });
+});
+
+describe('a later export', () => {
+  const orders = 'id,email,cents\ncli-5001,zqx-pia@example.org,5\n';
+  const unnamed = '5001,7,5\n5002,8,6\n';
+
+  test.each([
+    ['email', orders, true],
+    ['orders_01.email', orders, false],
+    ['email', orders.replace('email', 'contact'), false],
+    ['email', 'id,email,cents,note\ncli-5001,a,5,zqx\n', false],
+    ['email', unnamed, false],
+  ])('with the mask %s and the text %j is served: %s', async (chosen, text, isServed) => {
+    const folder = makeFolder({ 'orders-01.csv': orders, 'counts.csv': unnamed });
+    const share = await openShare(folder, { mask: [chosen] });
+    writeFiles(folder, { 'orders-02.csv': text });
+
+    const { rows } = await share.query('FROM orders_02');
+    expect(rows).toEqual(isServed ? ['cli-5001|[credential]|5'] : undefined);
+    expect((await share.readDocuments()) + (await readAll(share))).not.toMatch(marker);
+  });
+
+  test('keeps its earlier versions out of the history', async () => {
+    const folder = makeFolder();
+    function commit(files: Record<string, string>): void {
+      const script =
+        'git init -q; git add .; git -c user.name=A -c user.email=a@example.org commit -qm Export';
+      execFileSync('sh', ['-ec', script], { cwd: writeFiles(folder, files), stdio: 'pipe' });
+    }
+    commit({ 'orders-01.csv': orders });
+    const share = await openShare(folder, { mask: ['email'] }, undefined, ['history']);
+    commit({ 'orders-02.csv': orders.replace('email', 'contact') });
+    commit({ 'orders-02.csv': orders });
+    expect((await share.readDocuments()) + (await readAll(share))).not.toMatch(marker);
   });
 });
