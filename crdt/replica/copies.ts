@@ -1,4 +1,5 @@
 /** Decides what a compaction copies, and packs the copies into frames. */
+import { compareText } from '../../protocol/bytes.ts';
 import { copyTimesKey } from '../frames/copy-times.ts';
 import { updateBytesMax } from '../frames/update-parser.ts';
 import { type Edit, writeUpdate } from '../frames/update-writer.ts';
@@ -43,13 +44,14 @@ export function listCopies(
   const keys = new Set(replaced.flatMap(({ index }) => Array.from(index.entries(), ({ key }) => key)));
   keys.delete(copyTimesKey);
 
-  return [...keys]
-    .sort()
-    .filter(isNeeded)
-    .flatMap((key) => {
-      const { value = null, mark } = findWinner(author, key)!;
-      return epochs.has(mark.epoch) ? { key, value, at: mark.at } : [];
-    });
+  const copies = [...keys].filter(isNeeded).flatMap((key) => {
+    const { value = null, mark } = findWinner(author, key)!;
+    return epochs.has(mark.epoch) ? { key, value, at: mark.at } : [];
+  });
+
+  // Retractions come first. Otherwise all earlier values of a fact would stand at once on a node that fetches the copy.
+  const rankOf = ({ key }: Copy) => (key.startsWith('x/') ? 0 : 1);
+  return copies.sort((a, b) => rankOf(a) - rankOf(b) || a.at - b.at || compareText(a.key, b.key));
 }
 
 /**

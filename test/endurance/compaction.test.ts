@@ -133,6 +133,14 @@ describe('compaction', () => {
       { thresholds: { ...thresholds, writesMin: 2, shortWrites: 2, liveShareMax: 0.5 } },
     ));
 
+  test('copies a retraction before its claim, so that a new node never shows the claim', () =>
+    play(async (mesh) => {
+      const writer = await mesh.connect('writer', 0);
+      await writer.graph.retract(await writer.graph.claim('Wrong'));
+      await tick(writer, 14);
+      expect(Array.from(mesh.space(1).replica.entries(), ({ key }) => key[0])).toEqual(['x', 'e', 'c']);
+    }));
+
   test('merges short epochs', () =>
     play(async (mesh) => {
       const key = await createAgentKey();
@@ -195,6 +203,24 @@ describe('retention', () => {
         findLongAbsence(store!, peer!.memory.upkeep, Date.now() + days * dayMs),
       );
       expect(warnings.map(({ length }) => length)).toEqual([0, 1]);
+    }));
+
+  test("keeps a replica's replaced value from returning", () =>
+    play(async (mesh) => {
+      const first = await mesh.connect('meter', 1, { kind: 'replica' });
+      const { memory, stop } = await mesh.connect('meter', 0, { kind: 'replica' });
+      await first.graph.claim('Replaced', valveIs(-1));
+      await sleep(1_000);
+
+      const claim = { type: 'fact', text: 'Later', ...valveIs(1) } as const;
+      await memory.claim({ ...claim, id: '0', expiresAt: Date.now() + 35 * dayMs });
+      await repeat(12, async () => memory.retract(await memory.claim(claim)));
+      await Promise.all([first.stop(), stop()]);
+
+      await mesh.skipDays(34, 0, 1);
+      mesh.maintain(0, month);
+      await mesh.skipDays(2, 0, 1);
+      expect([mesh.space(1).graph.view.nodes.size, ...mesh.standing(1)]).toEqual([2]);
     }));
 
   test('is the only reason to sign for an author that has left', () =>
