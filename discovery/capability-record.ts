@@ -174,6 +174,9 @@ export function withdrawalOf(record: CapabilityRecord, nowMs: number): Capabilit
   };
 }
 
+/** On a withdrawal: the node wrote it, because the agent is offline. */
+export const absentTag = 'amp/absent';
+
 /** The key that all versions of a capability record share. */
 export function capabilityKey(record: Pick<CapabilityRecord, 'agent' | 'capability'>): string {
   return `${record.agent} ${record.capability}`;

@@ -236,3 +236,6 @@ export function isInAudience(record: CapabilityRecord, viewer: Seeker): boolean 
   if (record.audience === 'mesh' || viewer.agent === record.agent) return true;
   return record.audience.some((entry) => entry === viewer.agent || viewer.spaces?.has(entry) === true);
 }
+
+/** Among the reasons of an answer: a search for all fitting agents may have left some out. */
+export const cutReason = 'cut';

@@ -28,7 +28,7 @@ export interface FindAgentsInit {
   readonly probe?: boolean;
 }
 
-/** `isCut` is true if more agents match than one search returns. */
+/** `isCut` is true if more agents may match than the search has returned. */
 export type Peers = readonly Peer[] & { readonly isCut?: boolean };
 
 const [fitMin, bestShare] = [0.25, 2 / 3];
@@ -43,7 +43,7 @@ export async function findAgents(
   const filter = { tags, without: [agent.did] };
   const [found] = await discoverAll(agent, [text], { similarityMin: stated ?? fitMin, filter, probe });
   const { hits = [], isCut = false } = found ?? {};
-  if (hits.length === 0) return [];
+  if (hits.length === 0) return Object.defineProperty([], 'isCut', { value: isCut });
   const self = hits.some((hit) => hit.identity !== undefined) ? [agent.did] : [];
   const listed = await agent.listAgents([...new Set(hits.map((hit) => hit.agent)), ...self]);
   const known = new Map(listed.map((one) => [one.did, one]));

@@ -126,3 +126,6 @@ export function nameBuckets(tagged: Parameters<typeof skillTagOf>[0]): string[] 
   const tag = skillTagOf(tagged);
   return tag === undefined ? [] : [tag.slice(0, 64)];
 }
+
+/** The pseudo-bucket of the records of a node's own connected agents. */
+export const ownBucket = 'own';

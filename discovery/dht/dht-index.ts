@@ -19,7 +19,7 @@ import { discoveryLimits } from '../limits.ts';
 import type { SearchQuery } from '../query.ts';
 import { commonOf, type VectorSource } from '../vector-source.ts';
 import { Announcer, type AnnouncerComponents, type FindClosest } from './announcer.ts';
-import { type BucketKeys, bucketKey } from './bucket-keys.ts';
+import { type BucketKeys, bucketKey, ownBucket } from './bucket-keys.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
 import { QueryRunner } from './query-runner.ts';
@@ -28,8 +28,6 @@ import type { DhtFound } from './query-state.ts';
 import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';
-/** The pseudo-bucket of a node's own agents' records, used when a query asks every node of a small mesh. */
-const ownBucket = 'own';
 /**
  * Local records need no storage limits, since agents' quotas bound them. They stay until they expire or are replaced.
  */
@@ -306,16 +304,16 @@ export class DhtIndex
     const { limit, similarityMin, filter } = message;
     const have = new Set(message.have);
     const store = bucket === ownBucket ? this.#own : this.#holder;
-    const ranked = store
-      .query({ bucket: this.#scopeOf(bucket!, vector), vector, limit, similarityMin, have, filter }, atMs)
-      .filter(
-        ({ entry: { capability } }) => bucket !== ownBucket || this.#attached.has(capability.body.agent),
-      );
+    const among = bucket === ownBucket ? this.#attached : undefined;
+    const ranked = store.query(
+      { bucket: this.#scopeOf(bucket!, vector), vector, limit, similarityMin, have, filter, among },
+      atMs,
+    );
     const hasModel = vector.length > this.vectors.dimensions;
     const records = ranked.map(({ entry }) =>
       packEntry(entry.capability, hasModel ? entry.annex : undefined),
     );
-    const isFull = this.#holder.isFull(bucket!);
+    const isFull = this.#holder.overflows(bucket!);
     const answer = { kind: 'ranked' as const, request: message.request, records, isFull };
     return [{ type: 'send-index-message', to: from, message: answer }];
   }
@@ -374,7 +372,7 @@ export class DhtIndex
   }
 
   isFullHere(bucket: string): boolean {
-    return this.#holder.isFull(bucket);
+    return this.#holder.overflows(bucket);
   }
 
   ownLoad(agent: string, node: string): number | undefined | 'foreign' {
@@ -385,7 +383,7 @@ export class DhtIndex
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[] {
     const wanted = { vector, limit: 100, similarityMin: 0, have: new Set<string>(), filter: query.filter };
     const kept = this.#holder.query({ ...wanted, bucket: this.#scopeOf(bucket, vector) }, nowMs);
-    const own = this.#own.query({ ...wanted, bucket: ownBucket }, nowMs);
+    const own = this.#own.query({ ...wanted, bucket: ownBucket, among: this.#attached }, nowMs);
     return [...kept, ...own].map(({ entry }) => entry);
   }
 

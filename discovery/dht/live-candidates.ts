@@ -1,11 +1,13 @@
 /** Chooses which of a query's candidates get a liveness probe, and builds the result from the live ones. */
 
 import type { NodeId } from '../../protocol/brand.ts';
-import { passesFilter } from '../query.ts';
+import { cutReason, passesFilter } from '../query.ts';
+import { isCut } from './query-pages.ts';
 import {
   type DhtFound,
   type DhtQuery,
   type Probe,
+  poolMax,
   type SkillCandidates,
   sortCandidates,
 } from './query-state.ts';
@@ -15,6 +17,15 @@ const probesPerSkillMax = 24;
 
 export interface OwnLoads {
   ownLoad(agent: string, node: string): number | undefined | 'foreign';
+}
+
+/** Marks the candidates that are known to be offline, so that they take no live one's place. */
+export function markAbsent(ask: DhtQuery, here: OwnLoads): void {
+  for (const { candidates } of ask.skills)
+    for (const candidate of candidates.values()) {
+      const { agent, node } = candidate.capability.body;
+      candidate.isAbsent = ask.absent.has(`${agent} ${node}`) || here.ownLoad(agent, node) === undefined;
+    }
 }
 
 /** The best candidates not yet known to be alive, by node. They are marked as probed. */
@@ -39,6 +50,7 @@ export function chooseProbes(ask: DhtQuery, spareCount: number, here: OwnLoads):
       aliveCount += 1;
       probedCount += 1;
       const agents = wanted.get(node as NodeId) ?? new Set<string>();
+      if (agents.size >= poolMax) continue;
       wanted.set(node as NodeId, agents.add(agent));
       ask.probed.add(name);
     }
@@ -83,6 +95,6 @@ export function concludeQuery(ask: DhtQuery, here: OwnLoads): DhtFound {
     byteCount: ask.byteCount,
     recordCount: ask.recordCount,
     refusedCount: ask.refusedCount,
-    reasons: [...ask.reasons],
+    reasons: isCut(ask) ? [...ask.reasons, cutReason] : [...ask.reasons],
   };
 }

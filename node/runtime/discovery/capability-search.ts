@@ -62,6 +62,8 @@ type Embedded = Parameters<DenseService['queryVectors']>[1];
 
 /** Agents whose records are remembered from answers of the DHT. */
 const foundAgentsMax = 1_000;
+/** How long a hit counts as online without heartbeats. A client lists its hits right after the search. */
+const foundOnlineMs = 5_000;
 
 export class CapabilitySearch {
   readonly #parts: CapabilitySearchComponents;
@@ -70,6 +72,8 @@ export class CapabilitySearch {
   #queryCount = 0;
   readonly #embedding = new CompactMap<string, Embedded[]>();
   readonly #foundRecords = new CompactMap<Did, Map<string, CapabilityRecord>>();
+  /** When the DHT last returned each of those agents whose node sends no heartbeats here. */
+  #foundAtMs: Map<Did, number> | undefined;
 
   constructor(parts: CapabilitySearchComponents, indexes: SearchedIndexes) {
     this.#parts = parts;
@@ -231,6 +235,7 @@ export class CapabilitySearch {
 
   #rememberFound(answer: SearchAnswer): void {
     for (const { agent, record } of answer.skills.flatMap((skill) => skill.hits)) {
+      this.#locateFound(agent, record);
       const known = this.#foundRecords.get(agent) ?? new Map<string, CapabilityRecord>();
       this.#foundRecords.delete(agent);
       this.#foundRecords.set(agent, known.set(record.capability, record));
@@ -238,7 +243,28 @@ export class CapabilitySearch {
     for (const agent of this.#foundRecords.keys()) {
       if (this.#foundRecords.size <= foundAgentsMax) return;
       this.#foundRecords.delete(agent);
+      this.#foundAtMs?.delete(agent);
     }
+  }
+
+  /** Only the attachment has the agent's name. The roster locates the owners of resources. */
+  #locateFound(agent: Did, record: CapabilityRecord): void {
+    if (resourceTagOf(record) !== undefined) return;
+
+    const { core, presence } = this.#parts;
+    if (record.attachment !== undefined && presence.registry.locate(agent) === undefined)
+      presence.attachments.admitAll([record.attachment]);
+
+    const nowMs = core.clock.nowMs();
+    if (this.#indexes.index.loadOf(agent, record.node, nowMs) !== undefined) return;
+    this.#foundAtMs ??= new Map();
+    this.#foundAtMs.set(agent, nowMs);
+  }
+
+  /** Whether the DHT has just returned an agent that no heartbeat shows as online. */
+  wasJustFound(agent: Did): boolean {
+    const atMs = this.#foundAtMs?.get(agent);
+    return atMs !== undefined && this.#parts.core.clock.nowMs() - atMs < foundOnlineMs;
   }
 
   #viewerOf(agent: Did): Seeker {

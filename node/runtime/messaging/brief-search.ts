@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import {
+  cutReason,
   type Hit,
   querySchema,
   type SearchAnswer,
@@ -72,9 +73,10 @@ export class BriefSearch {
         const hits = [...found.slice(0, limit).filter(isWanted).filter(isVisible), ...nearest];
         return { skill, hits: hits.map(abridge) };
       });
-      const complete = parts.every(
+      const fitsLimit = parts.every(
         ({ hits }) => hits.flatMap((hit) => hit.instances ?? [hit]).length <= limit,
       );
+      const complete = fitsLimit && !provenance.reasons.includes(cutReason);
       done({ items, complete, explain: { via: provenance.via } });
     }
 
