@@ -7,10 +7,12 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, GossipVerdict } from '../../protocol/ports.ts';
 import { TokenBucket } from './token-bucket.ts';
 
+/** After a stall, a neighbour's messages of this many seconds arrive at once. A longer stall closes the connection. */
+const backlogSeconds = 20;
 /** Message rate limit per neighbour. Heuristic: fifty times what fifty nodes on two cores publish in total. */
-const neighbourRate = { perSecond: 500, burst: 1_000 };
+const neighbourRate = { perSecond: 500, burst: 1_000, savedMax: 500 * backlogSeconds };
 /** Rate limit per neighbour including duplicates. Each message costs at most one signature check (0.1 ms). */
-const arrivalRate = { perSecond: 1_000, burst: 2_000 };
+const arrivalRate = { perSecond: 1_000, burst: 2_000, savedMax: 1_000 * backlogSeconds };
 const neighboursMax = 1_024;
 const waitingCountMax = 1_024;
 const waitingBytesMax = 16 * 1024 * 1024;

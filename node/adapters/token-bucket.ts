@@ -3,6 +3,8 @@
 export interface TokenBucketInit {
   readonly perSecond: number;
   readonly burst: number;
+  /** How many unused tokens can accumulate. @default burst */
+  readonly savedMax?: number;
 }
 
 export class TokenBucket {
@@ -34,6 +36,7 @@ export class TokenBucket {
   #fill(nowMs: number): void {
     const elapsedMs = Math.max(0, nowMs - this.#filledAtMs);
     this.#filledAtMs = nowMs;
-    this.#tokens = Math.min(this.#init.burst, this.#tokens + (elapsedMs * this.#init.perSecond) / 1_000);
+    const { perSecond, burst, savedMax = burst } = this.#init;
+    this.#tokens = Math.min(savedMax, this.#tokens + (elapsedMs * perSecond) / 1_000);
   }
 }

@@ -137,6 +137,19 @@ describe('GossipGate', () => {
     expect(gate.counts).toMatchObject({ admitted: 1_600, overRate: 8_500 });
   });
 
+  it.each([
+    [15, 7_500, 7_500],
+    [600, 30_000, 10_000],
+  ])('after a stall of %i s and a backlog of %i messages, admits %i', (seconds, backlog, admitted) => {
+    const { kernel, gate } = createGate();
+    const neighbour = nodeOf(1);
+    const pass = () => gate.arrive(neighbour) && gate.admit(neighbour, 10);
+    pass();
+
+    kernel.runFor(seconds * 1_000);
+    expect(Array.from({ length: backlog }, pass).filter(Boolean).length).toBe(admitted);
+  });
+
   it('lets twice the rate arrive, copies and all, and drops the rest unseen', async () => {
     const { kernel, gate } = createGate();
     const rng = createSimRng(3);
