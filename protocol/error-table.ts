@@ -206,6 +206,8 @@ export const errorTable = {
     name: 'no-such-space',
     todo: 'Give an id that `ampmesh space list` shows, or ask another node with --node.',
   },
+  'AMP-1423': { name: 'space-full', todo: 'Continue in a new space.' },
+  'AMP-1424': { name: 'topic-gap', todo: 'Use a queue for messages that must not be lost.' },
   'AMP-1430': {
     name: 'outcome-unknown',
     todo: 'Check whether the call took effect before you repeat it. Mark the skill `idempotent` if a repeat does no harm.',

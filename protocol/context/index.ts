@@ -13,3 +13,4 @@ export {
   excerptOf,
   referencesOf,
 } from './context-digest.ts';
+export { GoalTracker } from './goal-tracker.ts';

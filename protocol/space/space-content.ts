@@ -28,6 +28,8 @@ export interface SpaceContent {
   members: Members | undefined;
   membersHash: string;
   readonly entries: CompactMap<string, SpaceEntry>;
+  /** The entries in the order of their arrival. */
+  readonly log: SpaceEntry[];
   readonly entriesById: CompactMap<string, SpaceEntry[]>;
   /** Entries whose author is in no known membership version. They wait for the record that admits the author. */
   readonly parked: CompactMap<string, SpaceEntry>;
@@ -39,6 +41,8 @@ export interface SpaceContent {
   bytes: number;
   xorHigh: number;
   xorLow: number;
+  addedAtMs: number;
+  pulledAtMs: number;
   idleRounds: number;
   nextSyncAtMs: number;
 }
@@ -74,12 +78,15 @@ export function openSpace(id: SpaceId): SpaceContent {
     members: undefined,
     membersHash: '',
     entries: new CompactMap(),
+    log: [],
     entriesById: new CompactMap(),
     parked: new CompactMap(),
     authors: new Set(),
     bytes: 0,
     xorHigh: 0,
     xorLow: 0,
+    addedAtMs: 0,
+    pulledAtMs: 0,
     idleRounds: 0,
     nextSyncAtMs: Number.POSITIVE_INFINITY,
   };
@@ -95,6 +102,7 @@ export function entryKeyOf(entry: Pick<SpaceEntry, 'id' | 'from'>): string {
 export function addEntry(space: SpaceContent, entry: SpaceEntry): void {
   space.entries.set(entryKeyOf(entry), entry);
   space.entriesById.set(entry.id, [...(space.entriesById.get(entry.id) ?? []), entry]);
+  space.log.push(entry);
   space.bytes += entry.text.length;
   space.xorHigh = (space.xorHigh ^ Number.parseInt(entry.id.slice(-12, -6), 16)) >>> 0;
   space.xorLow = (space.xorLow ^ Number.parseInt(entry.id.slice(-6), 16)) >>> 0;
@@ -128,4 +136,45 @@ export function* page(entries: readonly SpaceEntry[]): Generator<readonly string
     bytes += entry.text.length;
   }
   if (texts.length > 0) yield texts;
+}
+
+/** Returns why a membership record is rejected, or `undefined` if it is accepted. */
+export function judgeMembers(
+  known: SpaceContent | undefined,
+  record: Members,
+  hash: string,
+): string | undefined {
+  const signerOwns = record.owners.includes(record.signer);
+  if (!signerOwns) return 'signer-is-no-owner';
+  const before = known?.members;
+  if (before === undefined) return undefined;
+  if (record.version < before.version) return 'older-members';
+  if (!before.owners.includes(record.signer)) return 'signer-was-no-owner';
+  // Two owners, or one on two nodes, wrote the same version: the smaller hash wins everywhere.
+  if (record.version === before.version) return hash < known!.membersHash ? undefined : 'older-members';
+  return undefined;
+}
+
+/** Records all authors, including former members, so that a node that joins later accepts their entries. */
+export function addAuthors({ authors }: SpaceContent, { members, owners, removed = [] }: Members): void {
+  for (const { agent } of [...members, ...removed]) authors.add(agent as Did);
+  for (const owner of owners) authors.add(owner as Did);
+}
+
+/** Up to this many entries, a pull is smaller than one page. */
+const cheapPullMax = 500;
+const quietMs = 1_000;
+const pullPauseMsPerEntry = 5;
+
+/**
+ * Whether to pull now, which is then noted. A pull lists all entries, and the digests of a busy space differ by those in
+ * transit. So a large space waits until it is quiet, or for a time that grows with the cost.
+ */
+export function takePull(space: SpaceContent, nowMs: number): boolean {
+  const { size } = space.entries;
+  const isBusy = size > cheapPullMax && Math.abs(nowMs - space.addedAtMs) < quietMs;
+  if (isBusy && nowMs - space.pulledAtMs < size * pullPauseMsPerEntry) return false;
+
+  space.pulledAtMs = nowMs;
+  return true;
 }

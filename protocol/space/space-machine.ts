@@ -20,12 +20,14 @@ import {
 import type { Members } from '../records.ts';
 import type { Verified } from '../signing.ts';
 import {
+  addAuthors,
   addEntry,
   digestOf,
   entryKeyOf,
   idleBytesMax,
   idleSpacesMax,
   inOrder,
+  judgeMembers,
   mayArchive,
   openSpace,
   page,
@@ -34,7 +36,9 @@ import {
   type SpaceContent,
   type SpaceDigest,
   type SpaceEntry,
+  takePull,
 } from './space-content.ts';
+import { spaceLimits } from './space-limits.ts';
 
 export const membersBucket = 'members';
 export const entryBucket = 'entries';
@@ -61,7 +65,12 @@ export type SpaceInput =
       readonly hash: string;
     })
   /** An entry that `isMailed` to every holder, with retries, does not hasten the next comparison. */
-  | (MachineInput & { readonly type: 'entry-seen'; readonly entry: SpaceEntry; readonly isMailed?: boolean })
+  | (MachineInput & {
+      readonly type: 'entry-seen';
+      readonly entry: SpaceEntry;
+      readonly isMailed?: boolean;
+      readonly limitFactor?: number;
+    })
   | (MachineInput & {
       readonly type: 'packet';
       readonly node: NodeId;
@@ -123,8 +132,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   constructor(init: SpaceInit = {}) {
     this.#archive = init.archive;
-    this.#entriesMax = init.entriesMax ?? 10_000;
-    this.#bytesMax = init.bytesMax ?? 32 * 1024 * 1024;
+    this.#entriesMax = init.entriesMax ?? spaceLimits.entriesMax;
+    this.#bytesMax = init.bytesMax ?? spaceLimits.bytesMax;
   }
 
   step(input: SpaceInput): readonly SpaceEffect[] {
@@ -132,7 +141,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       case 'members-seen':
         return this.#seeMembers(input.record, input.hash, input.atMs);
       case 'entry-seen':
-        return this.#seeEntry(input.entry, input.atMs, input.isMailed);
+        return this.#seeEntry(input.entry, input.atMs, input.isMailed, input.limitFactor);
       case 'packet':
         return this.#answerPacket(input.node, input.packet, input.isHolder, input.atMs);
       case 'erased':
@@ -222,15 +231,15 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return ready.flatMap((entry) => this.#seeEntry(entry, atMs));
   }
 
-  #seeEntry(entry: SpaceEntry, atMs: number, isMailed = false): readonly SpaceEffect[] {
+  #seeEntry(entry: SpaceEntry, atMs: number, isMailed = false, limitFactor = 1): readonly SpaceEffect[] {
     const space = this.#find(entry.space);
     if (space?.members === undefined) return ignore('unknown-space');
     if (space.isErased) return ignore('erased-space');
     if (space.entries.has(entryKeyOf(entry))) return ignore('known-entry');
     if (!space.authors.has(entry.from)) return this.#park(space, entry);
-    if (space.entries.size >= this.#entriesMax || space.bytes + entry.text.length > this.#bytesMax)
-      return ignore('space-full');
+    if (!this.hasRoom(space.id, entry.text.length, limitFactor)) return ignore('space-full');
     addEntry(space, entry);
+    space.addedAtMs = atMs;
     return [
       {
         type: 'persist',
@@ -250,21 +259,23 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #answerPacket(node: NodeId, packet: SpacePacket, isHolder: boolean, atMs: number): readonly SpaceEffect[] {
-    if (packet.kind === 'digest') return packet.digests.flatMap((digest) => this.#compare(node, digest));
+    if (packet.kind === 'digest')
+      return packet.digests.flatMap((digest) => this.#compare(node, digest, atMs));
     if (packet.kind !== 'pull') return ignore('handled-as-members-or-entries');
     const space = this.#find(packet.space);
     if (space?.members === undefined) return ignore('unknown-space');
     // Only a member's node may receive the space's entries.
     if (!isHolder) return ignore('not-a-holder');
     if (space.isErased) return answerErased(node, space.members, packet.version);
-    const answer = this.#answerPull(node, space, packet.version, packet.have);
+    const answer = this.#answerPull(node, space, packet.version, packet.have, atMs);
     // Sync again soon only if this node had something to send. A node whose member has moved away lacks entries
     // permanently, and would otherwise exchange its whole list twice a second.
     const isGiving = answer.some((one) => one.type === 'send-packet' && one.packet.kind !== 'pull');
-    return isGiving ? [...this.#wake(space, atMs), ...answer] : answer;
+    // A node of 0.9.0 never stores the entries in the reserve.
+    return isGiving && this.hasRoom(space.id, 0) ? [...this.#wake(space, atMs), ...answer] : answer;
   }
 
-  #compare(node: NodeId, digest: SpaceDigest): readonly SpaceEffect[] {
+  #compare(node: NodeId, digest: SpaceDigest, atMs: number): readonly SpaceEffect[] {
     const space = this.#find(digest.space);
     // The sender considers this node a holder, so a member has moved here or the membership record was lost in transit.
     if (space?.members === undefined)
@@ -277,6 +288,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       digest.count === space.entries.size &&
       digest.xor[0] === space.xorHigh &&
       digest.xor[1] === space.xorLow;
+    if (!isEqual && digest.version <= space.members.version && !takePull(space, atMs)) return ignore('busy');
     if (!isEqual) return [{ type: 'send-packet', node, packet: pullOf(space) }];
     if (space.members.closed === true && this.#syncing.has(space.id))
       space.inStep = (space.inStep ?? new Set<NodeId>()).add(node);
@@ -288,6 +300,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     space: SpaceContent,
     version: number,
     have: readonly string[],
+    atMs: number,
   ): readonly SpaceEffect[] {
     const known = new Set(have);
     const missing = inOrder(space).filter((entry) => !known.has(entryKeyOf(entry)));
@@ -298,7 +311,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     for (const texts of page(missing))
       effects.push({ type: 'send-packet', node, packet: { kind: 'entries', texts } });
     const lacks = have.some((key) => !space.entries.has(key)) || version > (space.members?.version ?? 0);
-    if (lacks) effects.push({ type: 'send-packet', node, packet: pullOf(space) });
+    if (lacks && takePull(space, atMs)) effects.push({ type: 'send-packet', node, packet: pullOf(space) });
     return effects.length > 0 ? effects : ignore('in-step');
   }
 
@@ -422,6 +435,17 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return space === undefined ? [] : inOrder(space);
   }
 
+  /** Returns the entries in the order of their arrival. The array grows until the space is erased or archived. */
+  log(id: SpaceId): readonly SpaceEntry[] {
+    return this.#find(id)?.log ?? [];
+  }
+
+  /** Whether one more entry of this length stays within a multiple of the limits. */
+  hasRoom(id: SpaceId, length: number, limitFactor = 1): boolean {
+    const { log = [], bytes = 0 } = this.#find(id) ?? {};
+    return log.length < this.#entriesMax * limitFactor && bytes + length <= this.#bytesMax * limitFactor;
+  }
+
   entry(id: SpaceId, entryId: string): SpaceEntry | undefined {
     return this.#find(id)?.entriesById.get(entryId)?.[0];
   }
@@ -450,24 +474,6 @@ const closedRoundsMax = 30;
 /** It stops sooner once all holders are in step. These rounds let the others learn that of this node too. */
 const closedRoundsMin = 3;
 const parkedMax = 256;
-/** Returns why a membership record is rejected, or `undefined` if it is accepted. */
-function judgeMembers(known: SpaceContent | undefined, record: Members, hash: string): string | undefined {
-  const signerOwns = record.owners.includes(record.signer);
-  if (!signerOwns) return 'signer-is-no-owner';
-  const before = known?.members;
-  if (before === undefined) return undefined;
-  if (record.version < before.version) return 'older-members';
-  if (!before.owners.includes(record.signer)) return 'signer-was-no-owner';
-  // Two owners, or one on two nodes, wrote the same version: the smaller hash wins everywhere.
-  if (record.version === before.version) return hash < known!.membersHash ? undefined : 'older-members';
-  return undefined;
-}
-
-/** Records all authors, including former members, so that a node that joins later accepts their entries. */
-function addAuthors({ authors }: SpaceContent, { members, owners, removed = [] }: Members): void {
-  for (const { agent } of [...members, ...removed]) authors.add(agent as Did);
-  for (const owner of owners) authors.add(owner as Did);
-}
 
 /** A node that missed the owner's request to erase the space gets it with the membership record. */
 function answerErased(node: NodeId, record: Members, version: number): readonly SpaceEffect[] {

@@ -86,6 +86,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1421':
     'An entry in a space may contain prompt injection. The node therefore hides the entry from the members (quarantine).',
   'AMP-1422': 'No agent on this node belongs to a space with the given id.',
+  'AMP-1423': 'A space has reached its limit of entries or bytes, so its history lacks this message.',
+  'AMP-1424': 'Some messages of a topic did not reach this subscriber.',
   'AMP-1430': 'The worker’s process ended during a call, which may or may not have taken effect.',
   'AMP-1431':
     'No replica started the call, because its queue was full or the call could not have met its deadline.',

@@ -13,6 +13,7 @@ import {
   membersSchema,
   receiptsSchema,
 } from '../../../protocol/records.ts';
+import { limitFactors, spaceLimits } from '../../../protocol/space/space-limits.ts';
 
 const envelope = f.jsonObject;
 /** Maximum number of attachment records in one packet. */
@@ -34,6 +35,8 @@ const batch = z.strictObject({
   packet: z.literal('batch'),
   node: f.did,
   envelopes: z.array(envelope).max(limits.batchEnvelopesMax),
+  /** The topic position of each envelope, or null. An invalid one is skipped, since older nodes forward it unchecked. */
+  positions: z.unknown().optional(),
   attachments,
 });
 
@@ -62,7 +65,7 @@ const space = z.strictObject({
       kind: z.literal('pull'),
       space: f.spaceId,
       version: f.count,
-      have: z.array(z.string().max(64)).max(10_000),
+      have: z.array(z.string().max(64)).max(spaceLimits.entriesMax * limitFactors.replicated),
     }),
     z.strictObject({ kind: z.literal('members'), records: z.array(membersSchema).max(16) }),
     z.strictObject({ kind: z.literal('entries'), envelopes: z.array(envelope).max(4_096) }),
@@ -107,9 +110,11 @@ export function encodeBatch(
   node: string,
   texts: readonly string[],
   attachmentTexts: readonly string[],
+  positions: readonly (object | undefined)[] = [],
 ): Uint8Array {
+  const numbered = positions.some(Boolean) ? `"positions":${JSON.stringify(positions)},` : '';
   return utf8(
-    `{"packet":"batch","node":"${node}","envelopes":[${texts.join(',')}],"attachments":[${attachmentTexts.join(',')}]}`,
+    `{"packet":"batch","node":"${node}",${numbered}"envelopes":[${texts.join(',')}],"attachments":[${attachmentTexts.join(',')}]}`,
   );
 }
 

@@ -5,7 +5,6 @@ import type { MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { digestContext, digestedTypes, referencesOf } from '../../../protocol/context/index.ts';
 import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
-import { viewJob } from '../../../protocol/job/job-view.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Draft } from '../../../protocol/messages.ts';
@@ -13,6 +12,7 @@ import { hashObject } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { withOutcomeSigned } from '../reputation/index.ts';
+import { readContext } from '../spaces/index.ts';
 import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
@@ -112,9 +112,7 @@ export class DraftService {
     const isKnown = draft.context !== undefined && 'digest' in draft.context;
     if (space === undefined || members === undefined || isKnown || !digestedTypes.has(draft.type))
       return draft;
-    const entries = this.#parts.spaces.envelopes(space);
-    const wanted = referencesOf(draft);
-    const referred = wanted.flatMap((id) => entries.find((entry) => entry.id === id) ?? []);
+    const { view, referred } = readContext(this.#parts.spaces, space, referencesOf(draft));
     const taken = utf8(JSON.stringify(draft.context ?? {})).length + 32;
     const digest = digestContext(
       {
@@ -122,7 +120,7 @@ export class DraftService {
         thread: draft.thread,
         parent: draft.parent,
         membersVersion: members.version,
-        view: viewJob(entries),
+        view,
         entries: referred.map((entry) => ({ entry, hash: hashObject(this.#core.keys, entry) })),
       },
       limits.contextBytesMax - taken,

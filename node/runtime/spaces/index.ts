@@ -4,4 +4,5 @@ export { mayHandOver } from './entry-gate.ts';
 export { type HandoverService, invitesBucket } from './handover-service.ts';
 export { saveManifest, takeManifest } from './manifest.ts';
 export type { SpaceService, SpaceServiceComponents } from './space-service.ts';
+export { readContext, summarize } from './space-summary.ts';
 export { SpacesModule } from './spaces-module.ts';
