@@ -266,6 +266,7 @@ export {
   runBehaviour,
   type Saying,
   type StorageLike,
+  type TopicGap,
   watchLiveness,
 } from './connection/index.ts';
 export {

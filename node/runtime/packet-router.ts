@@ -178,6 +178,8 @@ export class PacketRouter {
         return this.#modules.experience.judgeBatch(body);
       case 'roster':
         return this.#modules.roster.judgePublished(body);
+      case 'topic-heads':
+        return this.#modules.messaging.subscriptions.admitHeads(origin, body);
       case 'play':
         return this.#modules.experience.learning.judgePublished(body);
       case 'beacon':

@@ -14,6 +14,7 @@ from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_trac
 from .instances import is_own_turn
 from .running import call
 from .skills import Broadcast, CallForBids, TimedBid
+from .topic_gaps import TopicGap, TopicSubscription, warn_of_gap
 from .typed import In, Topic, misuse, parse, suggest
 from .votes import Ballot
 from .wire import Message
@@ -26,6 +27,7 @@ Offerer = TypeVar("Offerer", bound=Callable[[Broadcast], Offer | None | Awaitabl
 ClaimListener = TypeVar("ClaimListener", bound=Callable[[Claim], Any])
 RecordListener = TypeVar("RecordListener", bound=Callable[[RecordBatch], Any])
 TraceListener = TypeVar("TraceListener", bound=Callable[[Trace], Any])
+GapListener = TypeVar("GapListener", bound=Callable[[TopicGap], Any])
 Listener = TypeVar("Listener", bound=Callable[[Message], Any])
 
 MESSAGE_TYPES = """
@@ -140,6 +142,10 @@ class Handlers:
 
         return add
 
+    def on_gap(self, function: GapListener) -> GapListener:
+        """Gets a `TopicGap` when messages of a topic were lost. Without it, the agent logs a warning."""
+        return self._register("on_gap", function)
+
     def on(self, type: str) -> Callable[[Listener], Listener]:
         """Gets each protocol message of this type, such as "question" or "receipt"."""
         if type not in MESSAGE_TYPES:
@@ -181,12 +187,13 @@ class Handlers:
                 connection, "on_topic", event["message"]["id"], function, lambda: read(event)
             )
 
+        def on_gap(gap: TopicGap) -> None:
+            self._react(connection, "on_gap", gap.topic, self._handlers.get("on_gap", warn_of_gap), lambda: gap)
+
         if {"on_claim", "on_fact"} & self._handlers.keys():
             await watch_claims(connection, on_claim)
         for topic, function in self._topics:
-            await connection.subscribe(
-                {"topic": qualify_topic(topic.name), "types": ["proposal"]}, deliver(topic, function)
-            )
+            await TopicSubscription(connection, deliver(topic, function), on_gap).start(qualify_topic(topic.name))
 
     def _start(self, connection: Connection) -> None:
         def deliver(function: Callable[[Trace], Any]) -> Callable[[Trace], object]:

@@ -11,12 +11,15 @@ import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, Envelope } from '../../../protocol/messages.ts';
 import type { Clock, Keys, Rng } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
+import type { TopicPosition } from '../../../protocol/topic-position.ts';
 import { createDecoding, type Decoding, withSignature } from './decoding.ts';
 
 /** A signed message together with its wire JSON, which is serialized only once. */
 export interface SealedEnvelope {
   readonly envelope: Verified<Envelope>;
   readonly text: string;
+  /** Of a message on a topic. */
+  readonly position?: TopicPosition;
 }
 
 export interface EnvelopeServiceComponents {

@@ -20,6 +20,7 @@ import { readNeeds } from './read-needs.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import { threadOf } from './thread-cache.ts';
 import type { ThreadService } from './thread-service.ts';
+import { TopicStreams } from './topic-streams.ts';
 import { chooseWakeThreshold } from './wake-threshold.ts';
 
 /** Sibling services that this service depends on. */
@@ -38,6 +39,7 @@ export class CommonsService {
   readonly #core: PeerCore;
   readonly #init: MessagingInit;
   readonly openAsks: OpenAsks;
+  #streams: TopicStreams | undefined;
 
   constructor(parts: MessagingComponents, beside: CommonsServiceNeighbours, init: MessagingInit) {
     this.#init = init;
@@ -149,7 +151,10 @@ export class CommonsService {
   }
 
   /** Publishes a local agent's message to the whole mesh. */
-  publish(agent: LocalAgent, message: SealedEnvelope): void {
+  publish(agent: LocalAgent, sealed: SealedEnvelope): void {
+    this.#streams ??= new TopicStreams(this.#core, this.#beside.subscriptions);
+    const message = this.#streams.number(sealed);
+
     this.#beside.threads.recordSent(message, agent.did);
     this.#parts.delivery.gossip.publish(this.#core.topics.commons, message);
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());

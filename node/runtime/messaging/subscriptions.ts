@@ -1,13 +1,15 @@
 /** Agents' subscriptions to messages and node events that match a filter. */
 
 import * as z from 'zod';
-import type { Did } from '../../../protocol/brand.ts';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
+import type { GossipVerdict } from '../../../protocol/ports.ts';
+import { headSchema, positionKind, type TopicHead } from '../../../protocol/topic-position.ts';
 import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
 import { LivenessSubscriptions } from './liveness-subscriptions.ts';
@@ -33,6 +35,8 @@ export const subscriptionFilter = z.strictObject({
 });
 type Filter = z.infer<typeof subscriptionFilter>;
 
+const headsSchema = z.object({ heads: z.array(headSchema) });
+
 /** Maximum number of subscriptions per agent. A heuristic value. */
 const subscriptionsMax = 64;
 
@@ -51,14 +55,45 @@ export class Subscriptions {
   }
 
   /** Sends a message to the matching subscribers that may see it, except its author. */
-  notify({ envelope, text }: SealedEnvelope): void {
+  notify({ envelope, text, position }: SealedEnvelope): void {
     for (const [agent, subscriptions] of this.#byAgent) {
       for (const [subscription, filter] of subscriptions) {
         if (!matches(filter, envelope) || agent === envelope.from) continue;
         if (!maySeeMessage(this.#permissions.viewer(agent), envelope)) continue;
-        this.#send(agent, subscription, `{"kind":"message","message":${text}}`);
+
+        const numbered = position && wantsPositions(filter) ? `,"position":${JSON.stringify(position)}` : '';
+        this.#send(agent, subscription, `{"kind":"message","message":${text}${numbered}}`);
       }
     }
+  }
+
+  /** Sends the last position of a stream to the subscribers of its messages. */
+  notifyHead(head: TopicHead): void {
+    const sample = {
+      type: 'proposal',
+      from: head.from,
+      ext: { [topicMark]: head.topic },
+    } as unknown as Envelope;
+    for (const [agent, subscriptions] of this.#byAgent) {
+      for (const [subscription, filter] of subscriptions) {
+        if (!wantsPositions(filter) || !matches(filter, sample) || agent === head.from) continue;
+        if (!maySeeMessage(this.#permissions.viewer(agent), sample)) continue;
+        this.#send(agent, subscription, JSON.stringify({ kind: positionKind, ...head }));
+      }
+    }
+  }
+
+  /** Handles another node's heads. It never rejects, because older nodes forward them unchecked. */
+  admitHeads(origin: NodeId, body: unknown): GossipVerdict {
+    const read = headsSchema.safeParse(body);
+    if (!read.success) return 'ignore';
+
+    for (const head of read.data.heads) {
+      // The publisher's attachment may have been lost with its messages.
+      const known = this.#parts.presence.registry.history(head.from as Did);
+      if (known.length === 0 || known.some(({ node }) => node === origin)) this.notifyHead(head);
+    }
+    return 'accept';
   }
 
   /** Sends an event to the subscribers that may see it, after the commit that stores it. */
@@ -107,6 +142,11 @@ export class Subscriptions {
     this.#liveness?.forget(agent);
     this.#byAgent.delete(agent);
   }
+}
+
+/** A thread has only some messages of a stream. */
+function wantsPositions({ kinds, thread }: Filter): boolean {
+  return kinds?.includes(positionKind) === true && thread === undefined;
 }
 
 function matches(filter: Filter, envelope: Envelope): boolean {

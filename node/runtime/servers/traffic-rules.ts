@@ -33,6 +33,7 @@ export const machineRules = {
   moderation: 'work',
   outcome: 'work',
   play: 'work',
+  'topic-heads': 'work',
 } as const satisfies Record<string, TrafficRule>;
 export type MachineName = keyof typeof machineRules;
 
