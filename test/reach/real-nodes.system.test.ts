@@ -32,14 +32,14 @@ describe('topics', () => {
   }
 
   const sizes = [
-    { count: 3_000, length: 10 },
-    { count: 1_000, length: 20_000 },
+    { count: 3_000, length: 10, atOnce: 4 },
+    { count: 1_000, length: 20_000, atOnce: 1_000 },
   ];
   const rows = (isLong ? [2, 6, 15] : [6]).flatMap((seconds) => sizes.map((size) => ({ seconds, ...size })));
 
   test.each(rows)(
     'after a stall of $seconds s, each message of $length bytes is received or reported',
-    async ({ seconds, count, length }) => {
+    async ({ seconds, count, length, atOnce }) => {
       const writer = await mesh.attach(0, 'writer');
       const topic = `ticks/${seconds}/${length}`;
       const counts = await subscribe(1, topic, writer);
@@ -47,7 +47,8 @@ describe('topics', () => {
       const stalled = mesh.nodes[1]!.process;
       stalled.kill('SIGSTOP');
       const resumed = sleep(seconds * 1_000).then(() => stalled.kill('SIGCONT'));
-      for (const _ of range(count)) await openTopic(writer, topic).publish('a'.repeat(length));
+      const publish = () => openTopic(writer, topic).publish('a'.repeat(length));
+      for (const _ of range(count / atOnce)) await Promise.all(range(atOnce).map(publish));
       await resumed;
 
       await expect.poll(() => counts.received + counts.reported).toBe(count);
