@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readCpuMs } from '../../extras/bench/report.ts';
+import { readCpuMs } from '../../bench/report.ts';
 
 interface Ready {
   readonly addresses: string[];
@@ -19,7 +19,7 @@ const [root, folder, ...chosen] = process.argv.slice(2) as [string, string, ...(
 const counts = { warmUp: 100, measured: 200, atOnce: 4 };
 /** Batches of outcomes are part of the cost. */
 const settleMs = 3_500;
-const client: typeof import('../../client/index.ts') = await import(join(root, 'client/index.ts'));
+const client: typeof import('../../../client/index.ts') = await import(join(root, 'client/index.ts'));
 
 const probe = client.defineSkill({ name: 'probe', description: 'Measures soil moisture' });
 const quote = client.defineSkill({ name: 'quote', description: 'Names a price' });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { unpackRelease } from '../../../test/package/unpack-release.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-cost-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -26,7 +26,7 @@ function measureRelease(name: string, root: string, ...ways: string[]): Promise<
 
 test('a coalition takes at most 0.4 of its CPU time in 0.9.0', async () => {
   unpackRelease('0.9.0', join(folder, 'release'));
-  const newMs = await measureRelease('now', join(import.meta.dirname, '../..'), 'coalition', 'calls');
+  const newMs = await measureRelease('now', join(import.meta.dirname, '../../..'), 'coalition', 'calls');
   const oldMs = await measureRelease('0.9.0', join(folder, 'release'), 'coalition');
   expect(newMs / oldMs).toBeLessThanOrEqual(0.4);
 });
