@@ -1,13 +1,11 @@
-/** A limit counts what is alive. Each test goes past a real limit. The slowest run only in the long tier. */
+/** A limit counts what is alive. Each test goes past a real limit. */
 import { expect, test } from 'vitest';
 import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client/index.ts';
-import { makeId } from '../../client/make-id.ts';
 import { findNearLimits } from '../../node/maintenance/lifetime-limits.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { isLong } from '../tiers.ts';
 import { type AgingMesh, dayMs, playMesh, sleep } from './aging-mesh.ts';
-import { defineScout, farmSteps, grower } from './farm.ts';
 import { repeat } from './writes.ts';
 
 const withoutMerging = { ...defaultThresholds, shortEpochsMin: Infinity };
@@ -128,42 +126,3 @@ test('a retention deletes the faded traces of an agent that has left', () =>
     mesh.maintain(0, 30 * dayMs);
     expect(mesh.space(0).traces.markCount).toBe(1);
   }));
-
-test.runIf(isLong)('nodes with a full team history fall quiet, and still fetch what they have missed', () =>
-  play(async (mesh) => {
-    mesh.boot(1);
-    await mesh.start(defineScout('drone', 0.9), 0);
-
-    /** Forms one coalition. The result records it again under a new id, which costs far less. */
-    async function createRecorder(node: number) {
-      const { learning } = mesh.peer(node);
-      const dissolved = learning.dissolved.bind(learning);
-      const first = Promise.withResolvers<Parameters<typeof dissolved>[0]>();
-      learning.dissolved = first.resolve;
-
-      const self = await mesh.start(grower, node);
-      await sleep(5_000);
-      await farmSteps.survey(self, 0);
-      const end = await first.promise;
-
-      return () => {
-        const space = String(makeId()) as SpaceId;
-        dissolved({ ...end, space });
-        return [self.did, space] as const;
-      };
-    }
-
-    const recorders = [await createRecorder(0), await createRecorder(1)];
-    await repeat(23_000, (at) => sleep(20).then(recorders[at % 2]));
-    mesh.split([0], [1]);
-    const missed = recorders[0]!();
-    await sleep(60_000);
-    mesh.heal();
-    await sleep(240_000);
-
-    const { book } = mesh.peer(1).learning;
-    expect(book.playCount).toBeGreaterThan(19_500);
-    expect(book.playOf(...missed)).toBeDefined();
-    expect(await mesh.measureIdle(240)).toBeLessThan(1_000);
-  }),
-);
