@@ -91,7 +91,7 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
     startProgram('new-caller', mesh.nodes[0]!, calling),
   ]);
 
-  const teamwork = await startTeamwork(mesh.nodes.map(addressOf), oldClient.client, reconnectMs);
+  const teamwork = await startTeamwork(mesh.nodes.map(addressOf), oldClient.client);
   const failures: string[] = [];
   const owner = await createAgentKey();
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));

@@ -8,7 +8,6 @@ const timeoutMs = 120_000;
 export async function startTeamwork(
   nodes: readonly { readonly url: string; readonly token: string }[],
   oldClient: string,
-  reconnectMs: number,
 ) {
   const old: typeof current = await import(oldClient);
   const names = nodes.map((_, at) => `scout-${at}`);
@@ -21,7 +20,7 @@ export async function startTeamwork(
       const skills = [probe.handle((plot) => `${plot} is dry`)];
       const scout = defineAgent({ name: names[at]!, skills, onBallot: () => 'yes' });
 
-      const [self] = await startAgents([scout], { nodes: [node], reconnectMs });
+      const [self] = await startAgents([scout], { nodes: [node] });
       onTestFinished(() => self!.agent.close());
       return { self: self!, probe };
     }),
