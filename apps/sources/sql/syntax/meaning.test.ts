@@ -18,6 +18,7 @@ afterAll(() => {
 test.each([
   "SELECT 'é' <> note AND seen = @ FROM t",
   'SELECT note = @ AND seen = @ FROM t',
+  'SELECT seen >= @ AND note::TIMESTAMPTZ BETWEEN @ AND @ FROM t',
   'SELECT seen = @ FROM t GROUP BY seen = @',
   'SELECT count_if(seen = @) + count_if(seen = @) = 2 FROM t',
   'SELECT last = @ FROM (SELECT max(seen) AS last FROM t)',
@@ -33,6 +34,11 @@ test.each([
 ])('%s holds for the instant', async (form) => {
   const { sql, notices } = await resolveOffsets(db, form.replaceAll('@', noon));
   expect([await readRow(db, sql), notices]).toEqual([[true], []]);
+});
+
+test.each(['note >= @', '@ < note', 'note BETWEEN @ AND @'])('%s gets a notice', async (form) => {
+  const { notices } = await resolveOffsets(db, `FROM t WHERE ${form.replaceAll('@', noon)}`);
+  expect(notices).toEqual([expect.stringContaining('compared with text')]);
 });
 
 test('a constant that becomes a time only later gets a notice', async () => {

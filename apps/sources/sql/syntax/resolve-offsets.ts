@@ -32,6 +32,8 @@ const zonedType = /"(?:TIMESTAMPTZ|TIMESTAMP WITH TIME ZONE|TIMESTAMP_NS)"/i;
 /** As in `E'` and `$$`. */
 const openingBytesMax = 2;
 const advice = 'A cast to TIMESTAMP ignores the offset of a computed text. Cast it to TIMESTAMPTZ.';
+const textAdvice =
+  'A time with an offset is compared with text, letter by letter. Cast that text to TIMESTAMPTZ.';
 
 const textOf = ({ value }: Located) => String(value?.value);
 const isConstant = ({ type }: Located) => type === 'VALUE_CONSTANT';
@@ -59,7 +61,16 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
     if (rewritten === undefined) isUnsure = true;
     else bytes = rewritten;
   }
-  return { sql: bytes.toString(), notices: isUnsure ? [advice] : [] };
+
+  const notices = isUnsure ? [advice] : [];
+  if (bound.some(ordersAsText)) notices.push(textAdvice);
+  return { sql: bytes.toString(), notices };
+}
+
+/** Beside a time, the bound constant would be inside a cast. */
+function ordersAsText(node: Located): boolean {
+  if (!/^COMPARE_(LESS|GREATER|BETWEEN)/.test(String(node.type))) return false;
+  return Object.values(node).some((operand) => isCandidate(Object(operand)));
 }
 
 /** A statement that fails has no expressions here, and reports its error when it runs. */
