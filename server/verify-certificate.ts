@@ -164,7 +164,8 @@ function describeAgreement(agreement: VerifiedAgreement, vote?: VerifiedCount): 
   const lines = [`instance ${agreement.instance} in space ${agreement.space} of mesh ${agreement.mesh}`];
   if (kind === 'decision') {
     const what = vote?.count.decision.question ?? JSON.stringify(agreement.value);
-    lines.push(`decided in round ${agreement.round}: ${what}`);
+    const verb = vote === undefined || vote.count.outcome.type === 'decided' ? 'decided' : 'counted';
+    lines.push(`${verb} in round ${agreement.round}: ${what}`);
   } else if (kind === 'undecided') {
     lines.push(`undecided (${agreement.level})`);
   } else if (kind === 'evidence') {

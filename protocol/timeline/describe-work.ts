@@ -127,7 +127,7 @@ function explainAward(event: WorkEvent): string | undefined {
     tie: `a tie with ${rival}`,
     'next-best': event.rival === undefined ? 'the only bidder left' : `the best score left, ${scores}`,
     'less-busy': `${lead}, but already has a part`,
-    sooner: `${lead}, but would finish later`,
+    sooner: `${lead}, but is expected to finish later`,
     pair: `${lead}, but has done worse with the other members`,
     reputation: `${rival} scores higher, but within a team the better reputation goes first`,
     shared: `${rival} scores higher, but the members of a team share its parts`,

@@ -67,10 +67,10 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   return { sql: bytes.toString(), notices };
 }
 
-/** Beside a time, the bound constant would be inside a cast. */
 function ordersAsText(node: Located): boolean {
   if (!/^COMPARE_(LESS|GREATER|BETWEEN)/.test(String(node.type))) return false;
-  return Object.values(node).some((operand) => isCandidate(Object(operand)));
+  const operands: Located[] = Object.values(node).map(Object);
+  return operands.some((one) => isCandidate(isCastTo(/"VARCHAR"/, one) ? one.child! : one));
 }
 
 /** A statement that fails has no expressions here, and reports its error when it runs. */
