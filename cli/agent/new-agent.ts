@@ -17,9 +17,9 @@ export interface ModelFlags {
 /** Asks the user a question. `instead` names the flag that would answer it without a prompt. */
 type Ask = (question: string, instead: string, usual?: string) => Promise<string>;
 
-const more = `# instructions: Short sentences. Say when something is unclear.
+const more = `budget: { calls: 1000 }             # a day; also takes tokens and cost
+# instructions: Short sentences. Say when something is unclear.
 # memory: true
-# budget: { tokens: 200000 }        # a day
 # tools:
 #   - mcp: npx -y @modelcontextprotocol/server-filesystem ./docs      # a folder that exists
 #     only: [list_directory, read_text_file, write_file]              # each tool costs tokens in each call

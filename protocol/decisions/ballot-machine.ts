@@ -13,6 +13,7 @@ import type { Ballot, DecisionRecord, TieBreak } from './records.ts';
 export type BallotInput =
   /** Counts the ballots. The leader has `tieBreakMs` to break a tie, and is not asked if that is 0. */
   | (MachineInput & { readonly type: 'close'; readonly tieBreakMs: number })
+  | (MachineInput & { readonly type: 'tie-extended'; readonly addedMs: number; readonly limitAt: number })
   /** The leader abstains, or its machine is lost. */
   | (MachineInput & { readonly type: 'tie-abandoned' })
   | (MachineInput & { readonly type: 'ballot-received'; readonly ballot: Verified<Ballot> })
@@ -45,6 +46,7 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
   readonly #ballots: Ballot[];
   #state: 'open' | 'tied' | 'closed' = 'open';
   #leader: Did | undefined;
+  #tieEndsAt = 0;
   #effects: BallotEffect[] = [];
 
   constructor(keys: Pick<Keys, 'hash'>, init: BallotInit) {
@@ -68,6 +70,8 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
         return this.#admitBallot(input.ballot);
       case 'tie-break-received':
         return this.#breakTie(input.tieBreak);
+      case 'tie-extended':
+        return this.#extendTie(input.addedMs, input.limitAt);
       case 'tie-abandoned':
       case 'timer-fired':
         return this.#leaveTied();
@@ -100,6 +104,7 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
 
     const deadlineAt = atMs + tieBreakMs;
     this.#state = 'tied';
+    this.#tieEndsAt = deadlineAt;
     this.#leader = electLeader(this.#keys, decision, this.#hash, certificate.ballots);
     this.#effects.push({ type: 'ask-leader', leader: this.#leader, options: outcome.options, deadlineAt });
     this.#effects.push({ type: 'set-timer', timer: this.#timer, dueAtMs: deadlineAt });
@@ -118,6 +123,12 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     this.#effects.push({ type: 'cancel-timer', timer: this.#timer });
     this.#report(certificate);
     return undefined;
+  }
+
+  #extendTie(addedMs: number, limitAt: number): undefined {
+    if (this.#state !== 'tied') return;
+    this.#tieEndsAt = Math.min(this.#tieEndsAt + addedMs, limitAt);
+    this.#effects.push({ type: 'set-timer', timer: this.#timer, dueAtMs: this.#tieEndsAt });
   }
 
   #leaveTied(): string | undefined {

@@ -1,6 +1,7 @@
 """What a requester knows about its bidders and tickets, as in `bid-book.ts` and `ticket-book.ts`. It does no I/O."""
 
 import itertools
+import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -19,13 +20,29 @@ REST_MS = 1000
 SPARE_TICKETS_MAX = 3
 
 
-@dataclass(frozen=True)
+# How long thinkers may go on once every part has a bid.
+RIVAL_MS = 30_000
+
+
+@dataclass
 class Schedule:
     """In ms."""
 
     started_at: int
-    ends_at: int
+    due_at: int
     travel_ms: float
+    overtime_ms: int = 0
+    """How far thinkers can move the deadline."""
+    extra_ms: int = 0
+    """The time in which bidders or workers have waited for an LLM so far."""
+
+    @property
+    def ends_at(self) -> int:
+        return self.due_at + min(self.extra_ms, self.overtime_ms)
+
+    @property
+    def limit_at(self) -> int:
+        return self.due_at + self.overtime_ms
 
 
 @dataclass(frozen=True)
@@ -86,6 +103,8 @@ class BidBook:
         """By skill and bidder."""
         self.verdicts: defaultdict[str, str] = defaultdict(lambda: "alive")
         self.pairs: Sequence[Pair] = []
+        self.covered_at = math.inf
+        """Since when every part has had a bid."""
         self._schedule = schedule
         self._requests: dict[tuple[str, str], RequestState] = {}
         self._called: set[str] = set()
@@ -118,7 +137,11 @@ class BidBook:
         started_at = self._schedule.started_at
         delay_ms = round(1000 * crowd_delay(len(self._called)))
         since = max(started_at + delay_ms, self._answered_at) if delay_ms else started_at
-        return since + REPLY_MS + self._schedule.travel_ms
+        usual_at = since + REPLY_MS + self._schedule.travel_ms
+
+        # Thinkers must leave half of the time for the work.
+        latest_at = min(self.covered_at + RIVAL_MS, (started_at + self._schedule.limit_at) / 2)
+        return max(usual_at, min(usual_at + self._schedule.extra_ms, latest_at))
 
     def is_any_awaited(self, at: int) -> bool:
         asked = (bidder for (bidder, _), state in self._requests.items() if state == "asked")
@@ -126,7 +149,8 @@ class BidBook:
 
     def may_get_bid(self, skill: str, at: int) -> bool:
         """A silent agent gets half of the time, and a busy one all of it."""
-        is_early = at < max(self.closes_at, (self._schedule.started_at + self._schedule.ends_at) / 2)
+        schedule = self._schedule
+        is_early = at < max(self.closes_at, (schedule.started_at + schedule.due_at) / 2 + schedule.extra_ms)
         return any(
             is_early or state == "busy"
             for (bidder, asked), state in self._requests.items()

@@ -1,11 +1,15 @@
 """Lets a broadcast end once every agent has offered or declined, as in client/work/collect-offers.ts."""
 
 import asyncio
-from contextlib import suppress
+import math
+import time
+from collections.abc import Callable
 
 from .connection import Connection
 from .environment import is_own_environment
-from .wire import Message
+from .limiter import Context
+from .trace_context import AccountAddress, write_account
+from .wire import THINKING_MARK, Message
 
 DECLINE_MARK = "amp/decline"
 # Among more agents, the declines would cost more than the wait.
@@ -22,7 +26,7 @@ async def list_receivers(connection: Connection) -> set[str]:
     return online - {connection.did}
 
 
-async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], seconds: float) -> None:
+async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], seconds: Callable[[], float]) -> None:
     """Waits until all have replied, or without receivers for the whole time. The replies stay in `inbox`."""
     silent = set(receivers)
     replies: list[Message] = []
@@ -32,8 +36,13 @@ async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], se
             replies.append(await inbox.get())
             silent.discard(replies[-1]["from"])
 
-    with suppress(asyncio.TimeoutError):
-        await asyncio.wait_for(read(), seconds)
+    started_at = time.monotonic()
+    reading = asyncio.ensure_future(read())
+    try:
+        while not reading.done() and (left := round(started_at + seconds() - time.monotonic(), 3)) > 0:
+            await asyncio.wait([reading], timeout=left)
+    finally:
+        reading.cancel()
     for reply in replies:
         inbox.put_nowait(reply)
 
@@ -50,3 +59,12 @@ async def decline(connection: Connection, asked: Message) -> None:
     if asked.get("ext", {}).get(DECLINE_MARK) is True:
         head = {"to": asked["from"], "parent": asked["id"], "thread": asked.get("thread", asked["id"])}
         await connection.send(type="progress", task=asked["id"], fencing=0, content={"judging": {"forMs": 0}}, **head)
+
+
+def open_context(asked: Message) -> Context:
+    """A requester before 0.10.0 names no account and no deadline."""
+    context = Context(math.inf, asked.get("trace"), sender=asked["from"])
+    if isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
+        context.ends_at = time.monotonic() + wait_ms / 1000
+        context.tracestate = write_account(AccountAddress(asked["from"], asked["id"]))
+    return context

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import math
 import re
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
@@ -12,8 +13,10 @@ from .environment import qualify_topic
 from .followers import Follower, RecordBatch
 from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
 from .instances import is_own_turn
+from .limiter import Context
 from .running import call
 from .skills import Broadcast, CallForBids, TimedBid
+from .thinking import handling
 from .typed import In, Topic, misuse, parse, suggest
 from .votes import Ballot
 from .wire import Message
@@ -208,6 +211,12 @@ class Handlers:
         async def handle() -> None:
             async with connection.workload.hold():
                 if kind not in self._run_once or await is_own_turn(connection, event):
-                    await call(function, read())
+                    await run_reaction(function, read())
 
         connection.spawn(handle())
+
+
+async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:
+    """Nobody waits for a reaction, so it has no deadline."""
+    with handling(Context(math.inf, is_reaction=True)):
+        await call(function, event)

@@ -38,7 +38,7 @@ class Round:
 
 
 async def hold_rounds(
-    connection: Connection, voters: list[Peer], ends_at: int, hold: Callable[[Round], Awaitable[Decision]]
+    connection: Connection, voters: list[Peer], ends_at: Callable[[], int], hold: Callable[[Round], Awaitable[Decision]]
 ) -> Decision:
     current = Round(voters)
 
@@ -47,7 +47,7 @@ async def hold_rounds(
         replacing = asyncio.ensure_future(_await_lost_voter(connection, current))
         try:
             await asyncio.wait([holding, replacing], return_when=asyncio.FIRST_COMPLETED)
-            following = await (_replace_after(connection, current, ends_at, holding) if holding.done() else replacing)
+            following = await (_replace_after(connection, current, ends_at(), holding) if holding.done() else replacing)
             if following is None:
                 return holding.result()
         finally:

@@ -116,6 +116,10 @@ class OutgoingCalls:
         """By worker and skill: until when it gets mail without another try."""
 
     @property
+    def connection(self) -> Connection:
+        return self._connection
+
+    @property
     def _is_open(self) -> bool:
         return self._connection.is_up and not self._connection.is_draining
 

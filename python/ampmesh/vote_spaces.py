@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from .connection import Connection
 from .directory import list_agents
 from .liveness import Liveness, watch_after
-from .wire import AmpError, Message, new_id, now_ms
+from .wire import THINKING_MARK, AmpError, Message, new_id, now_ms
 
 # See protocol/decisions/terms.ts.
 TERMS_FEATURE = "vote-terms"
@@ -47,6 +47,8 @@ class VoteSpace:
     id: str = field(default_factory=new_id)
     is_kept: bool = False
     """Whether it serves several votes."""
+    unmetered: set[str] = field(default_factory=set)
+    """The voters that may not report their LLM calls."""
     vote_count: int = 1
     open_count: int = 1
     _staying: set[str] = field(default_factory=set)
@@ -111,6 +113,8 @@ class VoteSpace:
 
         if message["type"] == "accept":
             del self.absent[message["from"]]
+            if message.get("ext", {}).get(THINKING_MARK) is not True:
+                self.unmetered.add(message["from"])
             if message.get("ext", {}).get(SERIES_MARK) is True:
                 self._staying.add(message["from"])
         elif message["type"] == "refuse":

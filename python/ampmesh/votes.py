@@ -1,14 +1,21 @@
 """Signed votes: answering ballots, and the result of a vote. The node signs and counts."""
 
 import asyncio
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from .account import Usage
 from .connection import Connection
+from .incoming import describe_error
+from .limiter import Context
+from .outgoing import OutgoingCalls
 from .running import call
+from .thinking import TOTAL_MS, Unwanted, while_wanted
+from .trace_context import AccountAddress, write_account
 from .vote_spaces import SERIES_MARK, TERMS_FEATURE
-from .wire import AmpError, Message, activity, log, now_ms, remember
+from .wire import THINKING_MARK, AmpError, Message, activity, log, mask_secrets, now_ms, remember
 
 Rule = Literal["majority", "two-thirds", "unanimity", "weighted", "approval", "ranked", "byzantine"]
 
@@ -18,8 +25,6 @@ VOTE_ONLY = {"amp/vote-only": True}
 VOTE_MARK = "amp/vote"
 # Time after the deadline for the outcome to arrive.
 GRACE_SECONDS = 15
-# The event loop's clock and the wall clock differ a little.
-TIMER_SLACK_MS = 50
 
 
 @dataclass(frozen=True)
@@ -53,6 +58,10 @@ class Decision:
     """The number of machines that cast the counted ballots."""
     warning: str | None = None
     """Set if one of them cast enough ballots to decide the vote, or if an older node took part in BFT consensus."""
+    abstentions: dict[str, str] = field(default_factory=dict, metadata={"since": "0.10.0"})
+    """By name: the reasons of the voters that abstained with one, such as the error of their handler."""
+    usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
+    """The voters' LLM calls. It is `None` if they made none."""
 
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")
@@ -71,11 +80,14 @@ class CastBallots:
             remember(self._votes, invite["space"], f"{VOTE_MARK} {vote}")
 
     def once(
-        self, connection: Connection, message: Message, function: Callable[[Ballot], Any]
+        self, outgoing: OutgoingCalls, message: Message, function: Callable[[Ballot], Any]
     ) -> Callable[[Ballot], Any]:
+        async def run(ballot: Ballot) -> Any:
+            return await while_wanted(outgoing, self._open_context(message, item), lambda: call(function, ballot))
+
         async def attempt(ballot: Ballot) -> Any:
             try:
-                return await call(function, ballot)
+                return await run(ballot)
             except Exception as error:
                 # Each round that awaits it reports the error.
                 return error
@@ -83,10 +95,9 @@ class CastBallots:
         async def choose(ballot: Ballot) -> Any:
             key = f"{vote} {ballot}"
             if key not in self._choices or self._choices[key].cancelled():
-                remember(self._choices, key, connection.spawn(attempt(ballot)))
+                remember(self._choices, key, outgoing.connection.spawn(attempt(ballot)))
 
-            running = self._choices[key]
-            answer = await (asyncio.shield(running) if may_outlast else running)
+            answer = await asyncio.shield(self._choices[key])
             if isinstance(answer, Exception):
                 raise answer
             return answer
@@ -94,9 +105,18 @@ class CastBallots:
         topic = message.get("ext", {}).get("amp/ballot-topic")
         item = str(topic.get("item")) if isinstance(topic, dict) else ""
         vote = item if item.startswith(VOTE_MARK) else self._votes.get(message.get("space", ""))
-        # Only a round with another replica can follow the deadline. Otherwise the deadline cancels the handler.
-        may_outlast = message.get("space") in self._votes
-        return choose if vote else function
+        return choose if vote else run
+
+    def _open_context(self, message: Message, item: str) -> Context:
+        """With an account, the requester cancels the handler, so that can outlast the ballot's own deadline."""
+        requester = message.get("asker", message["from"])
+        mark, _, id = item.partition(" ")
+        tracestate = write_account(AccountAddress(requester, id)) if mark == VOTE_MARK and id else None
+
+        # A round with another replica can follow the deadline.
+        round_count = 2 if message.get("space") in self._votes else 1
+        ms = max(round_count * (message["deadlineAt"] - now_ms()), TOTAL_MS if tracestate else 0)
+        return Context(time.monotonic() + ms / 1000, message.get("trace"), tracestate=tracestate, sender=requester)
 
 
 def summarize_vote(decision: Decision) -> str:
@@ -113,7 +133,8 @@ async def answer_invitation(connection: Connection, invite: Message, refusal: st
     head = {"to": invite["from"], "space": invite["space"]}
     if refusal is None:
         marks = {**VOTE_ONLY, SERIES_MARK: TERMS_FEATURE in connection.features}
-        await connection.send(type="accept", invitation=invite["id"], ext=marks if is_vote_only else None, **head)
+        ext = {THINKING_MARK: True, **(marks if is_vote_only else {})}
+        await connection.send(type="accept", invitation=invite["id"], ext=ext, **head)
     else:
         await connection.send(type="refuse", task=invite["id"], reason=refusal, **head)
 
@@ -126,23 +147,25 @@ async def answer_ballot(connection: Connection, message: Message, function: Call
     if seconds <= 0 or all(one["did"] != connection.did for one in voters):
         return
     async with connection.workload.hold():
+        reason = None
         try:
-            answer = await asyncio.wait_for(call(function, ballot), seconds)
+            answer = await call(function, ballot)
             choice = [answer] if isinstance(answer, str | bool) else list(answer or [])
             if not set(choice) <= set(ballot.options) or (
                 len(choice) > 1 and ballot.rule not in ("approval", "ranked")
             ):
                 raise ValueError(f"{answer!r} is not among the options {ballot.options}")
+        except Unwanted:
+            activity(connection.name, "could not vote: the time is over")
+            return
         except Exception as error:
-            if isinstance(error, asyncio.TimeoutError) and now_ms() >= message["deadlineAt"] - TIMER_SLACK_MS:
-                activity(connection.name, "could not vote: the time is over")
-                return
             log.exception("abstains", extra={"agent": connection.name})
             choice = []
+            reason = " ".join(mask_secrets(describe_error(error)["message"]).split())[:200] or type(error).__name__
         activity(connection.name, f"votes {', '.join(map(str, choice))}" if choice else "abstains")
         try:
             await connection.decision(
-                {"type": "vote", "decision": message["decision"], "choice": choice}, GRACE_SECONDS
+                {"type": "vote", "decision": message["decision"], "choice": choice, "opinion": reason}, GRACE_SECONDS
             )
         except AmpError as error:
             log.warning("could not vote: %s", error)

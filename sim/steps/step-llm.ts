@@ -3,11 +3,11 @@
  * order of the calls, so the order in which a server finishes them has no effect.
  */
 import * as z from 'zod';
+import { toReplyType } from '../../protocol/reply-type.ts';
 import type { LlmOptions } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { Thinker } from '../llm/index.ts';
 import { PromiseRunner } from '../programs/promise-runner.ts';
-import { toReplyType } from './reply-type.ts';
 
 const optionsSchema = z
   .strictObject({

@@ -1,5 +1,6 @@
 /** The context of LLM and tool calls: the work that they serve, and how they are charged. */
 
+import type { Thought } from '../../../client/internal.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { Delegation, GuestLimits } from '../../../protocol/privacy/index.ts';
 import { toReaderKey } from '../../../protocol/shared-models.ts';
@@ -20,6 +21,8 @@ export interface CallContext {
   readonly signal: AbortSignal;
   /** Returns the requester's remaining budget. */
   left?(): Spending;
+  /** Set if the work belongs to a defined agent's coalition or vote. */
+  readonly thought?: Thought;
   /** Charges usage to the requester. */
   spend?(used: Spending): void;
   /** Tells the requester that a call is running, until the returned function is called. */

@@ -3,8 +3,11 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { answerBallots } from '../../../client/internal.ts';
 import { serveWork } from '../../../client/work/index.ts';
-import { type Expert, errorTextOf, type StopServing, serveJobs } from '../../jobs/job/index.ts';
+import { callMark } from '../../../protocol/calls/index.ts';
+import { readAccount } from '../../../protocol/thinking.ts';
+import { type Expert, type StopServing, serveJobs } from '../../jobs/job/index.ts';
 import { onDebate } from '../../patterns/index.ts';
+import { answerBroadcasts } from './answer-broadcasts.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';
@@ -24,6 +27,9 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
     agent.on('message', (message) => {
       if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
         agentLoop.journal.save(`trace ${message.from} ${message.task}`, message.trace);
+      const account = readAccount(Object(message.ext?.[callMark]).tracestate);
+      if (account !== undefined && message.type === 'award')
+        agentLoop.journal.save(`account ${message.from} ${message.task}`, account);
       if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
         agentLoop.reanchor();
     }),
@@ -33,6 +39,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
   endings.push(
     jobs,
+    answerBroadcasts(agent, init),
     work.stop,
     onDebate(
       agent,
@@ -41,12 +48,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
     ),
     answerBallots(
       agent,
-      (question) =>
-        voteByModel(agentLoop, question, signal).catch((error: unknown) => {
-          if (signal.aborted) throw error;
-          init.onProblem?.(`abstains: ${errorTextOf(error)}`);
-          return undefined;
-        }),
+      (question) => voteByModel({ agent, agentLoop }, question, signal, init.onProblem),
       undefined,
       // Only a member of the job or the search can judge these.
       (_, { kind }) => kind !== 'job' && kind !== 'search',

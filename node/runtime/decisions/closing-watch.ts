@@ -4,7 +4,7 @@ import { judgeClosing, type MissingVoter, type OpenVote } from '../../../protoco
 import type { PeerCore } from '../core/index.ts';
 import { type LocalAgents, livenessTickMs, type NodeLiveness, sendDecisionEvent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
-import { type KnownDecision, listValidBallots } from './decision-store.ts';
+import { ballotsCloseAtOf, type KnownDecision, listValidBallots } from './decision-store.ts';
 
 export interface ClosingWatchComponents {
   readonly core: PeerCore;
@@ -108,7 +108,7 @@ export class ClosingWatch {
       ballotsMin: roster === undefined ? 0 : ballotsMin,
       machinesMin: terms.machinesMin ?? 0,
       absentWeight: terms.absentWeight ?? 0,
-      leftMs: terms.ballotsCloseAt - this.#parts.core.clock.nowMs(),
+      leftMs: ballotsCloseAtOf(this.#known) - this.#parts.core.clock.nowMs(),
       openMs: this.#openMs,
       slowestMs: this.#slowestMs,
     };

@@ -19,7 +19,7 @@ import type { Keys } from '../../../protocol/ports.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { ConsensusService } from './consensus-service.ts';
 import type { OpenedDecision } from './decision-opening.ts';
-import { type KnownDecision, listValidBallots } from './decision-store.ts';
+import { ballotsCloseAtOf, type KnownDecision, listValidBallots } from './decision-store.ts';
 import type { VoteEnd } from './describe-outcome.ts';
 
 export interface CountAgreementComponents {
@@ -54,7 +54,7 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
     isValid: (value) => checkCount(core.keys, opened, value).ok,
     isUnwanted: (value) => omitsDecisiveBallot(known, value),
     openedAtMs: opening.openedAt,
-    deadlineAtMs: opened.hasTerms ? opened.terms.ballotsCloseAt + overtimeMs : decision.closesAt,
+    deadlineAtMs: opened.hasTerms ? ballotsCloseAtOf(known) + overtimeMs : decision.closesAt,
     onDecision: (agreed, file) => onEnd(known, { file, count: agreed.proposed.value as BallotCertificate }),
     onUndecided: (level, file) => onEnd(known, { file, level }),
     onEvidence: (culprit, evidence, file) => onLie(known, culprit, evidence, file),

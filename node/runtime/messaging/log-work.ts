@@ -39,6 +39,7 @@ export function logWork(
     replaces,
     cause,
     waitMs,
+    usage: report.usage,
     names: Object.fromEntries(attachments.map((one) => [one.agent, one.name])),
   };
   // Any member of a private job may put its text into a goal.

@@ -21,13 +21,13 @@ import {
 } from '../../../../protocol/job/pooling.ts';
 import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { findRemainder, type Spending } from '../../../../protocol/spending.ts';
 import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { listTerms } from '../../../sources/follow/match-clue.ts';
 import { type AskInit, earlierRequests } from '../requester/ask-types.ts';
 import { createJobBudget } from '../requester/job-budget.ts';
 import type { Pooled, Run } from '../requester/run.ts';
 import { errorTextOf } from '../retry.ts';
-import { findRemainder, type Spending } from '../spending.ts';
 import { describeHolders, mergeChecked } from './describe-checked.ts';
 import { findSeeds, isRecruiting } from './find-seeds.ts';
 import { followClues, type Holder, type Recruit, type Seed, scoreMin } from './follow-clues.ts';

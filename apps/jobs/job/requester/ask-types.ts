@@ -11,7 +11,7 @@ import type { ContextScore } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../../../protocol/own-marks.ts';
 import type { Label } from '../../../../protocol/privacy/index.ts';
-import type { Spending } from '../spending.ts';
+import type { Spending } from '../../../../protocol/spending.ts';
 import type { JobSpending } from './job-budget.ts';
 import type { JobLog } from './job-log.ts';
 

@@ -20,9 +20,9 @@ import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.t
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
+import { readSpending, type Spending } from '../../../../protocol/spending.ts';
 import { createHeartbeat } from '../member/heartbeat.ts';
 import { errorTextOf } from '../retry.ts';
-import { readSpending, type Spending } from '../spending.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 
 export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation'> {

@@ -17,7 +17,7 @@ import {
   nothing,
 } from '../../../../protocol/budget/index.ts';
 import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
-import { addSpending, findExcess, type Spending } from '../spending.ts';
+import { addSpending, findExcess, type Spending } from '../../../../protocol/spending.ts';
 
 export interface JobSpending extends Spending {
   /** Usage per agent. Agents that reported none are omitted. */

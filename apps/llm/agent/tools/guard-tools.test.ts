@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { createMemoryStore } from '../../../../client/connection/index.ts';
-import { openBudgetAccount } from '../calling/agent-budget.ts';
+import { openBudgetAccount } from '../../../../client/internal.ts';
 import { openJournal } from '../journal.ts';
 import { guardTools } from './guard-tools.ts';
 

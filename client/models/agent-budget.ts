@@ -1,12 +1,23 @@
 /** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
-import { AmpError } from '../../../../protocol/errors.ts';
-import { addSpending, type Spending } from '../../../jobs/job/index.ts';
-import type { CallContext } from '../call-context.ts';
-import type { Rows } from '../journal.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { addSpending, type Spending } from '../../protocol/spending.ts';
+
+/** The job or task for which a call is made, with its requester's budget. */
+interface CallContext {
+  readonly id: string;
+  left?(): Spending;
+  spend?(used: Spending): void;
+}
+
+interface Rows {
+  load(key: string): Spending | undefined;
+  save(key: string, spent: Spending): void;
+}
 
 export interface AgentBudget {
   readonly tokens?: number | undefined;
   readonly cost?: number | undefined;
+  readonly calls?: number | undefined;
   /** When the budget resets: at midnight UTC, for each job or task, or never. @default 'day' */
   readonly per?: 'day' | 'job' | 'ever';
   /** Calls to models at a time. @default 1 */
@@ -44,7 +55,7 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
         .map((one) => one.needed)
         .reduce(addSpending, spent());
       const spareOf = (kind: keyof Spending): number => {
-        const own = ((kind === 'calls' ? undefined : budget[kind]) ?? Infinity) - (gone[kind] ?? 0);
+        const own = (budget[kind] ?? Infinity) - (gone[kind] ?? 0);
         const askers = callContext.left?.()[kind] ?? Infinity;
         const left = Math.max(0, Math.min(own, askers));
         const need = needed[kind] ?? 0;
@@ -69,7 +80,8 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
         settle(used) {
           reserved.delete(reservation);
           if (used === undefined) return;
-          if ((budget.tokens ?? budget.cost) !== undefined) rows.save(key, addSpending(spent(), used));
+          if ((budget.tokens ?? budget.cost ?? budget.calls) !== undefined)
+            rows.save(key, addSpending(spent(), used));
           callContext.spend?.(used);
         },
       };

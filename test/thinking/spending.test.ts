@@ -1,0 +1,132 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import * as z from 'zod';
+import { toReplyForm } from '../../client/define/llm/reply-form.ts';
+import { type AgentDefinition, defineAgent, defineSkill } from '../../client/index.ts';
+import { draft, question, timed, withLlm, writer } from './slow-llm.ts';
+
+const partsOf = (length: number) =>
+  Object.fromEntries(Array.from({ length }, (_, at) => [at, draft.with(`part ${at}`)]));
+
+const edit = defineSkill({ name: 'edit', description: 'Edits a whole book' });
+const editor = defineAgent({
+  name: 'editor',
+  skills: [
+    edit.handle(async (text, self) => {
+      await self.call(draft, text);
+      await self.formCoalition({ goal: text, parts: partsOf(4) });
+      return (await self.decide({ ...question, voters: ['ada', 'bo'] })).outcome;
+    }),
+  ],
+});
+const book = { goal: 'A book', parts: { all: edit.with('Portugal') } };
+
+test('the usage is the bill, with losing bids and nested work, and equal parts share a bid', () =>
+  withLlm({ ms: () => 20_000, limitedShare: 0.5 }, async (mesh, llm) => {
+    await mesh.start(writer('ada'), writer('bo'), editor);
+    const { usage } = await mesh.user.formCoalition(book);
+
+    expect(usage).toEqual({ ...llm.bill, unknown: [] });
+    expect(llm.bill.calls).toBe(1 + 2 + 4 + 2);
+  }));
+
+test.each([
+  [{ calls: 5 }, 5],
+  [{ tokens: 9 }, 3],
+  [{ cost: 9 / 1_024 }, 3],
+])('a coalition with the budget %o starts %i calls', (budget, calls) =>
+  withLlm({ ms: () => 1_000 }, async (mesh, llm) => {
+    await mesh.start(writer('ada'), writer('bo'), editor);
+    const { end } = await timed(() => mesh.user.formCoalition({ ...book, budget }));
+
+    expect(end).toMatchObject({ code: 'AMP-1407', facts: { usage: llm.bill } });
+    expect(llm.requests).toHaveLength(calls);
+  }),
+);
+
+test("an agent's budget counts calls in flight, and limits how many run", () =>
+  withLlm({ ms: () => 10_000 }, async (mesh) => {
+    const [ada] = await mesh.start(writer('ada', { budget: { calls: 3, callsAtOnce: 2 } }));
+    const ends = await Promise.all(['a', 'b', 'c', 'd'].map((prompt) => timed(() => ada.llm(prompt))));
+
+    expect(ends).toMatchObject([
+      { seconds: 10 },
+      { seconds: 10 },
+      { seconds: 20 },
+      { end: { code: 'AMP-2102' } },
+    ]);
+  }));
+
+/** Two critics answer each other's claims, with ten LLM calls each. */
+function runLoop(more: Partial<AgentDefinition>, ms: number) {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+
+  return withLlm({ ms: () => ms }, async (mesh, llm) => {
+    const onClaim: AgentDefinition['onClaim'] = (_, self) =>
+      timed(async () => {
+        for (let count = 0; count < 10; count++) await self.llm('Object.');
+        if (llm.bill.calls < 240) await self.graph.claim(`${self.name} objects at ${Date.now()}`);
+      });
+    await mesh.start(...['ada', 'bo'].map((name) => defineAgent({ name, onClaim, ...more })));
+    await mesh.user.graph.claim('Use one database');
+    await mesh.sleep(150 * ms);
+
+    expect(llm.requests.every(({ isBackground }) => isBackground)).toBe(true);
+    return { calls: llm.bill.calls, warningCount: warn.mock.calls.length };
+  });
+}
+
+test('a loop of reactions stops under a budget', async () => {
+  expect(await runLoop({ budget: { calls: 105 } }, 500)).toEqual({ calls: 210, warningCount: 0 });
+});
+
+test.each([
+  [500, 2],
+  [6_200, 0],
+])('without a budget, a call every %i ms gives %i warnings', async (ms, warningCount) => {
+  const result = await runLoop({}, ms);
+  expect(result.calls).toBeGreaterThanOrEqual(240);
+  expect(result.warningCount).toBe(warningCount);
+});
+
+test('a rate limit is awaited for as long as the server asks', () =>
+  withLlm({ limitedShare: 1 }, async (mesh) => {
+    expect(await timed(() => mesh.user.llm('say:tea'))).toEqual({ end: 'tea', seconds: 2 });
+  }));
+
+test("a reply that fits no choice is asked for again, and then reaches the requester as the voter's reason", async () => {
+  let seen: unknown;
+  const run = withLlm({}, async (mesh) => {
+    await mesh.start(
+      writer('ada', { onBallot: ({ options }, self) => self.llm('say:perhaps', { choices: options }) }),
+    );
+    seen = await mesh.user.decide({ ...question, voters: ['ada'] });
+  });
+
+  await expect(run).rejects.toThrow('perhaps');
+  expect(seen).toMatchObject({
+    abstentions: { ada: expect.stringContaining('perhaps') },
+    usage: { calls: 2 },
+  });
+});
+
+test.each([
+  ['Yes.', 'yes'],
+  ['```json\n{"answer": "NO"}\n```', 'no'],
+  ['<think>yes?</think> "no"', 'no'],
+  ['0.5', 0.5],
+  ['A', 'A'],
+  ['A.', undefined],
+  ['Not yes', undefined],
+  ['Yes, but no', undefined],
+])('the reply %j is the choice %j', async (reply, choice) => {
+  const form = toReplyForm({ choices: ['yes', 'no', 0.5, 'a', 'A'] })!;
+  expect(await form.read(reply).catch(() => undefined)).toBe(choice);
+});
+
+test('a schema checks the reply', async () => {
+  const form = toReplyForm({ schema: z.object({ confidence: z.number().max(1) }) })!;
+  expect(await form.read('Here: {"confidence": 0.8}')).toEqual({ confidence: 0.8 });
+  await expect(form.read('{"confidence": 80}')).rejects.toMatchObject({ code: 'AMP-1005' });
+  expect(await toReplyForm({ schema: z.array(z.int()) })!.read('{"answer": [1]}')).toEqual([1]);
+});
