@@ -1,0 +1,91 @@
+/**
+ * The serving node's knowledge of the models that an Ollama server has in memory. `/api/ps` lists a model from the start
+ * of its loading. A request for one that does not fit waits until another has finished its calls and is unloaded.
+ */
+import * as z from 'zod';
+import { isSameModel, type ModelServer } from '../../protocol/shared-models.ts';
+import { BoundedCache } from '../adapters/bounded-cache.ts';
+
+export const loadedPath = '/loaded';
+
+const memorySchema = z.object({
+  /** The shared models that are loaded, or that a running call is loading. */
+  loaded: z.array(z.string()),
+  /** The time since its last call through the mesh. It is 0 during one. */
+  idleMs: z.number().min(0),
+  loadMs: z.number().min(0),
+});
+export type ServerMemory = z.infer<typeof memorySchema>;
+/** By the DID that announces the server. One that does not tell what it has loaded is left out. */
+export const memoriesSchema = z.record(z.string(), memorySchema);
+
+const psSchema = z.object({ models: z.array(z.object({ name: z.string() })) });
+const psTimeoutMs = 1_000;
+const psFreshMs = 500;
+/** Until a load has been timed: about 5 GB from a SATA SSD. */
+const loadMs = { assumed: 10_000, min: 1_000 };
+export const loadMsMax = 120_000;
+const serversMax = 1_000;
+
+const newState = () => ({
+  listed: undefined as readonly string[] | undefined,
+  reading: Promise.resolve(),
+  readAt: 0,
+  running: [] as string[],
+  usedAt: 0,
+  /** The time until the latest reply of a loaded model began. */
+  warmMs: 0,
+  loadMs: loadMs.assumed,
+});
+
+export class LoadedModels {
+  readonly #states = new BoundedCache<string, ReturnType<typeof newState>>(serversMax);
+
+  async describe(server: ModelServer): Promise<ServerMemory | undefined> {
+    if (server.isHosted) return undefined;
+
+    const state = this.#states.get(server.url, newState);
+    if (Date.now() - state.readAt > psFreshMs) {
+      state.readAt = Date.now();
+      state.reading = listLoaded(server).then((listed) => {
+        state.listed = listed ?? state.listed;
+      });
+    }
+    await state.reading;
+    if (state.listed === undefined) return undefined;
+
+    const held = [...state.listed, ...state.running];
+    return {
+      loaded: server.models.flatMap(({ name }) => (held.some((one) => isSameModel(one, name)) ? name : [])),
+      idleMs: state.running.length > 0 ? 0 : Math.max(1, Date.now() - state.usedAt),
+      loadMs: state.loadMs,
+    };
+  }
+
+  /** Returns a function for the call's end, which takes the time until a successful reply began. */
+  track({ url }: ModelServer, model: string): (replyMs: number | undefined) => void {
+    const state = this.#states.get(url, newState);
+    const isAlone = state.running.push(model) === 1;
+    const isLoaded = state.listed?.some((one) => isSameModel(one, model));
+
+    return (replyMs) => {
+      state.running.splice(state.running.indexOf(model), 1);
+      state.usedAt = Date.now();
+      if (replyMs === undefined || !isAlone || isLoaded === undefined) return;
+
+      if (isLoaded) state.warmMs = replyMs;
+      else state.loadMs = Math.min(loadMsMax, Math.max(loadMs.min, replyMs - state.warmMs));
+    };
+  }
+}
+
+/** Other servers lack the route, and are then chosen by their load alone. */
+async function listLoaded({ url, headers }: ModelServer): Promise<readonly string[] | undefined> {
+  const init = { headers, redirect: 'error', signal: AbortSignal.timeout(psTimeoutMs) } as const;
+  const [reply] = await Promise.allSettled([
+    fetch(`${url.replace(/\/v1\/?$/, '')}/api/ps`, init).then((one) => one.json()),
+  ]);
+  return reply.status === 'fulfilled'
+    ? psSchema.safeParse(reply.value).data?.models.map(({ name }) => name)
+    : undefined;
+}

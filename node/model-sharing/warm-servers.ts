@@ -1,0 +1,119 @@
+/**
+ * Keeps a call at the servers that have its model loaded, while waiting there costs less than loading it elsewhere.
+ * The future wait is unknown, so the past one decides, as in the ski rental problem:
+ *
+ * - An unused server loads the model once its calls together have waited as long as that takes.
+ * - An idle server that has just served another model will have to swap back. So one call must have waited for two loads.
+ * - A busy server loads it only if no other has it.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeId } from '../../protocol/brand.ts';
+import { BoundedCache } from '../adapters/bounded-cache.ts';
+import type { CatalogEntry } from './catalog.ts';
+import { loadedPath, memoriesSchema, type ServerMemory } from './loaded-models.ts';
+import { type createServerStates, keyOf } from './server-states.ts';
+import type { Tunnels } from './tunnel.ts';
+import { parseJson, readAll } from './wire.ts';
+
+interface NodeReport {
+  memories?: Readonly<Record<string, ServerMemory>>;
+  askedAt: number;
+  arrived?: Promise<unknown>;
+}
+
+/** Ollama sends no notice when it loads a model, so a node is asked again after this time. */
+const freshMs = { withOllama: 1_000, without: 60_000 };
+/** A call waits this long for the reports, and otherwise uses the earlier ones. */
+const reportWaitMs = 250;
+const reportTimeoutMs = 5_000;
+/** A server without a call for this long is unused. */
+const unusedMs = 60_000;
+const entriesMax = 10_000;
+
+export function isWorthLoading(
+  { idleMs, loadMs }: ServerMemory,
+  waited: { allMs: number; ownMs: number },
+): boolean {
+  return idleMs >= unusedMs ? waited.allMs >= loadMs : idleMs > 0 && waited.ownMs >= 2 * loadMs;
+}
+
+export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof createServerStates>) {
+  const reports = new BoundedCache<NodeId, NodeReport>(entriesMax);
+  /** By server: the latest load that this node has caused. */
+  const loads = new BoundedCache<string, { readonly model: string; readonly atMs: number }>(entriesMax);
+  /** By model: the sum of its calls' waits, since one of its servers was last free. */
+  const backlogs = new BoundedCache<string, { allMs: number; count: number; atMs: number }>(entriesMax);
+
+  const memoryOf = (server: CatalogEntry) => reports.peek(server.node)?.memories?.[keyOf(server)];
+  const callsAt = (server: CatalogEntry) => states.loadOf(server) * server.slots;
+
+  function loadAgeOf(server: CatalogEntry): number {
+    const load = loads.peek(keyOf(server));
+    return load?.model === server.model.name ? Date.now() - load.atMs : Infinity;
+  }
+
+  function isCold(server: CatalogEntry): boolean {
+    const isReported = loadAgeOf(server) > 2 * freshMs.withOllama;
+    return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
+  }
+
+  async function readReport(node: NodeId, report: NodeReport): Promise<void> {
+    const signal = AbortSignal.timeout(reportTimeoutMs);
+    const stream = (await tunnels.connect(node)).request({ ':path': loadedPath }, { signal });
+    // A node before 0.10.0 refuses the request.
+    report.memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
+  }
+
+  function refreshNode(node: NodeId): Promise<unknown> | undefined {
+    const report = reports.get(node, () => ({ askedAt: 0 }));
+    const lacksOllama = report.memories !== undefined && Object.keys(report.memories).length === 0;
+
+    if (Date.now() - report.askedAt > freshMs[lacksOllama ? 'without' : 'withOllama']) {
+      report.askedAt = Date.now();
+      // The call itself reports a node that cannot be reached.
+      report.arrived = Promise.race([Promise.allSettled([readReport(node, report)]), sleep(reportWaitMs)]);
+    }
+    return lacksOllama ? undefined : report.arrived;
+  }
+
+  /** Ollama runs one call of a model at a time by default, so all further ones wait. */
+  function sumWaits(warm: readonly CatalogEntry[]): number {
+    const atMs = Date.now();
+    const backlog = backlogs.get(warm[0]!.model.name, () => ({ allMs: 0, count: 0, atMs }));
+    const isAnyFree = warm.some((server) => callsAt(server) === 0);
+
+    backlog.allMs = isAnyFree ? 0 : backlog.allMs + backlog.count * (atMs - backlog.atMs);
+    backlog.count = isAnyFree ? 0 : warm.reduce((sum, server) => sum + callsAt(server) - 1, 1);
+    backlog.atMs = atMs;
+    return backlog.allMs;
+  }
+
+  return {
+    /** Reads what these servers have loaded, if there is a choice between them. */
+    async refresh(servers: readonly CatalogEntry[]): Promise<void> {
+      const nodes = new Set(servers.flatMap(({ isHosted, node }) => (isHosted ? [] : node)));
+      if (servers.length > 1) await Promise.all([...nodes].map(refreshNode));
+    },
+
+    /** Leaves out the servers that should not load the model for a call that has waited `ownMs`. */
+    narrow(servers: readonly CatalogEntry[], ownMs: number): readonly CatalogEntry[] {
+      const warm = servers.filter((one) => !isCold(one) && !one.isHosted && !states.isAvoided(one));
+      if (warm.length === 0 || !servers.some(isCold)) return servers;
+
+      const waited = { allMs: sumWaits(warm), ownMs };
+      return servers.filter(
+        (one) => !isCold(one) || (callsAt(one) === 0 && isWorthLoading(memoryOf(one)!, waited)),
+      );
+    },
+
+    /** Among servers with equal load, the highest goes first: a warm one, or else the one that was unused for longest. */
+    rankOf: (server: CatalogEntry) => (isCold(server) ? memoryOf(server)!.idleMs : Number.MAX_SAFE_INTEGER),
+
+    noteAsked(server: CatalogEntry): void {
+      if (isCold(server)) loads.set(keyOf(server), { model: server.model.name, atMs: Date.now() });
+    },
+
+    /** A reply that is late for this reason says nothing about the server's health. */
+    isLoading: (server: CatalogEntry) => loadAgeOf(server) < 2 * (memoryOf(server)?.loadMs ?? 0),
+  };
+}
