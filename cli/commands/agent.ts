@@ -77,7 +77,7 @@ export function addAgentCommand(program: Command): void {
     )
     .option(
       '--node <name|url>',
-      'names or URLs of the nodes to connect to, separated by commas. The agents are spread across these nodes (env: AMPMESH_NODE)',
+      'names or URLs of the nodes to connect to, separated by commas. LLM agents join the first one that answers, and share its scheduler. Instances of other kinds are spread (env: AMPMESH_NODE)',
     )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
     .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')

@@ -24,7 +24,7 @@ export function presentEvent(peer: MeshPeer, event: MeshEvent, access?: Access):
   // An agent may attest a claim that the scopes of its space hide from it.
   const isOwn = event.stance === undefined;
   if (!isOwn && access !== undefined && !hasRight(access, 'operate')) return named;
-  const text = peer.memory.space(space)?.graph.view.nodes.get(String(event.entity))?.body.text;
+  const text = peer.memory.storedSpace(space)?.graph.view.nodes.get(String(event.entity))?.body.text;
   return text ? { ...named, text: text.slice(0, stepTextMax) } : named;
 }
 

@@ -40,7 +40,8 @@ export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentenc
   function describeMessage(event: LoggedEvent, space: Space): readonly Sentence[] {
     const type = String(event.type);
     const isOfVote = type === 'ballot' || type === 'decided' || (type === 'dissolve' && !space.hasMessages);
-    if (isOfVote || event.isVoteOnly === true || authors.has(event.message)) return [];
+    if (isOfVote || event.isVoteOnly === true || event.isFormCheck === true || authors.has(event.message))
+      return [];
 
     const who = String(event.name ?? nameIn(event, event.from));
     authors.set(event.message, who);

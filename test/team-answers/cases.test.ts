@@ -67,7 +67,9 @@ test('a trip plan names one hotel, and its one review is waited for', () => {
   return inTeamWorld({ roles: travel, reply }, async ({ ask, calls }) => {
     const { end, text, parts } = await ask('Plan a three-day trip to Lisbon for under 900 EUR');
     expect([end, calls.length]).toEqual(['complete', 7]);
-    expect(text).toMatch(/^Fly with.*Total: 420 EUR.*Sources: \[1\] flights; \[2\] hotels; \[3\] guide$/s);
+    expect(text).toMatch(
+      /^Fly with.*Total: 420 EUR.*Sources: \[1\] flights; \[2\] hotels; \[3\] guide; \[4\] costs: review$/s,
+    );
     expect(new Set(parts.flatMap((part) => part.text.match(/Hotel \w+/g) ?? []))).toEqual(
       new Set(['Hotel Alfama']),
     );

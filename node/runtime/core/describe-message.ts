@@ -14,6 +14,8 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
   const references = 'references' in envelope ? envelope.references : undefined;
   const { type, id: message, from, name, space, parent, at } = envelope;
   const { supersedes, concern, of, task } = envelope as Readonly<Record<string, unknown>>;
+  const isFormCheck =
+    envelope.type === 'review' && envelope.verdict === 'accept' && envelope.ext?.judged !== true;
   return {
     type,
     message,
@@ -29,6 +31,7 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
     of,
     task,
     ...(envelope.ext?.[voteOnlyMark] === true && { isVoteOnly: true }),
+    ...(isFormCheck && { isFormCheck }),
     excerpt: excerpt?.slice(0, 160),
   };
 }

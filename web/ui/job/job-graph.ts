@@ -13,6 +13,7 @@ import { badge, button, card, div, h3, li, para, small, strong, tag, ul } from '
 import { drawFacts } from './fact-tree.ts';
 import { drawAgent, drawNode, Excerpt } from './graph-node.ts';
 import type { JobMoment } from './job-snapshot.ts';
+import { drawObjections } from './objections.ts';
 import { drawChecked, drawRecordTimeline } from './record-timeline.ts';
 import { nameIn } from './steps.ts';
 
@@ -28,6 +29,7 @@ export function drawGraph(moment: JobMoment, answer: ComponentChildren) {
     ['Records by time', drawRecordTimeline(moment)],
     ['What was checked', drawChecked(moment)],
     ['Work', drawWork(moment)],
+    ['Objections', drawObjections(moment)],
     ['Conflict', teamWork && drawConflict(teamWork)],
     ['Vote', teamWork?.vote && drawBallots(teamWork.vote)],
     ['Answer', answer && [drawLeads(moment), answer]],

@@ -3,6 +3,7 @@
 import { h } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { listTurns } from '../../../apps/jobs/answer/index.ts';
+import { describeLacks } from '../../../protocol/job/verdict.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { JobStory, ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import { TimeBar, usePlayer } from '../../widgets/index.ts';
@@ -96,7 +97,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
       h1('', shortly(question, titleChars)),
       div(
         'row',
-        endBadge(moment.end),
+        drawVerdict(moment),
         !isLive && badge('warning', 'An earlier moment'),
         para(
           'grow',
@@ -169,6 +170,11 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
       button('Now', goLive, isLive ? '' : 'primary'),
     ),
   ];
+}
+
+function drawVerdict({ end, answer }: JobMoment) {
+  const lack = end?.how === 'complete' && describeLacks(answer);
+  return lack ? badge('warning', lack) : endBadge(end);
 }
 
 function drawAnswer({ answer, files, end, view }: JobMoment, mayAsk: boolean) {

@@ -38,6 +38,7 @@ export function momentOf(story: JobStory, atMs: number) {
   });
   return {
     story,
+    entries,
     notes,
     offers,
     view,

@@ -8,7 +8,7 @@ import { reviewForm } from '../answers.ts';
 import { textOf } from '../job-prompt.ts';
 import { describeAttachments } from './attachments.ts';
 import { finishAnswer, reopenDraft } from './finish-answer.ts';
-import { type Member, teamOf, think } from './member.ts';
+import { type Member, nameOf, teamOf, think } from './member.ts';
 import { describeBackground, describeConstraints, describeEvidence, userWords } from './prompts.ts';
 import { findOrder, writeResult } from './subtasks.ts';
 import { writeAnswer } from './write-answer.ts';
@@ -97,7 +97,14 @@ async function rewrite(member: Member, objection: JobConcern): Promise<void> {
     const revision = { type: 'revise', supersedes: mine.id, concern: objection.id } as const;
     if (mine.meets.includes(teamAnswer.id)) {
       const { files, ...task } = reopenDraft(member);
-      const draft = await writeAnswer(member, { ...task, after }, job.signal);
+      // The new text can then cite the critic, instead of the source that it corrects.
+      const review = {
+        by: nameOf(member, objection.author),
+        place: 'review',
+        text: textOf(objection.content),
+      };
+      const sources = task.sources.some(({ claim }) => claim) ? [...task.sources, review] : task.sources;
+      const draft = await writeAnswer(member, { ...task, sources, after }, job.signal);
       return await finishAnswer(member, { ...draft, files, revision }, job.signal);
     }
     const order = findOrder(member, mine.meets[0] ?? mine.id);
