@@ -235,6 +235,7 @@ export type {
   StepEnvironmentContext,
   StepObserverContext,
 } from '../protocol/study.ts';
+export type { Usage } from '../protocol/thinking.ts';
 export type { BlobClient, NodeAddress } from './connection/index.ts';
 export {
   type Agent,
@@ -287,6 +288,7 @@ export {
   type ApprovalResult,
   type Ballot,
   certifyReplicas,
+  type DescribedPart,
   defineAgent,
   defineSkill,
   defineSource,

@@ -5,5 +5,6 @@ const system = 'List the bugs that this diff adds, each with its file and a fix.
 
 export const reviewer = defineAgent({
   name: 'reviewer',
+  budget: { calls: 500 },
   skills: [review.handle((diff, self) => self.llm(diff, { system }))],
 });

@@ -1,5 +1,7 @@
 /** The status reports that a node serves over HTTP and to the CLI. Field names are stable. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { describeReactionAlarm, reactionAlarm } from '../../protocol/thinking.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
 export interface NodeViewInit {
@@ -26,6 +28,10 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
       const { addresses, connections, blobBytes } = surroundings();
       const online = peer.local.list().filter((agent) => agent.link !== undefined);
       const avoided = peer.listAvoidedWorkers();
+      // An agent repeats its alarm once in each period.
+      const looping = online.filter(
+        ({ reactionAlarmAt = -Infinity }) => peer.nowMs() - reactionAlarmAt < 2 * reactionAlarm.ms,
+      );
       return {
         name: init.name,
         did: init.did,
@@ -42,6 +48,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         blobBytes,
         ignored: Object.fromEntries([...peer.ignoredCounts].sort()),
         ...(avoided.length > 0 && { avoided }),
+        ...(looping.length > 0 && { warnings: looping.map(({ name }) => describeReactionAlarm(name)) }),
       };
     },
     peers: () => surroundings().connections,

@@ -116,6 +116,7 @@ const descriptions: Descriptions = {
     'A list of named texts that the agent shares with the other agents in a space. An example entry is `{ name: style, space: commons, may: read }`.',
   budget:
     "The agent's spending limits. If you start several instances of the agent, each instance has its own budget.",
+  'budget.calls': 'Maximum number of LLM calls.',
   'budget.tokens': 'Maximum number of LLM tokens.',
   'budget.cost':
     'Maximum cost of LLM calls and tool calls. A model or tool without a `price` counts as free, unless the mesh or the built-in catalogue of hosted models has a price for it.',

@@ -24,7 +24,7 @@ function play(seed: number, pace: Pace) {
       }),
     );
     await mesh.deploy(first!, { replicas: 2 });
-    await mesh.start(...others);
+    for (const [at, other] of others.entries()) await mesh.startOn((at + 1) % 4, other);
 
     async function check<Result extends object>(request: Promise<Result>): Promise<Result> {
       llm.bill = { calls: 0, tokens: 0, cost: 0 };

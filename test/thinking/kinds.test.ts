@@ -36,7 +36,7 @@ test('LLM agents offer for the broadcasts that they fit, without an LLM call', (
     await startLlmAgent(mesh, llm, 'schemas', 'Designs database schemas');
     const offers = await mesh.user.broadcast('Who can help with booking travel?');
 
-    expect(offers.map(({ name }) => name).sort()).toEqual(['flights', 'hotels', 'itinerary', 'local']);
+    expect(offers.map(({ name }) => name).sort()).toEqual(['flights', 'hotels', 'itinerary']);
     expect([offers.missing, llm.requests]).toEqual([[], []]);
   }));
 

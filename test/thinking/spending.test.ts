@@ -1,7 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import { toReplyForm } from '../../client/define/llm/reply-form.ts';
-import { type AgentDefinition, defineAgent, defineSkill } from '../../client/index.ts';
+import {
+  type AgentDefinition,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  startAgents,
+} from '../../client/index.ts';
 import { draft, question, timed, withLlm, writer } from './slow-llm.ts';
 
 const partsOf = (length: number) =>
@@ -94,21 +100,19 @@ test('a rate limit is awaited for as long as the server asks', () =>
     expect(await timed(() => mesh.user.llm('say:tea'))).toEqual({ end: 'tea', seconds: 2 });
   }));
 
-test("a reply that fits no choice is asked for again, and then reaches the requester as the voter's reason", async () => {
-  let seen: unknown;
-  const run = withLlm({}, async (mesh) => {
-    await mesh.start(
-      writer('ada', { onBallot: ({ options }, self) => self.llm('say:perhaps', { choices: options }) }),
-    );
-    seen = await mesh.user.decide({ ...question, voters: ['ada'] });
-  });
+test("a reply that fits no choice is asked for again, and then reaches the requester as the voter's reason", () =>
+  withLlm({}, async (mesh, llm) => {
+    const ada = writer('ada', {
+      onBallot: ({ options }, self) => self.llm('say:perhaps', { choices: options }),
+    });
+    const connect = async () => ({ nodes: mesh.addresses, key: await createAgentKey() });
+    const voters = await startAgents([ada], { connect, llm: llm.call, onError: () => undefined });
 
-  await expect(run).rejects.toThrow('perhaps');
-  expect(seen).toMatchObject({
-    abstentions: { ada: expect.stringContaining('perhaps') },
-    usage: { calls: 2 },
-  });
-});
+    expect(await mesh.user.decide({ ...question, voters })).toMatchObject({
+      abstentions: { ada: expect.stringContaining('perhaps') },
+      usage: { calls: 2 },
+    });
+  }));
 
 test.each([
   ['Yes.', 'yes'],

@@ -1,6 +1,6 @@
 /** Offers an LLM agent's capability to the broadcasts that it fits. The node's search decides, so no LLM is called. */
 import type { Agent, DeliveredOf } from '../../../client/connection/index.ts';
-import { answerBroadcast, discoverAll, fitMin, plainConfidence } from '../../../client/internal.ts';
+import { answerBroadcast, findOwnSkills, plainConfidence } from '../../../client/internal.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
 
 /** Returns a function that stops. */
@@ -8,11 +8,7 @@ export function answerBroadcasts(agent: Agent, { can, isPaused }: ModelAgentInit
   async function answer(asked: DeliveredOf<'broadcast'>): Promise<void> {
     const text = asked.query.slice(0, 500).toWellFormed();
     const mayOffer = text.trim() !== '' && !isPaused?.();
-    const [found] = mayOffer
-      ? await discoverAll(agent, [text], { similarityMin: fitMin, among: [agent.did] })
-      : [];
-
-    const fits = found?.hits.some((hit) => hit.agent === agent.did);
+    const fits = mayOffer && (await findOwnSkills(agent, [text])).length > 0;
     await answerBroadcast(agent, asked, fits ? { offer: can, confidence: plainConfidence } : undefined);
   }
 

@@ -6,9 +6,12 @@ import type { MessagingComponents } from './messaging-components.ts';
 
 export function logWork(
   { core, presence }: MessagingComponents,
-  { did: agent, link }: LocalAgent,
+  reporter: LocalAgent,
   report: EdgeMessageOf<'report_work'>,
 ): void {
+  const { did: agent, link } = reporter;
+  if (report.step === 'reactions') reporter.reactionAlarmAt = core.clock.nowMs();
+
   // The event would tell a guest the name of any agent.
   if (link?.access?.limits !== undefined) return;
 

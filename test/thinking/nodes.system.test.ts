@@ -1,0 +1,93 @@
+/** Thinkers of all kinds on real nodes, with a provider that speaks HTTP. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { defineAgent, defineTopic, type Self } from '../../client/index.ts';
+import { bin } from '../harness/command.ts';
+import { type HeldCall, type HeldServer, useScene } from '../sharing/scene.ts';
+import { capital, startOn, startTrio, vote } from './trio.ts';
+
+const scene = useScene();
+const ampmesh = async (...words: string[]) =>
+  (await promisify(execFile)(process.execPath, [bin, ...words])).stdout;
+let server: HeldServer;
+let chair: Self;
+
+beforeAll(async () => {
+  server = await scene.serve('mock');
+  chair = await startTrio(scene, server.url, 'mock');
+});
+
+function reply({ body, finish }: HeldCall): void {
+  const text = JSON.stringify(body.messages);
+  body.max_tokens = undefined;
+  if (text.includes('Your chance')) finish('0.9');
+  else finish(text.includes('Vote, by') ? '{"choice":["yes"],"opinion":"It is."}' : 'Yes.');
+}
+
+/** Each reply has 10 tokens of input and 5 of output. */
+const billOf = (calls: number) => ({
+  calls,
+  tokens: 15 * calls,
+  cost: expect.closeTo(0.02 * calls),
+  unknown: [],
+});
+
+test("all voters retry after a 429, and the vote's usage is the bill", async () => {
+  const refused: HeldCall[] = [];
+  server.onCall = (call) =>
+    refused.push(call) <= 3 ? call.response.writeHead(429, { 'retry-after': '2' }).end('{}') : reply(call);
+
+  expect(await chair.decide({ ...vote, rule: 'unanimity' })).toMatchObject({
+    outcome: 'yes',
+    usage: billOf(3),
+  });
+  for (const name of ['ts', 'py'])
+    expect(JSON.parse(await ampmesh('agent', 'usage', name, '--json'))).toContainEqual(
+      expect.objectContaining({ name: 'mock', tokens: 15, cost: 0.02 }),
+    );
+});
+
+test("a coalition's usage is the bill", async () => {
+  server.calls.length = 0;
+  server.onCall = reply;
+  const team = await chair.formCoalition({
+    goal: 'A quiz',
+    parts: { capital, word: 'Translate "tea" into French' },
+  });
+
+  expect(team).toMatchObject({ workers: { word: 'yaml-0' }, usage: billOf(server.calls.length) });
+});
+
+test.each(vote.voters)("the provider's connection for %s closes when the vote ends", async (voter) => {
+  server.calls.length = 0;
+  server.onCall = () => undefined;
+  const { usage } = await chair.decide({ ...vote, voters: [voter], timeoutMs: 5_000 });
+
+  expect(usage?.unknown).toEqual([voter]);
+  await expect.poll(() => server.calls.map(({ response }) => response.closed)).toEqual([true]);
+});
+
+test("an agent's budget survives its restart", async () => {
+  server.onCall = reply;
+  const saver = defineAgent({ name: 'saver', budget: { cost: 0.03, per: 'ever' } });
+  const first = await startOn(scene, 0, saver);
+  await first.llm('Tea?');
+  await first.stop();
+
+  const second = await startOn(scene, 0, saver);
+  await second.llm('Tea?');
+  await expect(second.llm('Tea?')).rejects.toMatchObject({ code: 'AMP-2102' });
+});
+
+test('`status` warns of an agent that reacts without a budget', async () => {
+  const news = defineTopic('news');
+  const react = news.handle((_, self) => Promise.all(Array.from({ length: 100 }, () => self.think(() => 0))));
+  await startOn(scene, 0, defineAgent({ name: 'chatter', topics: [react] }));
+  await chair.publish(news, 'Rain');
+
+  const { httpUrl, token } = scene.mesh.nodes[0]!;
+  await expect
+    .poll(() => ampmesh('status', '--node', httpUrl, `--token=${token}`))
+    .toContain('chatter has made 100');
+});
