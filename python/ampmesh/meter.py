@@ -15,7 +15,7 @@ from .limiter import Context
 from .texts import warn_once, without_none
 from .thinking import KINDS, Thought
 from .timeline import WorkReporter
-from .typed import check_options, misuse
+from .typed import misuse
 from .usage_log import UsageLog, day_of
 from .wire import AmpError, Message, log, now_ms, remember
 
@@ -35,9 +35,11 @@ class AgentBudget(Budget, total=False):
 def check_budget(budget: Any, form: Any) -> None:
     if not isinstance(budget, Mapping):
         raise misuse('`budget` takes a dict, such as {"calls": 100}.')
-    check_options("`budget`", budget, form)
 
     for name, value in budget.items():
+        if name not in form.__annotations__:
+            raise misuse(f"`budget` has no option {name!r}. It takes {', '.join(form.__annotations__)}.")
+
         is_amount = type(value) in ((int, float) if name == "cost" else (int,)) and value > 0
         if not (value in ("day", "job", "ever") if name == "per" else is_amount):
             raise misuse(f"`budget` cannot have {value!r} as `{name}`.")

@@ -2,7 +2,7 @@
 import { toReplyType } from '../../../protocol/reply-type.ts';
 import { fail } from '../options.ts';
 import { parse, type Schema, toJsonSchema } from '../schema.ts';
-import type { LlmChoice } from '../types.ts';
+import type { LlmChoice } from './llm-types.ts';
 
 export interface ReplyForm {
   readonly schema: Readonly<Record<string, unknown>>;

@@ -5,7 +5,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
-from ampmesh import Agent, AmpError, Offer, Skill, TimedBid, Topic, study
+from ampmesh import Agent, AmpError, Bill, Offer, Skill, TimedBid, Topic, study
 
 row = json.loads(study.settings(row="{}")["row"])
 parcel = "x" * row.get("inputChars", 1)
@@ -20,9 +20,20 @@ def define_worker(name: str, confidence: float) -> Agent:
     agent = Agent(name)
     sickness = row.get("sickness") if name == "best" else None
 
+    async def think_for(seconds: float, result: Any) -> Any:
+        async def think(bill: Bill) -> None:
+            await asyncio.sleep(25 * seconds)
+            bill.spend(tokens=7, cost=0.5)
+
+        if row.get("isThinking"):
+            await agent.think(think)
+        return result
+
     async def work(seconds: float, result: str) -> str:
         if sickness == "fails":
             raise RuntimeError("broken")
+        if row.get("isThinking"):
+            return str(await think_for(seconds, result))
         await asyncio.sleep(10_000 if sickness == "hangs" else seconds)
         return result
 
@@ -37,9 +48,9 @@ def define_worker(name: str, confidence: float) -> Agent:
             yield await work(0.7, number)
 
     agent.on_topic(news)(lambda text: print("reads", text))
-    agent.on_bid(lambda _: TimedBid(confidence, row["promisedSeconds"]) if "promisedSeconds" in row else confidence)
+    agent.on_bid(lambda _: TimedBid(confidence, row["promisedSeconds"]) if "promisedSeconds" in row else think_for(1, confidence))
     agent.on_ballot(lambda _: work(2, "yes"))
-    agent.on_broadcast(lambda _: None if sickness else Offer("I can", confidence))
+    agent.on_broadcast(lambda _: None if sickness else think_for(1, Offer("I can", confidence)))
     agent.on_claim(lambda _: "support")
     agent.on_fact(lambda claim: print("learns", claim.text))
     agent.on_trace("dock/")(lambda trace: print("senses", round(trace.amount)))
@@ -84,6 +95,7 @@ async def list_members() -> str:
 
 
 USES: dict[str, Callable[[], Awaitable[object]]] = {
+    "think": lambda: lead.think(lambda _: "thought"),
     "sleep": lambda: lead.sleep(5),
     "call": lambda: lead.call(weigh, parcel, to=row.get("to")),
     "callTwice": lambda: join(asyncio.gather(lead.call(weigh, parcel), lead.call(weigh, parcel)), str),

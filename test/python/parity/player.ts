@@ -18,11 +18,20 @@ const defineWeigh = (row: Row) =>
   defineSkill({ name: 'weigh', description: 'Weighs a parcel', readOnly: !row.hasSideEffects });
 const listNames = (agents: readonly { name: string }[]) => agents.map(({ name }) => name).sort();
 
+function thinkFor<Value>(self: Self, seconds: number, result: Value): Promise<Value> {
+  return self.think(async ({ spend }) => {
+    await self.sleep(25_000 * seconds);
+    spend({ tokens: 7, cost: 0.5 });
+    return result;
+  });
+}
+
 function defineWorker(row: Row, name: string, confidence: number) {
   const sickness = name === 'best' ? row.sickness : undefined;
 
   async function work(self: Self, seconds: number, result: string): Promise<string> {
     if (sickness === 'fails') throw new Error('broken');
+    if (row.isThinking) return thinkFor(self, seconds, result);
     await self.sleep(1000 * (sickness === 'hangs' ? 10_000 : seconds));
     return result;
   }
@@ -42,6 +51,10 @@ function defineWorker(row: Row, name: string, confidence: number) {
     onBid: () => (row.promisedSeconds ? { confidence, timeMs: 1000 * row.promisedSeconds } : confidence),
     onBallot: (_, self) => work(self, 2, 'yes'),
     onBroadcast: () => (sickness ? undefined : { offer: 'I can', confidence }),
+    ...(row.isThinking && {
+      onBid: (_, self) => thinkFor(self, 1, confidence),
+      onBroadcast: (_, self) => thinkFor(self, 1, { offer: 'I can', confidence }),
+    }),
     onClaim: () => 'support',
     onFact: ({ text }, self) => self.log(`learns ${text}`),
     onTrace: { 'dock/': ({ amount }, self) => self.log(`senses ${Math.round(amount)}`) },
@@ -54,6 +67,7 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
   let claim = '';
 
   return {
+    think: () => self.think(() => 'thought'),
     sleep: () => self.sleep(5000),
     call: () => self.call(weigh, parcel, row.to ? { to: row.to } : {}),
     callTwice: () =>

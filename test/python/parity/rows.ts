@@ -15,6 +15,8 @@ export interface Row {
   readonly faultSeconds?: number;
   /** What the skill and the ballots of `best` do. It then also declines broadcasts. */
   readonly sickness?: 'fails' | 'hangs';
+  /** Work and ballots take 25 times as long, in `think`. Bids and offers then take 25 s. */
+  readonly isThinking?: boolean;
   readonly hasSideEffects?: boolean;
   /** The time that both bidders promise. */
   readonly promisedSeconds?: number;
@@ -216,7 +218,17 @@ const messaging: readonly Row[] = [
   },
 ];
 
-export const rows = [...calls, ...coalitions, ...votes, ...knowledge, ...messaging];
+const thinking: readonly Row[] = [
+  {
+    name: 'thinkers offer, bid and work',
+    uses: ['think', 'sleep', 'broadcast', 'formCoalition'],
+    isThinking: true,
+    expected: / best,next best$/,
+  },
+  { name: 'thinkers vote', uses: ['decide'], isThinking: true, expected: /^yes:best,lead,next$/ },
+];
+
+export const rows = [...thinking, ...calls, ...coalitions, ...votes, ...knowledge, ...messaging];
 
 /** The members of either client that need no row, by the reason. Python's names are written in camel case. */
 export const withoutRow = {
