@@ -20,7 +20,7 @@ export type ServerMemory = z.infer<typeof memorySchema>;
 export const memoriesSchema = z.record(z.string(), memorySchema);
 
 const psSchema = z.object({ models: z.array(z.object({ name: z.string() })) });
-const psTimeoutMs = 1_000;
+const psTimeoutMs = 3_000;
 const psFreshMs = 500;
 /** Until a load has been timed: about 5 GB from a SATA SSD. */
 const loadMs = { assumed: 10_000, min: 1_000 };

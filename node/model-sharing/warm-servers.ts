@@ -3,7 +3,8 @@
  * The future wait is unknown, so the past one decides, as in the ski rental problem:
  *
  * - An unused server loads the model once its calls together have waited as long as that takes.
- * - An idle server that has just served another model will have to swap back. So one call must have waited for two loads.
+ * - A server that has recently served another model will have to swap back. So one call must have waited for two loads,
+ *   and the server must have been idle for one.
  * - A busy server loads it only if no other has it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +18,8 @@ import { parseJson, readAll } from './wire.ts';
 
 interface NodeReport {
   memories?: Readonly<Record<string, ServerMemory>>;
+  /** When the request for `memories` was sent. */
+  readAt?: number;
   askedAt: number;
   arrived?: Promise<unknown>;
 }
@@ -24,7 +27,7 @@ interface NodeReport {
 /** Ollama sends no notice when it loads a model, so a node is asked again after this time. */
 const freshMs = { withOllama: 1_000, without: 60_000 };
 /** A call waits this long for the reports, and otherwise uses the earlier ones. */
-const reportWaitMs = 250;
+const reportWaitMs = { first: 1_500, later: 100 };
 const reportTimeoutMs = 5_000;
 /** A server without a call for this long is unused. */
 const unusedMs = 60_000;
@@ -34,7 +37,7 @@ export function isWorthLoading(
   { idleMs, loadMs }: ServerMemory,
   waited: { allMs: number; ownMs: number },
 ): boolean {
-  return idleMs >= unusedMs ? waited.allMs >= loadMs : idleMs > 0 && waited.ownMs >= 2 * loadMs;
+  return idleMs >= unusedMs ? waited.allMs >= loadMs : idleMs >= loadMs && waited.ownMs >= 2 * loadMs;
 }
 
 export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof createServerStates>) {
@@ -53,15 +56,18 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   }
 
   function isCold(server: CatalogEntry): boolean {
-    const isReported = loadAgeOf(server) > 2 * freshMs.withOllama;
+    const reportAgeMs = Date.now() - (reports.peek(server.node)?.readAt ?? 0);
+    const isReported = loadAgeOf(server) > reportAgeMs + freshMs.withOllama;
     return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
   }
 
   async function readReport(node: NodeId, report: NodeReport): Promise<void> {
+    const { askedAt } = report;
     const signal = AbortSignal.timeout(reportTimeoutMs);
     const stream = (await tunnels.connect(node)).request({ ':path': loadedPath }, { signal });
     // A node before 0.10.0 refuses the request.
     report.memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
+    report.readAt = askedAt;
   }
 
   function refreshNode(node: NodeId): Promise<unknown> | undefined {
@@ -69,9 +75,10 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     const lacksOllama = report.memories !== undefined && Object.keys(report.memories).length === 0;
 
     if (Date.now() - report.askedAt > freshMs[lacksOllama ? 'without' : 'withOllama']) {
+      const waitMs = reportWaitMs[report.askedAt === 0 ? 'first' : 'later'];
       report.askedAt = Date.now();
       // The call itself reports a node that cannot be reached.
-      report.arrived = Promise.race([Promise.allSettled([readReport(node, report)]), sleep(reportWaitMs)]);
+      report.arrived = Promise.race([Promise.allSettled([readReport(node, report)]), sleep(waitMs)]);
     }
     return lacksOllama ? undefined : report.arrived;
   }

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from .connection import Connection
 from .environment import is_own_environment
 from .limiter import Context
+from .liveness import Liveness, watch_after
 from .trace_context import AccountAddress, write_account
 from .wire import THINKING_MARK, Message
 
@@ -26,16 +27,23 @@ async def list_receivers(connection: Connection) -> set[str]:
     return online - {connection.did}
 
 
-async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], seconds: Callable[[], float]) -> None:
-    """Waits until all have replied, or without receivers for the whole time. The replies stay in `inbox`."""
+async def await_receivers(
+    connection: Connection, inbox: asyncio.Queue[Message], receivers: set[str], seconds: Callable[[], float]
+) -> None:
+    """Waits until all have replied or are lost, or without receivers for the whole time. Replies stay in `inbox`."""
     silent = set(receivers)
     replies: list[Message] = []
+
+    def on_verdict(event: Liveness) -> None:
+        if event.verdict == "lost":
+            inbox.put_nowait({"type": "lost", "from": event.agent})
 
     async def read() -> None:
         while silent or not receivers or not inbox.empty():
             replies.append(await inbox.get())
             silent.discard(replies[-1]["from"])
 
+    stop_watching = watch_after(connection, sorted(receivers), on_verdict) if receivers else lambda: None
     started_at = time.monotonic()
     reading = asyncio.ensure_future(read())
     try:
@@ -43,7 +51,9 @@ async def await_receivers(inbox: asyncio.Queue[Message], receivers: set[str], se
             await asyncio.wait([reading], timeout=left)
     finally:
         reading.cancel()
-    for reply in replies:
+        stop_watching()
+
+    for reply in filter(is_offer_or_decline, replies):
         inbox.put_nowait(reply)
 
 

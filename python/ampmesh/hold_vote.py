@@ -158,6 +158,8 @@ async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
     def note_ballots(message: Message) -> None:
         if message.get("subscription") == f"decision:{asked['decision']}" and message["event"]["kind"] == "ballots":
             current.cast.update(message["event"]["voters"])
+            if not message["event"]["isFragile"]:
+                current.counted.update(message["event"]["voters"])
 
     space.connection.listeners.add(note_ballots)
     try:

@@ -14,6 +14,7 @@ unpackRelease('0.9.0', join(folder, 'release'));
 const older: { useScene: typeof useScene } = await import(join(folder, 'release/test/sharing/scene.ts'));
 const scenes = [useScene(), older.useScene()];
 
+const seed = process.env.AMPMESH_TEST_SEED ?? 2;
 const runMs = 300_000;
 const workloads = [3, 1].flatMap((modelCount) =>
   [3, 6, 12].map((clientCount) => ({ modelCount, clientCount })),
@@ -30,7 +31,7 @@ async function prepare(side: number, { modelCount, clientCount }: (typeof worklo
 
   async function runClient(_: unknown, client: number): Promise<void> {
     for (let count = 0, endsAt = Date.now() + runMs; Date.now() < endsAt; count++) {
-      const drawn = createHash('sha256').update(`${client} ${count}`).digest().readUInt32BE();
+      const drawn = createHash('sha256').update(`${seed} ${client} ${count}`).digest().readUInt32BE();
       const startedAt = Date.now();
       await ask(models[drawn % modelCount]!, client % 2);
       timesMs.push(Date.now() - startedAt);

@@ -38,8 +38,8 @@ test.each([
   [60_000, 15_000, 0, true],
   [60_000, 14_999, 0, false],
   [59_999, 1e6, 29_999, false],
-  [1, 1e6, 30_000, true],
-  [0, 1e6, 1e6, false],
+  [15_000, 1e6, 30_000, true],
+  [14_999, 1e6, 1e6, false],
 ])(
   'idle for %i ms, after waits of %i ms in all and %i ms for one call: %s',
   (idleMs, allMs, ownMs, loads) => {

@@ -76,7 +76,8 @@ async def form_coalition() -> Any:
 
 
 async def decide() -> str:
-    vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=row.get("rule", "majority"))
+    rule = row.get("rule", "majority")
+    vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=rule, timeout=None if row.get("isThinking") else 10)
     return f"{vote.outcome}:{','.join(sorted(vote.ballots))}"
 
 

@@ -90,8 +90,8 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
         options: ['yes', 'no'],
         voters: ['lead', 'best', 'next'],
         rule: row.rule ?? 'majority',
-        // Python's default. That of TypeScript is longer.
-        timeoutMs: 10_000,
+        // The released defaults of the two clients differ.
+        ...(!row.isThinking && { timeoutMs: 10_000 }),
       });
       return `${outcome}:${Object.keys(ballots).sort()}`;
     },
