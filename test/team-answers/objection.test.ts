@@ -1,8 +1,6 @@
 /** An objection stays visible, and its author gets the credit for the fix. */
 
 import { expect, test } from 'vitest';
-import { listOfflineHolders } from '../../apps/jobs/job/pooling/describe-checked.ts';
-import type { Agent } from '../../client/index.ts';
 import { presentEvent } from '../../node/runtime/present-event.ts';
 import { createSpaceDescriber } from '../../protocol/timeline/describe-spaces.ts';
 import type { JobStory } from '../../server/web-api/browser/api-types.ts';
@@ -46,19 +44,3 @@ test('the answer, the page and the timeline show the review that changed the ans
     expect(reviews.map(({ who }) => who)).toEqual(['security']);
     expect(events.find(({ kind }) => kind === 'claim')?.text).toContain('local storage');
   }));
-
-test('a stopped agent is missed only if it could have mattered', async () => {
-  const items = [
-    { name: 'flights', capabilities: ['Finds and books flights'] },
-    { name: 'itinerary', capabilities: ['Plans travel itineraries'] },
-    { name: 'local', capabilities: ['Knows New York City well'] },
-    { name: 'hotels', capabilities: ['Finds and books hotels'], verdict: 'lost' },
-    { name: 'backend', capabilities: [roles.backend.can] },
-  ].map((one) => ({ ...one, hasNotes: true, isOnline: false }));
-  const agent = { directory: { read: async () => ({ items }) } } as unknown as Agent;
-  const query = 'Design a SaaS app for task management: architecture, API and schema. Keep it short.';
-
-  const missed = await listOfflineHolders(agent, { query }, false);
-  expect(missed.map((line) => line.split(' ')[0])).toEqual(['hotels', 'backend']);
-  expect(await listOfflineHolders(agent, { query }, true)).toHaveLength(items.length);
-});

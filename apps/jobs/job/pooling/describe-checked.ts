@@ -1,7 +1,5 @@
 /** Adds the holders of notes to what a job has checked. */
-
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
-import { wordSimilarity } from '../../../../protocol/attention/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Checked } from '../../../../protocol/job/brief.ts';
 import { documentsCapability } from '../../../../protocol/own-marks.ts';
@@ -12,15 +10,8 @@ import type { followClues } from './follow-clues.ts';
 const listAgeMsMax = 500;
 const linesMax = 8;
 
-/**
- * Nodes remember an agent for a day. One whose name or copy is online is not missed. Nor is one that was stopped and
- * has nothing in common with the question, unless clues were followed, which can lead to anybody.
- */
-export async function listOfflineHolders(
-  agent: Agent,
-  { only, query: question }: AskInit,
-  hasClues: boolean,
-): Promise<string[]> {
+/** Nodes remember an agent for a day. One whose name or copy is online is not missed. */
+export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promise<string[]> {
   const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   // The search reports the owners of documents.
   const holders = (items as readonly AttachedAgent[])
@@ -29,10 +20,7 @@ export async function listOfflineHolders(
   // Copies and replicas differ only in their suffix.
   const kindOf = ({ name, capabilities }: AttachedAgent) => `${name.split('-', 1)[0]} ${capabilities[0]}`;
   const online = new Set(holders.flatMap((holder) => (holder.isOnline ? [holder.name, kindOf(holder)] : [])));
-  const mayMatter = ({ verdict, name, capabilities }: AttachedAgent) =>
-    hasClues || (only ?? verdict) !== undefined || wordSimilarity(question, `${name} ${capabilities}`) > 0;
   const names = holders
-    .filter(mayMatter)
     .filter((one) => !online.has(one.name) && !online.has(kindOf(one)))
     .map(({ name }) => name);
   return limitLines(
