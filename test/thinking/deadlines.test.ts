@@ -103,14 +103,15 @@ test('a requester that leaves cancels bids, offers and ballots', () =>
 
 test('a crash ends the wait for a thinker, and the thinking for a requester', () =>
   withLlm({ nodes: 2, ms: () => 9e6 }, async (mesh, llm) => {
-    const [, bo] = await mesh.start(writer('ada'), writer('bo'));
+    const ada = writer('ada', { onBallot: (_, self) => self.llm('for bo') });
+    const [, bo] = await mesh.start(ada, writer('bo'));
     void timed(() => bo.decide({ ...question, voters: ['ada'] }));
     const vote = timed(() => mesh.user.decide({ ...question, voters: ['bo'] }));
     await mesh.sleep(1_000);
     await mesh.crash(1);
 
     expect((await vote).seconds).toBeLessThan(46);
-    expect(llm.requests.filter(({ signal }) => signal.aborted).length).toBeGreaterThan(0);
+    expect(llm.requests.find(({ prompt }) => prompt === 'for bo')?.signal.aborted).toBe(true);
   }));
 
 test('a handler with another library can say that it is thinking', () =>
@@ -128,4 +129,31 @@ test('a handler with another library can say that it is thinking', () =>
 
     const usage = { calls: 2, tokens: 7, unknown: ['bo'] };
     expect(await mesh.user.decide({ ...question, voters })).toMatchObject({ outcome: 'yes', usage });
+  }));
+
+test.each(['majority', 'byzantine'] as const)('slow ballots overturn quick ones under the rule %s', (rule) =>
+  withLlm({ nodes: 4, ms: () => 45_000 }, async (mesh) => {
+    const quick = ['ada', 'bo'].map((name) => writer(name, { onBallot: () => 'no' }));
+    const voters = await mesh.start(...quick, writer('cy'), writer('di'), writer('ed'));
+
+    expect(await mesh.user.decide({ ...question, voters, rule })).toMatchObject({
+      outcome: 'yes',
+      missing: [],
+    });
+  }),
+);
+
+test('a slow model that promises its time keeps winning beside a quick one', () =>
+  withLlm({}, async (mesh) => {
+    const bidder = (name: string, confidence: number, seconds: number) =>
+      writer(name, {
+        onBid: () => ({ confidence, timeMs: 50_000 }),
+        skills: [draft.handle((_, self) => self.llm(`wait:${seconds}`))],
+      });
+    await mesh.start(bidder('small', 0.5, 4));
+    for (let count = 0; count < 5; count++) await mesh.user.formCoalition(goal);
+    await mesh.start(bidder('large', 0.95, 30));
+
+    for (let count = 0; count < 8; count++)
+      expect((await mesh.user.formCoalition(goal)).workers.one).toBe('large');
   }));
