@@ -5,8 +5,10 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { type AuditLine, auditFileOf, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
+import { openUsageLog } from '../../client/models/index.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -74,13 +76,28 @@ export async function showAudit(said: string, flags: { readonly json?: boolean }
   );
 }
 
+/** A coded agent has no audit log, and records only its LLM calls. */
+async function* readUsage(said: string) {
+  const log = openUsageLog(said);
+  if (!log?.exists() || [said, `${said}-0`].some((name) => existsSync(auditFileOf(folderOfAgent(name)))))
+    return yield* readCalls(said);
+
+  let unknownCount = 0;
+  for (const line of log.read(undefined, note)) {
+    if (line.tokens === undefined && line.outcome !== 'failed') unknownCount += 1;
+    yield { ...line, about: '' };
+  }
+  if (unknownCount > 0)
+    note(`The tokens of ${countOf(unknownCount, 'call')} are unknown: cancelled, or not reported.`);
+}
+
 export async function showUsage(
   said: string,
   flags: { readonly by: 'name' | 'work' | 'asker' | 'day'; readonly json?: boolean },
 ): Promise<void> {
   const sums = new Map<string, Record<'calls' | 'errors' | 'tokens' | 'cost' | 'tookMs', number>>();
   const titles = new Map<string, string>();
-  for await (const call of readCalls(said)) {
+  for await (const call of readUsage(said)) {
     if (flags.by === 'work') titles.set(call.work, `…${call.work.slice(-6)} ${call.about}`);
     const key = flags.by === 'day' ? new Date(call.at).toISOString().slice(0, 10) : call[flags.by];
     const sum = sums.get(key) ?? { calls: 0, errors: 0, tokens: 0, cost: 0, tookMs: 0 };

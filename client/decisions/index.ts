@@ -11,6 +11,7 @@ export {
 export { type AskPersonInit, askPerson, gate } from './ask-person.ts';
 export {
   type Answer,
+  abstainFor,
   answerBallots,
   answerTopic,
   decide,
@@ -22,3 +23,4 @@ export type { DecideInit, DecideOutcome, DecideRule } from './decide-types.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { listBallots } from './list-ballots.ts';
 export { reportUndecided } from './report-vote.ts';
+export { readVoteBounds, topicOfVote, voteMark } from './vote-account.ts';

@@ -59,11 +59,11 @@ class Bidders:
         self._machine.bids.note_request(worker.did, skill.name, "asked", read_clock())
         return self.candidates.setdefault((worker.did, skill.name), Candidate(link, parts, sees_input))
 
-    async def ask(self, candidate: Candidate) -> None:
+    async def ask(self, candidate: Candidate, first_count: int = 0) -> None:
         """Asks a busy or unreachable agent again while a part waits."""
         skill = candidate.parts[0].skill.name
 
-        for count in itertools.count():
+        for count in itertools.count(first_count):
             if count == 0 or self._machine.is_waiting_for(skill):
                 state = await self._try_to_get_bids(candidate)
                 self._machine.bids.note_request(candidate.link.worker.did, skill, state, read_clock())
@@ -120,7 +120,7 @@ class Bidders:
             self._machine.note_declined(part, worker.did)
         return "answered"
 
-    async def take_ticket(self, ticket: Ticket, part: OpenPart) -> None:
+    async def take_ticket(self, ticket: Ticket, part: OpenPart) -> TicketEnd:
         """`part` is any part of the ticket's lot."""
         offer = ticket.offer
         candidate = self.candidates[offer.bidder, offer.skill]
@@ -158,6 +158,7 @@ class Bidders:
             refusals[name] = refusal
         self._machine.tickets.note_ended(ticket, end, read_clock())
         self._on_change()
+        return end
 
 
 async def read_standings(auction: Auction, skill: str, workers: Sequence[Replica]) -> dict[str, Standing]:

@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from .account import Account
 from .assign_parts import Capacity
 from .auction_books import Schedule
 from .auction_forms import (
@@ -32,7 +33,7 @@ from .mail import from_content, request_task, to_content
 from .outgoing import OutgoingCalls, Request
 from .texts import without_none
 from .values import encode, pack, to_json
-from .wire import CALL_MARK, CALLS_TAG, AmpError, Message, new_id, now_ms
+from .wire import CALL_MARK, CALLS_TAG, THINKING_MARK, AmpError, Message, new_id, now_ms
 
 OnItem = Callable[[Any], Awaitable[None]]
 
@@ -47,6 +48,7 @@ AWARD_SECONDS = 0.02
 # No event tells that a bidder by mail is free again.
 FIRST_PAUSE_SECONDS = 0.25
 PAUSE_SECONDS_MAX = 2
+PLAIN_CONFIDENCE = 0.6
 
 
 def read_clock() -> int:
@@ -69,17 +71,22 @@ class Auction:
     traceparent: str | None
     head: Message
     """The `credential` and the `tracestate` of every request."""
-    id: str = field(default_factory=new_id)
+    account: Account
     names: dict[str, str] = field(default_factory=dict)
     refusals: dict[str, str] = field(default_factory=dict)
     """By name: the latest reason why a bidder could not take a part. Only an error shows these."""
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
 
-    def limit_seconds(self, promised_ms: float | None = None) -> float:
-        """The time that a part may take from now."""
+    @property
+    def id(self) -> str:
+        return self.account.id
+
+    def limit_seconds(self, promised_ms: float | None = None, *, may_think: bool = False) -> float:
+        """The time that a part may take from now. The auction cancels a request sooner if nobody thinks."""
+        ends_at = self.schedule.limit_at if may_think else self.schedule.ends_at
         promised = (promised_ms or math.inf) + self.schedule.travel_ms + PROMISE_SLACK_MS
-        return max(1, min(self.schedule.ends_at - read_clock(), promised)) / 1000
+        return max(1, min(ends_at - read_clock(), promised)) / 1000
 
     def away_seconds(self, order: StartPart) -> float:
         """How long the worker of a part may be offline."""
@@ -121,14 +128,20 @@ class CallLink:
         auction = self._auction
         part = order.part
         award = {"task": part.task, "label": part.label, "ticket": str(order.ticket), "fencing": fencing}
-        head = {**auction.head, "checked": True, "part": {**self._part, "award": award}}
+        promised_ms = order.award.winner.time_ms
+        seconds = auction.limit_seconds(promised_ms, may_think=True)
+        overtime_ms = max(0, round(1000 * (seconds - auction.limit_seconds(promised_ms))))
+        terms = {**self._part, "award": award, "overtimeMs": overtime_ms}
+        head = {**auction.head, "checked": not part.is_described, "part": terms}
 
-        request = Request(part.skill.name, part.input, auction.limit_seconds(order.award.winner.time_ms), head)
+        request = Request(part.skill.name, part.input, seconds, head)
         return await self._call(replace(request, offline_seconds=auction.away_seconds(order)))
 
     async def _ask(self, skill: str, value: Message, on_item: OnItem | None = None) -> Message:
         head = {**self._auction.head, "part": self._part}
-        request = Request(skill, value, self._auction.limit_seconds(), head, is_idempotent=True, on_item=on_item)
+        # A bidder refuses a ticket whose turn would come too late.
+        seconds = self._auction.limit_seconds(may_think=skill == BID_SKILL or self._auction.account.extra_ms > 0)
+        request = Request(skill, value, seconds, head, is_idempotent=True, on_item=on_item)
         reply = await self._call(request)
         return reply if isinstance(reply, dict) else {}
 
@@ -155,6 +168,8 @@ class MailLink:
     def __init__(self, auction: Auction, worker: Replica) -> None:
         self.worker = worker
         self._auction = auction
+        # An older agent cannot report that it is thinking, so it gets the deadline as it stands.
+        self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
         # Tickets take turns, so that each sees the part of the one before.
         self._turn = asyncio.Lock()
@@ -162,6 +177,11 @@ class MailLink:
 
     async def request_bids(self, parts: Sequence[OpenPart], inputs: list[Any] | None) -> BidAnswer | None:
         """Returns `None` if the bidder is busy."""
+        if self.worker.takes_only_tasks:
+            # Its capability stands for its bid, because asking an assistant would cost an LLM call.
+            return BidAnswer([Terms(PLAIN_CONFIDENCE)], "tasks", Capacity(LISTED_PARTS_MAX, LISTED_PARTS_MAX, 0, 0, 0))
+
+        self._auction.account.unmetered.add(self.worker.name)
         bids: list[Terms | None] = []
         declined: list[OpenPart] = []
 
@@ -185,13 +205,13 @@ class MailLink:
     def _read_terms(self, bid: Message) -> Terms:
         quality = bid.get("terms", {}).get("offer", {}).get("quality", bid["confidence"])
         # A bid that names nearly all of the time promises nothing.
-        is_promise = 0 < bid.get("timeMs", 0) < 0.9 * 1000 * self._auction.limit_seconds()
+        is_promise = 0 < bid.get("timeMs", 0) < 0.9 * 1000 * self._auction.limit_seconds(may_think=self._may_think)
         return Terms(math.sqrt(quality * bid["confidence"]), bid["timeMs"] if is_promise else None)
 
     async def _send_call(self, parts: Sequence[OpenPart], inputs: list[Any] | None) -> Message:
         auction = self._auction
         connection = auction.connection
-        left_ms = round(1000 * auction.limit_seconds())
+        left_ms = round(1000 * auction.limit_seconds(may_think=self._may_think))
         task = new_id()
         call = {
             "task": task,
@@ -211,7 +231,7 @@ class MailLink:
             "endsAt": now_ms() + left_ms,
         }
 
-        facts = encode("An input", without_none({"inputs": inputs, "credential": auction.head.get("credential")}))
+        facts = encode("An input", without_none({"inputs": inputs, "traceparent": auction.traceparent, **auction.head}))
         context = {AUCTION_MARK: {CALL_MARK: to_json(await pack(connection.node, facts, INLINE_BYTES_MAX))}}
         head = {"to": self.worker.did, "context": context, "ext": {"anySkills": True}, "ttlMs": left_ms}
 
@@ -261,16 +281,22 @@ class MailLink:
         part = order.part
         peer = Peer(self.worker.did, self.worker.name)
         # Behind another part, the promised time could pass in the bidder's queue.
-        seconds = auction.limit_seconds(None if self._running_count else order.award.winner.time_ms)
-        facts = without_none({**auction.head, "checked": True, "trace": auction.traceparent, "coalition": auction.id})
+        seconds = auction.limit_seconds(
+            None if self._running_count else order.award.winner.time_ms, may_think=self._may_think
+        )
+        facts = without_none(
+            {**auction.head, "checked": not part.is_described, "trace": auction.traceparent, "coalition": auction.id}
+        )
 
+        label = part.skill.description if self.worker.takes_only_tasks else part.label
+        auction.account.unmetered.add(peer.name)
         auction.mailed[peer.did] += 1
         connection.loop.call_later(AWARD_SECONDS, self._used.set)
         try:
             what = f"The input of {part.skill.name}"
             content = await to_content(connection, what, part.input, self.worker.has_tag(CALLS_TAG))
             lease = auction.away_seconds(order)
-            result = await request_task(connection, peer, part.label, content, seconds, lease, facts, part.task)
+            result = await request_task(connection, peer, label, content, seconds, lease, facts, part.task)
         finally:
             auction.mailed[peer.did] -= 1
 

@@ -2,11 +2,13 @@
 
 import dataclasses
 import inspect
+import math
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Annotated, Any, TypedDict
 
+from .account import Accounts
 from .connection import Connection
 from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
 from .failover import call_replicas, failure_of
@@ -19,7 +21,7 @@ from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, 
 from .outgoing import OutgoingCalls, Request
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
-from .trace_context import read_trace_context
+from .trace_context import read_account, read_trace_context, write_account
 from .typed import Skill, misuse
 from .values import show
 from .waits import NEEDS_APPROVAL, ask_durably, describe_denial
@@ -73,6 +75,7 @@ class CallOptions(KeyOptions):
 class SkillCaller:
     def __init__(self, connection: Connection) -> None:
         self._connection, self.outgoing = connection, OutgoingCalls(connection)
+        self.accounts = Accounts(self.outgoing)
         self._credential: tuple[str, int, Message] | None = None
         self._warned: dict[str, None] = {}
 
@@ -91,7 +94,8 @@ class SkillCaller:
         name, context = skill if isinstance(skill, str) else skill.name, read_context()
         seconds = options.default_timeout if options.timeout is None else options.timeout
         options = dataclasses.replace(options, may_wait=options.timeout is None)
-        if context and not options.is_submitted:
+        is_bound = context is not None and not (context.is_reaction and context.ends_at == math.inf)
+        if context and is_bound and not options.is_submitted:
             journal = read_journal()
             may_wait = options.may_wait and journal is not None and journal.may_wait
             options = dataclasses.replace(options, held=context.keys, may_wait=may_wait)
@@ -100,6 +104,8 @@ class SkillCaller:
             raise AmpError("AMP-1505", f"{name} was not called, because its time is up.", {"outcome": "not-started"})
         parent = options if options.traceparent or not context else context
         traceparent, tracestate = read_trace_context(parent.traceparent, options.tracestate or parent.tracestate)
+        if account := read_account(context and context.tracestate):
+            tracestate = write_account(account, tracestate)
         request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
         request.silence = options.silence
         if isinstance(skill, str):
@@ -192,10 +198,7 @@ class SkillCaller:
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)
 
         skill = Skill(worker.skill, worker.description)
-        replicas = await list_known_replicas(connection, skill, False)
-        if request.skill != skill.name and any(one.has_tag(NAMED_TAG) for one in replicas):
-            what = f"The nearest skill, {skill.name}, must be named. Call it with its Skill."
-            raise AmpError("AMP-1406", what, {"outcome": "not-started"})
+        await require_open_skill(connection, skill, request.skill)
 
         request.skill = worker.skill
         return (await self._call_replicas(skill, request, options))[1]
@@ -300,6 +303,14 @@ class SkillCaller:
 
     def stream(self, skill: Skill[Any, Any], input: Any, options: CallOptions) -> AsyncIterator[Any]:
         return pull_items(lambda put: self.call(skill, input, dataclasses.replace(options, on_item=put)))
+
+
+async def require_open_skill(connection: Connection, skill: Skill[Any, Any], asked: str) -> None:
+    """Raises `AmpError` if a request that only describes the skill must not run it."""
+    replicas = await list_known_replicas(connection, skill, False)
+    if asked != skill.name and any(one.has_tag(NAMED_TAG) for one in replicas):
+        what = f"The nearest skill, {skill.name}, must be named. Call it with its Skill."
+        raise AmpError("AMP-1406", what, {"outcome": "not-started"})
 
 
 def to_tool(

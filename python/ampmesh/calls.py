@@ -4,11 +4,13 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import Any
 
+from .account import Account, Usage
 from .broadcasts import DECLINE_MARK, DECLINING_MAX, await_receivers, is_offer_or_decline, list_receivers
 from .connection import Connection
 from .directory import discover_all
 from .replies import SMALL_GROUP_MAX, identify_sender, read_replies
-from .wire import AmpError, as_text, log, new_id
+from .thinking import TOTAL_MS
+from .wire import THINKING_MARK, AmpError, as_text, log
 
 OFFER_SECONDS = 2
 
@@ -30,17 +32,23 @@ class Coalition:
     """The output of each part."""
     workers: dict[str, str]
     """The name of the agent that did each part."""
+    usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
+    """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
 
 
-async def collect_offers(connection: Connection, text: str, seconds: float | None) -> list[Offer]:
-    """Returns early once all agents have offered or declined. Without `seconds`, a crowd gets longer."""
-    key = new_id()
+async def collect_offers(connection: Connection, account: Account, text: str, seconds: float | None) -> list[Offer]:
+    """Returns early once all agents have offered or declined. Without `seconds`, thinkers and crowds get longer."""
+    key = account.id
     expected = await list_receivers(connection)
-    terms = {DECLINE_MARK: True} if 0 < len(expected) < DECLINING_MAX else None
+    terms = {THINKING_MARK: TOTAL_MS if seconds is None else round(1000 * seconds)}
+    if 0 < len(expected) < DECLINING_MAX:
+        terms[DECLINE_MARK] = True
 
     with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
-        await connection.send(type="broadcast", id=key, query=text, ext=terms)
-        waiting = await_receivers(connection, inbox, expected, OFFER_SECONDS if seconds is None else seconds)
+        await connection.send(type="broadcast", id=key, query=text, ext=terms, trace=account.traceparent)
+        waiting = await_receivers(
+            connection, inbox, expected, lambda: account.extend(OFFER_SECONDS) if seconds is None else seconds
+        )
         silent, _ = await asyncio.gather(_find_crowd(connection, text), waiting)
         replies = await read_replies(inbox, silent, OFFER_SECONDS if seconds is None else 0)
 

@@ -10,7 +10,7 @@ from typing import Any
 from .connection import Connection
 from .instances import is_own_turn
 from .journal import running_journal
-from .limiter import Limiter
+from .limiter import Limiter, read_context
 from .liveness import FEATURE
 from .querying import Sources
 from .running import call
@@ -147,6 +147,8 @@ class Followers:
     async def _run_turn(self, key: str, quiet_seconds: float, deadline_at: int | None) -> None:
         # Without a journal, the keepers store no records.
         journal = running_journal.set(None)
+        if context := read_context():
+            context.is_reaction = True
         try:
             await self._deliver_batches(key, quiet_seconds, deadline_at)
         except Exception:

@@ -1,15 +1,20 @@
 """Puts a question to a vote. It is the counterpart of client/define/hold-vote.ts. The node closes and counts it."""
 
+import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, get_args
 
+from .account import Account
 from .connection import Connection
 from .directory import Peer, list_agents
 from .liveness import FEATURE
 from .lost_voters import Round, hold_rounds, replace_voters
+from .texts import without_none
+from .thinking import TOTAL_MS
 from .timeline import LISTED_MAX, WorkReporter
+from .values import to_json
 from .vote_machines import judge_machines
 from .vote_spaces import NO_ANSWER, TERMS_FEATURE, VoteSpace, VoteSpaces
 from .votes import GRACE_SECONDS, VOTE_MARK, VOTE_ONLY, Decision, Rule
@@ -28,7 +33,8 @@ class Vote:
     tie_break: bool
     must_all_vote: bool
     """Whether a voter that refuses is an error."""
-    id: str = field(default_factory=new_id)
+    account: Account
+    """Its id is that of all rounds."""
     started_at: int = field(default_factory=now_ms)
 
     @property
@@ -37,7 +43,9 @@ class Vote:
 
     @property
     def ends_at(self) -> int:
-        return self.started_at + round(self.seconds * 1000)
+        """Only the default deadline waits for thinkers."""
+        seconds = self.account.extend(VOTE_SECONDS) if self.timeout is None else self.timeout
+        return self.started_at + round(seconds * 1000)
 
 
 async def hold_vote(spaces: VoteSpaces, vote: Vote, voters: list[Peer]) -> Decision:
@@ -50,12 +58,12 @@ async def hold_vote(spaces: VoteSpaces, vote: Vote, voters: list[Peer]) -> Decis
     if not vote.tie_break and vote.rule != "byzantine" and TERMS_FEATURE not in spaces.connection.features:
         raise AmpError("AMP-1857", "`tie_break=False` needs a node of 0.10.0 or later.")
 
-    return await hold_rounds(spaces.connection, voters, vote.ends_at, partial(_hold_round, spaces, vote))
+    return await hold_rounds(spaces.connection, voters, lambda: vote.ends_at, partial(_hold_round, spaces, vote))
 
 
 async def _hold_round(spaces: VoteSpaces, vote: Vote, current: Round) -> Decision:
     voters = [*current.names]
-    ext = {**VOTE_ONLY, VOTE_MARK: vote.id} if current.has_replicas else VOTE_ONLY
+    ext = {**VOTE_ONLY, VOTE_MARK: vote.account.id} if current.has_replicas else VOTE_ONLY
     space = await spaces.enter(voters, vote.rule == "byzantine", {"goal": vote.question, "ext": ext})
 
     async def has_voter_moved() -> bool:
@@ -91,6 +99,7 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
     invited = space.list_silent()
     refused = {did: reason for did, reason in space.absent.items() if reason != NO_ANSWER}
     decided = await _ask_node(space, vote, current)
+    vote.account.unmetered.update(names[did] for did in space.unmetered)
     unreached = dict.fromkeys(decided.get("absent", []), NO_ANSWER)
     if space.is_kept:
         # Without invitations, only the vote itself shows who is absent.
@@ -152,12 +161,35 @@ async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
             if not message["event"]["isFragile"]:
                 current.counted.update(message["event"]["voters"])
 
-    tie_break_seconds = vote.seconds if vote.tie_break and vote.rule != "byzantine" else 0
     space.connection.listeners.add(note_ballots)
     try:
-        return await space.connection.decision(asked, vote.seconds + tie_break_seconds + GRACE_SECONDS)
+        return await _await_outcome(space.connection, vote, asked)
     finally:
         space.connection.listeners.remove(note_ballots)
+
+
+async def _await_outcome(connection: Connection, vote: Vote, asked: Message) -> Message:
+    """Thinking time grows without events, so the node is told every second."""
+    tie_break_seconds = vote.seconds if vote.tie_break and vote.rule != "byzantine" else 0
+    seconds = vote.seconds + tie_break_seconds + GRACE_SECONDS
+    if asked.get("extendsUntil") is None:
+        return await connection.decision(asked, seconds)
+
+    late_at = now_ms() + 1000 * seconds
+    earlier_ms = vote.account.extra_ms
+    deciding = asyncio.ensure_future(connection.decision(asked, seconds + TOTAL_MS / 1000))
+    try:
+        while not (await asyncio.wait([deciding], timeout=1))[0]:
+            extra_ms = vote.account.extra_ms - earlier_ms
+            if extra_ms > 0 and TERMS_FEATURE in connection.features:
+                connection.post(to_json(without_none({**asked, "extraMs": extra_ms})))
+
+            # A tie-break may take as long as the extended vote.
+            if now_ms() >= late_at + 2 * extra_ms:
+                raise AmpError("AMP-1505", 'The node did not answer "decide".')
+        return deciding.result()
+    finally:
+        deciding.cancel()
 
 
 def _describe_closing(space: VoteSpace, vote: Vote) -> Message:
@@ -165,10 +197,12 @@ def _describe_closing(space: VoteSpace, vote: Vote) -> Message:
     if TERMS_FEATURE in space.connection.features:
         return {
             "closeEarly": {"waitForLive": vote.timeout is not None, "machinesMin": vote.machines_min},
+            "extendsUntil": vote.started_at + TOTAL_MS if vote.timeout is None else None,
+            "trace": vote.account.traceparent,
             "tieBreak": vote.tie_break,
             "invited": space.list_silent(),
             "keepSpace": space.is_kept,
-            "topic": {"kind": "general", "item": f"{VOTE_MARK} {vote.id}"},
+            "topic": {"kind": "general", "item": f"{VOTE_MARK} {vote.account.id}"},
         }
 
     # A node of 0.9.0 would close early without regard to these two.
@@ -210,6 +244,7 @@ async def _read_result(
 
     missing = [did for did in names if did not in choices]
     silent = await list_agents(connection, missing) if missing else []
+    explained = [one for one in count.get("ballots", []) if not one["choice"] and one.get("opinion")]
     return Decision(
         outcome="undecided" if objection else outcome,
         reason=objection or decided.get("reason", "tie-break" if "tieBreak" in count else None),
@@ -221,6 +256,7 @@ async def _read_result(
         silent_machines=sorted({one["machine"] for one in silent if "machine" in one}),
         machine_count=machine_count,
         warning=warning,
+        abstentions={names[one["voter"]]: one["opinion"] for one in explained},
     )
 
 

@@ -1,43 +1,120 @@
-"""Calls an LLM that the mesh shares, through the node's OpenAI endpoint."""
+"""`agent.llm` and `agent.think`. It is the counterpart of client/define/llm/open-llm.ts."""
 
 import asyncio
-import json
+import inspect
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, replace
+from typing import Any
 
-from .connection import Connection
+from .journal import StepRequest, read_journal
+from .limiter import Context, read_context
+from .meter import Bill, Meter
+from .outgoing import OutgoingCalls
+from .reply_form import ReplyForm
+from .running import call
+from .shared_llm import LlmRequest, call_shared_llm
+from .texts import without_none
+from .thinking import Thought, thinking
+from .trace_context import read_account
 from .wire import AmpError
 
+Script = Callable[[str], str | Awaitable[str]]
 
-async def call_llm(connection: Connection, prompt: str, system: str | None, model: str | None) -> str:
-    """Without a name, it takes the first shared model that writes text."""
-    node = connection.node
-    if model is None:
-        shared = json.loads(await asyncio.to_thread(node.fetch, "GET", "/shared-models"))
-        model = next((one["name"] for one in shared if one.get("kind") != "embeddings"), None)
-    if model is None:
-        raise AmpError("AMP-2704", "The mesh shares no LLM. Share one with `ampmesh add ollama`.")
-    messages = [{"role": role, "content": text} for role, text in (("system", system), ("user", prompt)) if text]
-    body = json.dumps({"model": model, "messages": messages}).encode()
-    reply = json.loads(await asyncio.to_thread(node.fetch, "POST", "/v1/chat/completions", body))
-    tokens = (reply.get("usage") or {}).get("total_tokens")
-    connection.workload.count_llm_call(tokens if isinstance(tokens, int) else 0)
-
-    [choice] = reply["choices"]
-    if choice.get("finish_reason") == "length":
-        raise AmpError("AMP-2704", f"The reply of {model} was cut off. Ask for a shorter reply.")
-    return str(choice["message"]["content"] or "")
+# As in client/models/retry.ts.
+TRIES_MAX = 4
+TRYING_SECONDS_MAX = 180
 
 
-async def call_llm_until_answered(connection: Connection, prompt: str, system: str | None, model: str | None) -> str:
-    """Repeats a call that has failed because the agent's node was lost."""
-    while True:
-        node = connection.node
-        try:
-            return await call_llm(connection, prompt, system, model)
-        except AmpError as error:
-            if error.code != "AMP-1503":
-                raise
+@dataclass(frozen=True)
+class Llm:
+    outgoing: OutgoingCalls
+    meter: Meter
+    script: Script | None
 
-            # Time for the socket to close too.
-            await asyncio.sleep(0.5)
-            if connection.is_up and connection.node == node:
-                raise
+    async def ask(self, request: LlmRequest, form: ReplyForm | None) -> Any:
+        if (journal := read_journal()) is None:
+            text = await self._ask(request, form)
+        else:
+            given = {"prompt": request.prompt, "system": request.system, "model": request.model}
+            input = without_none({**given, "form": form and form.instruction})
+            step = StepRequest("an LLM", input, {"kind": "llm", "name": request.model or ""})
+            text = await journal.run(step, lambda _: self._ask_until_answered(request, form))
+        return form.read(text) if form else text
+
+    async def think(self, function: Callable[[Bill], Any]) -> Any:
+        async def run(context: Context | None, thought: Thought) -> Any:
+            async with self.meter.charging(context, thought, "another library") as bill:
+                return await call(function, bill)
+
+        return await self._while_thinking(run)
+
+    async def _while_thinking(self, run: Callable[[Context | None, Thought], Awaitable[Any]]) -> Any:
+        loop = self.outgoing.connection.loop
+        if loop is not asyncio.get_running_loop():
+            # A regular handler runs in a thread.
+            return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._while_thinking(run), loop))
+
+        context = read_context()
+        async with thinking(self.outgoing, read_account(context and context.tracestate)) as thought:
+            return await run(context, thought)
+
+    async def _ask_until_answered(self, request: LlmRequest, form: ReplyForm | None) -> Any:
+        """Repeats a call that has failed because the agent's node was lost."""
+        connection = self.outgoing.connection
+        while True:
+            node = connection.node
+            try:
+                return await self._ask(request, form)
+            except AmpError as error:
+                if error.code != "AMP-1503":
+                    raise
+
+                # Time for the socket to close too.
+                await asyncio.sleep(0.5)
+                if connection.is_up and connection.node == node:
+                    raise
+
+    async def _ask(self, request: LlmRequest, form: ReplyForm | None) -> Any:
+        async def run(context: Context | None, thought: Thought) -> str:
+            if form is None:
+                return await self._complete(context, thought, request)
+
+            # A model that ignores one correction rarely follows the next.
+            correction = ""
+            while True:
+                system = "\n".join(filter(None, [request.system, correction, form.instruction]))
+                text = await self._complete(context, thought, replace(request, system=system, schema=form.schema))
+                try:
+                    form.read(text)
+                    return text
+                except AmpError as error:
+                    why = str(error).removeprefix(f"{error.code} ")
+                    if correction:
+                        raise AmpError("AMP-2704", f'The LLM replied "{text[:120]}". {why}') from None
+                    correction = f"Your last reply was refused. {why}"
+
+        return await self._while_thinking(run)
+
+    async def _complete(self, context: Context | None, thought: Thought, given: LlmRequest) -> str:
+        request = replace(given, is_background=context is not None and context.is_reaction)
+        failed_at: list[float] = []
+
+        while True:
+            try:
+                async with self.meter.charging(context, thought, request.model or "default") as bill:
+                    return await self._send(request, bill)
+            except AmpError as error:
+                failed_at.append(time.monotonic())
+                is_last = len(failed_at) >= TRIES_MAX or failed_at[-1] - failed_at[0] >= TRYING_SECONDS_MAX
+                if is_last or "retryAfterMs" not in error.facts:
+                    raise
+                pause = max(error.facts["retryAfterMs"] / 1000, 2 ** (len(failed_at) - 1))
+            await asyncio.sleep(min(TRYING_SECONDS_MAX, pause))
+
+    async def _send(self, request: LlmRequest, bill: Bill) -> str:
+        if self.script is None:
+            return await call_shared_llm(self.outgoing.connection.node, request, bill)
+
+        reply = self.script(request.prompt)
+        return await reply if inspect.isawaitable(reply) else reply

@@ -22,6 +22,7 @@ TOOLS_TAG = "amp/tools"
 CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
 # In the `ext` of an award that stands for a call, and the only key of content that holds a payload as text.
 CALL_MARK = "amp/call"
+THINKING_MARK = "amp/thinking"
 
 log = logging.getLogger("ampmesh")
 # The tag of a skill that must be named, so that callers do not choose it by meaning.

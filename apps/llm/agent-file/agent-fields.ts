@@ -226,6 +226,7 @@ const budget = fields(
   {
     tokens: whole(1, 1e12).optional(),
     cost: amount.optional(),
+    calls: whole(1, 1e9).optional(),
     per: oneOf(['day', 'job', 'ever']).exactOptional(),
     callsAtOnce: whole(1, 1_000).default(1),
     steps: whole(1, 1_000).exactOptional(),

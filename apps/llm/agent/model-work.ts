@@ -2,9 +2,11 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Answer, Question } from '../../../client/decisions/index.ts';
+import { abstainFor, readVoteBounds, think, whileWanted } from '../../../client/internal.ts';
 import type { Work, WorkHandler } from '../../../client/work/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
+import type { AccountAddress } from '../../../protocol/thinking.ts';
 import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
 import type { DebateAnswer, DebateTurn } from '../../patterns/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
@@ -102,7 +104,12 @@ export function createModelWorker(
       try {
         return (
           (await lendTools(work.content, callContext, { tools, callTool })) ??
-          (await answer(work, callContext))
+          (await thinkFor(
+            agent,
+            agentLoop.journal.load(`account ${work.from} ${work.id}`),
+            callContext,
+            (own) => answer(work, own),
+          ))
         );
       } catch (error) {
         if (!work.signal.aborted) init.onProblem?.(`failed at a task: ${errorTextOf(error)}`);
@@ -160,6 +167,21 @@ function callContextFor(
   };
 }
 
+/** Reports the work's LLM calls to the requester's account, if it has one. */
+function thinkFor<Value>(
+  agent: Agent,
+  account: AccountAddress | undefined,
+  callContext: CallContext,
+  run: (callContext: CallContext) => Promise<Value>,
+): Promise<Value> {
+  if (account === undefined) return run(callContext);
+
+  return think(agent, { account, signal: callContext.signal }, (thought) => {
+    thought.announce();
+    return run({ ...callContext, thought });
+  });
+}
+
 function streamTo(work: Work): (piece: string) => void {
   let text = '';
   let sent = { length: 0, atMs: Date.now() };
@@ -172,16 +194,30 @@ function streamTo(work: Work): (piece: string) => void {
   };
 }
 
-export async function voteByModel(
-  agentLoop: AgentLoop,
+/** A failure is an abstention with its reason. @throws if the vote has ended */
+export function voteByModel(
+  { agent, agentLoop }: Omit<ModelWorkComponents, 'callTool'>,
   asked: Question,
   stopped: AbortSignal,
+  onProblem: ModelAgentInit['onProblem'],
 ): Promise<Answer> {
-  const { decision, from, question, options, rule, space } = asked;
-  const signal = AbortSignal.any([
-    stopped,
-    AbortSignal.timeout(Math.min(2 ** 31 - 1, Math.max(0, asked.deadlineAt - Date.now()))),
-  ]);
+  const { decision: id, from: asker, question: request, space, trace } = asked;
+  const bounds = readVoteBounds(asked);
+
+  return whileWanted(agent, { ...bounds, signal: stopped }, async (signal) => {
+    const callContext = { id, asker, request, space, trace, signal };
+    try {
+      return await thinkFor(agent, bounds.account, callContext, (own) => fillBallot(agentLoop, asked, own));
+    } catch (error) {
+      signal.throwIfAborted();
+      onProblem?.(`abstains: ${errorTextOf(error)}`);
+      return abstainFor(error);
+    }
+  });
+}
+
+async function fillBallot(agentLoop: AgentLoop, asked: Question, callContext: CallContext): Promise<Answer> {
+  const { from, question, options, rule } = asked;
   const several =
     rule === 'ranked'
       ? 'Name all options, the best first.'
@@ -193,8 +229,7 @@ export async function voteByModel(
     { label: 'its options', text: options.join('\n'), sender: { did: from } },
     `Vote, by what you can do and know. ${several ?? 'Name one option.'} Name none to abstain.`,
   ];
-  const callContext = { id: decision, asker: from, request: question, space, signal };
-  const { choice, opinion } = await withRetries(signal, () =>
+  const { choice, opinion } = await withRetries(callContext.signal, () =>
     agentLoop.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, callContext),
   );
   return { choice: several === undefined ? choice.slice(0, 1) : choice, opinion };

@@ -5,6 +5,7 @@
 
 import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
 import * as z from 'zod';
+import { readRetryAfter } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { recogniseChatModel } from '../../../protocol/provider-models.ts';
@@ -408,13 +409,6 @@ export async function findTrouble(
 function hintOfAddress(url: string): string {
   const right = `${url.replace(/\/(v\d+\/)?(chat(\/completions)?)?\/*$/, '')}/v1`;
   return /\/v\d+\/?$/.test(url) ? '' : `. Is it ${right}?`;
-}
-
-/** `Retry-After` is seconds or a date. @see RFC 9110, 10.2.3 */
-export function readRetryAfter(header: string | undefined, nowMs: number): number | undefined {
-  if (header === undefined) return undefined;
-  const ms = /^\d+$/.test(header.trim()) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
-  return Number.isFinite(ms) ? Math.max(0, ms) : undefined;
 }
 
 /** Gemini gives the delay in the error body, as a `google.rpc.RetryInfo`. */

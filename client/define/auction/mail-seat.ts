@@ -42,6 +42,7 @@ const quietMsMax = lostAfterMs + seatLeaseMs;
 export class MailSeat {
   readonly #auction: Auction;
   readonly #worker: SkillReplica;
+  readonly #endsAt: number;
   readonly #grant: Amount;
   readonly #open = new Map<string, OpenItem>();
   /** The latest items that have ended. A roster that lists them as accepted stops their work. */
@@ -51,7 +52,8 @@ export class MailSeat {
   #invitation: string | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(auction: Auction, worker: SkillReplica, cost: Amount) {
+  constructor(auction: Auction, worker: SkillReplica, cost: Amount, endsAt: number) {
+    this.#endsAt = endsAt;
     this.#auction = auction;
     this.#worker = worker;
     // A seat's time is one sum for all its items, so the requester enforces each promise.
@@ -153,7 +155,7 @@ export class MailSeat {
   }
 
   #sendRoster(): void {
-    const { agent, id, goal, endsAt, travelMs, space } = this.#auction;
+    const { agent, id, goal, travelMs, space } = this.#auction;
     const { did } = this.#worker;
     const open = [...this.#open.values()].map(({ item }) => item);
     const items = open.length > 0 ? open : this.#closed.slice(-1);
@@ -172,7 +174,7 @@ export class MailSeat {
       depth: 0,
       leaseMs: seatLeaseMs + travelMs,
       itemMs: unlimitedMs,
-      endsAt,
+      endsAt: Math.max(this.#endsAt, this.#auction.endsAt),
     };
     space.noteInvited(did);
     this.#invitation = this.#send({ type: 'invite', body });

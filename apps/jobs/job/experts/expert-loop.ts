@@ -3,12 +3,13 @@
  * a time. A concern about its own work interrupts a running contribution. Failures are retried with backoff and finally
  * reported as abandoned.
  */
+
+import { createTries } from '../../../../client/internal.ts';
 import { type Contribution, isDoubtedBy, type JobConcern } from '../../../../protocol/job/job-view.ts';
 import { countRounds, listObjections, roundsMax } from '../../../../protocol/job/objections.ts';
 import { listOutdated } from '../../../../protocol/job/outdated.ts';
 import { BudgetUsedUp } from '../member/member-budget.ts';
 import type { Action, Membership } from '../member/member-types.ts';
-import { createTries } from '../retry.ts';
 import type { Expert, Situation } from './expert-types.ts';
 
 export interface ExpertLoopComponents {

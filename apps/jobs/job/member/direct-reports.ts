@@ -2,7 +2,7 @@
 import type { JobReport } from '../../../../protocol/job/direct.ts';
 import type { JobMessage } from '../../../../protocol/job/messages.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
-import { addSpending } from '../spending.ts';
+import { addSpending } from '../../../../protocol/spending.ts';
 
 /** What nobody waits for travels after this time, so that a quick job needs no item at all. */
 const lazyMs = 100;

@@ -1,0 +1,28 @@
+/** A defined agent's vote has one id for all its rounds, which also names its account. */
+import type { Did } from '../../protocol/brand.ts';
+import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
+import { thinkingLimits } from '../../protocol/thinking.ts';
+
+/** In an invitation: the vote's id. Voters up to 0.9.0 read it only there. */
+export const voteMark = 'amp/vote';
+
+/** Carries that id in the ballot, because a kept space has one invitation for many votes. */
+export const topicOfVote = (id: string) => ({ ...generalTopic, item: `${voteMark} ${id}` });
+
+interface Asked {
+  readonly topic: BallotTopic;
+  readonly from: Did;
+  readonly requester?: Did | undefined;
+  readonly deadlineAt: number;
+}
+
+/** With an account, the requester cancels the handler, so that can outlast the ballot's own deadline. */
+export function readVoteBounds({ topic, from, requester = from, deadlineAt }: Asked) {
+  const [mark, id] = topic.item?.split(' ') ?? [];
+  if (mark !== voteMark || id === undefined) return { account: undefined, deadlineAt };
+
+  return {
+    account: { requester, id },
+    deadlineAt: Math.max(deadlineAt, Date.now() + thinkingLimits.totalMs),
+  };
+}

@@ -1,0 +1,32 @@
+/** Finds the agents for a part that is a description, by the rules of a call by description. */
+import { type Caller, requireOpenSkill } from '../call-skills.ts';
+import type { SkillReplica } from '../directory.ts';
+import { deriveId } from '../keyed/texts.ts';
+import type { SkillInit } from '../types.ts';
+
+export interface DescribedSkill {
+  readonly skill: SkillInit;
+  /** Set if the nearest agents have no skills. */
+  readonly workers?: readonly SkillReplica[];
+}
+
+/** An auction spreads parts over its bidders, so only agents that fit nearly as well as the best may bid. */
+const rivalShare = 0.9;
+
+/** @throws AmpError AMP-1406 if nobody fits, or if the nearest skill must be named */
+export async function findDescribedSkill(caller: Caller, description: string): Promise<DescribedSkill> {
+  const peers = await caller.directory.byMeaning(description, undefined, true);
+  const [best] = peers;
+
+  if (best.skill !== undefined) {
+    const skill = { name: best.skill, description: best.description };
+    if (description !== skill.name) requireOpenSkill(skill, await caller.directory.known(skill));
+    return { skill };
+  }
+
+  const rivals = peers.filter((one) => one.skill === undefined && one.score >= rivalShare * best.score);
+  return {
+    skill: { name: `task-${deriveId(description).slice(0, 8)}`, description },
+    workers: rivals.map(({ did, name }) => ({ did, name, readsText: false, takesOnlyTasks: true })),
+  };
+}
