@@ -53,6 +53,8 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 export const testedElsewhere: Readonly<Record<string, string>> = {
   tutorial: 'test/timeline/tutorials.system.test.ts',
   'tutorial-data': 'test/timeline/tutorials.system.test.ts',
+  'tutorial-python': 'test/python/pip-install.system.test.ts',
+  votes: 'test/votes/older-nodes.system.test.ts',
   memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
   'build#the-task-board': 'test/board/guide.system.test.ts',

@@ -14,7 +14,7 @@ test('a preview and a consent name all that waits, what no mask covers, and a lo
   await recordAdded('crm', entry, { isNew: true });
   writeFiles(entry.folder, {
     'staff.csv': csv.replace('iban', 'account'),
-    'old/staff.csv': csv,
+    'old/staff.csv': csv.replace('id', 'number'),
     'copy.csv': csv,
     'dump.sql': "INSERT INTO staff VALUES(1,'XX01');\n",
     'staff.md': '1|XX01\n',
@@ -25,7 +25,7 @@ test('a preview and a consent name all that waits, what no mask covers, and a lo
   expect(describePending('Shared:', pending).sort()).toEqual([
     '  copy.csv: no mask covers copy.id, copy.iban',
     '  dump.sql: no mask covers it, so readers get all its text',
-    '  old/staff.csv: no mask covers staff.id; masked: staff.iban',
+    '  old/staff.csv: no mask covers staff.number; masked: staff.iban',
     '  staff.csv: no mask covers staff.id, staff.account',
     '  staff.md: no mask covers it, so readers get all its text',
     'Shared:',

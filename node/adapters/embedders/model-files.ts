@@ -104,6 +104,8 @@ async function fetchOnce(
       continue;
     }
     try {
+      // Another download may have ended while the lock was being taken.
+      if (existsSync(path)) return await handle.close();
       await handle
         .writeFile(read())
         .then(() => handle.sync())

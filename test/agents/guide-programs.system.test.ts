@@ -7,10 +7,15 @@ import { bin } from '../harness/command.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { makeFolder } from '../sources/local-share.ts';
 
-test.for(['release.ts', 'release.py'])('%s prints what the guide says', async (file) => {
-  const page = readGuide('votes');
+test.for([
+  ['release.ts', 'votes', 'although'],
+  ['release.py', 'votes', 'although'],
+  ['notice.ts', 'coalitions', ' from '],
+  ['notice.py', 'coalitions', ' from '],
+] as const)('%s prints what the guide says', async ([file, guide, word]) => {
+  const page = readGuide(guide);
   const [program] = new RegExp(`^\\S+ ${file}\\n[^]*?(?=^\`\`\`)`, 'm').exec(page)!;
-  const [, output] = /The chair prints `(.+?)`/.exec(page)!;
+  const [, output] = /The \w+ prints `(.+?)`/.exec(page)!;
 
   const cwd = makeFolder({ [file]: program });
   const home = makeFolder({});
@@ -32,6 +37,6 @@ test.for(['release.ts', 'release.py'])('%s prints what the guide says', async (f
   });
 
   let last = '';
-  for await (last of createInterface({ input: dev.stdout })) if (last.includes('although')) break;
+  for await (last of createInterface({ input: dev.stdout })) if (last.includes(word)) break;
   expect(last).toContain(output);
 });
