@@ -3,7 +3,6 @@
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { generalTopic } from '../../protocol/decisions/index.ts';
 import {
   type AttachedAgent,
   type DeliveredOf,
@@ -11,16 +10,10 @@ import {
   sleep,
   watchIfSlow,
 } from '../connection/index.ts';
-import type { Question } from '../decisions/index.ts';
+import { type Question, readVoteBounds, topicOfVote, voteMark } from '../decisions/index.ts';
 import type { Caller } from './call-skills.ts';
 import { readSurely } from './reconnect.ts';
 import { MachineLoads, type Voter } from './vote-machines.ts';
-
-/** In an invitation: an id that all rounds of one vote share. Voters up to 0.9.0 read it only there. */
-export const voteMark = 'amp/vote';
-
-/** Carries that id in the ballot, because a kept space has one invitation for many votes. */
-export const topicOfVote = (id: string) => ({ ...generalTopic, item: `${voteMark} ${id}` });
 
 /** One round of a vote. */
 export interface Round {
@@ -107,6 +100,13 @@ export class CastBallots<Choice> {
 
   noteInvitation({ space, ext }: DeliveredOf<'invite'>): void {
     if (typeof ext?.[voteMark] === 'string') remember(this.#votes, space, topicOfVote(ext[voteMark]).item);
+  }
+
+  /** A round with another replica can follow the deadline, and then needs this handler's result. */
+  boundsOf(question: Question) {
+    const { account, deadlineAt } = readVoteBounds(question);
+    const nextRoundMs = this.#votes.has(question.space) ? question.deadlineAt - Date.now() : 0;
+    return { account, deadlineAt: Math.max(deadlineAt, question.deadlineAt + nextRoundMs) };
   }
 
   castOnce({ space, from, question, options, rule, topic }: Question, choose: () => Choice): Choice {

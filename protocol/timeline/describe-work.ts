@@ -1,5 +1,7 @@
 /** Describes the steps of coalitions and contracts. */
+
 import { countOf } from '../count-of.ts';
+import { describeSpent, reactionAlarm } from '../thinking.ts';
 import { type LoggedEvent, listMissing, nameIn, type Sentence } from './entry.ts';
 import type { AwardReason, ReportedBid, WorkStep } from './work-step.ts';
 
@@ -77,10 +79,26 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
           isFault: true,
         },
       ];
+    case 'usage':
+      return event.usage ? [describeUsage(event.usage, requester)] : [];
+    case 'reactions': {
+      const what = `has reacted with ${reactionAlarm.calls} LLM calls in ten minutes`;
+      return [{ kind: 'outcome', who: requester, what, detail: 'no budget stops it', isFault: true }];
+    }
     // A later release may log other steps.
     default:
       return [];
   }
+}
+
+function describeUsage(
+  { unknown, unknownCount, ...spent }: WorkStep['usage'] & object,
+  who: string,
+): Sentence {
+  const more = unknownCount > unknown.length ? ` and ${unknownCount - unknown.length} more` : '';
+  const detail =
+    unknownCount > 0 ? `the spending of ${unknown.join(', ')}${more} is not fully known` : undefined;
+  return { kind: 'outcome', who, what: `has caused ${describeSpent(spent)}`, detail };
 }
 
 function describeBids(event: WorkEvent, requester: string): readonly Sentence[] {
@@ -127,7 +145,7 @@ function explainAward(event: WorkEvent): string | undefined {
     tie: `a tie with ${rival}`,
     'next-best': event.rival === undefined ? 'the only bidder left' : `the best score left, ${scores}`,
     'less-busy': `${lead}, but already has a part`,
-    sooner: `${lead}, but would finish later`,
+    sooner: `${lead}, but is expected to finish later`,
     pair: `${lead}, but has done worse with the other members`,
     reputation: `${rival} scores higher, but within a team the better reputation goes first`,
     shared: `${rival} scores higher, but the members of a team share its parts`,

@@ -1,6 +1,8 @@
 /** What a requester reports to its own node about a coalition or a contract. No message holds its scores and reasons. */
+
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
+import { usageForm } from '../thinking.ts';
 
 /** The node takes `report_work`, and `filter.hops` in the query `discover`. */
 export const timelineFeature = 'timeline';
@@ -38,8 +40,20 @@ const reportedBid = z.object({
 export type ReportedBid = z.infer<typeof reportedBid>;
 
 export const workStepFields = {
-  /** The last two belong to a vote, whose space is the task. */
-  step: z.enum(['goal', 'bids', 'award', 'result', 'return', 'drop', 'end', 'absent', 'undecided']),
+  /** `absent` and `undecided` belong to a vote, whose space is the task. `reactions` warns of an agent's LLM calls. */
+  step: z.enum([
+    'goal',
+    'bids',
+    'award',
+    'result',
+    'return',
+    'drop',
+    'end',
+    'absent',
+    'undecided',
+    'usage',
+    'reactions',
+  ]),
   /** The goal in the step `goal`, and otherwise the name of a part. */
   text: z.string().max(stepTextMax).optional(),
   /** The best bids, the best first. */
@@ -62,6 +76,7 @@ export const workStepFields = {
   replaces: f.did.optional(),
   /** Why a worker was dropped, or why the work ended. */
   cause: f.name.optional(),
+  usage: usageForm.optional(),
   /** With the step `end`: the facts from which the node signs the coalition's record. */
   team: z
     .object({

@@ -1,12 +1,16 @@
 """Lets a broadcast end once every agent has offered or declined, as in client/work/collect-offers.ts."""
 
 import asyncio
-from contextlib import suppress
+import math
+import time
+from collections.abc import Callable
 
 from .connection import Connection
 from .environment import is_own_environment
+from .limiter import Context
 from .liveness import Liveness, watch_after
-from .wire import Message
+from .trace_context import AccountAddress, write_account
+from .wire import THINKING_MARK, Message
 
 DECLINE_MARK = "amp/decline"
 # Among more agents, the declines would cost more than the wait.
@@ -24,12 +28,9 @@ async def list_receivers(connection: Connection) -> set[str]:
 
 
 async def await_receivers(
-    connection: Connection, inbox: asyncio.Queue[Message], receivers: set[str], seconds: float
+    connection: Connection, inbox: asyncio.Queue[Message], receivers: set[str], seconds: Callable[[], float]
 ) -> None:
     """Waits until all have replied or are lost, or without receivers for the whole time. Replies stay in `inbox`."""
-    if not receivers:
-        return await asyncio.sleep(seconds)
-
     silent = set(receivers)
     replies: list[Message] = []
 
@@ -38,15 +39,18 @@ async def await_receivers(
             inbox.put_nowait({"type": "lost", "from": event.agent})
 
     async def read() -> None:
-        while silent or not inbox.empty():
+        while silent or not receivers or not inbox.empty():
             replies.append(await inbox.get())
             silent.discard(replies[-1]["from"])
 
-    stop_watching = watch_after(connection, sorted(receivers), on_verdict)
+    stop_watching = watch_after(connection, sorted(receivers), on_verdict) if receivers else lambda: None
+    started_at = time.monotonic()
+    reading = asyncio.ensure_future(read())
     try:
-        with suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(read(), seconds)
+        while not reading.done() and (left := round(started_at + seconds() - time.monotonic(), 3)) > 0:
+            await asyncio.wait([reading], timeout=left)
     finally:
+        reading.cancel()
         stop_watching()
 
     for reply in filter(is_offer_or_decline, replies):
@@ -65,3 +69,12 @@ async def decline(connection: Connection, asked: Message) -> None:
     if asked.get("ext", {}).get(DECLINE_MARK) is True:
         head = {"to": asked["from"], "parent": asked["id"], "thread": asked.get("thread", asked["id"])}
         await connection.send(type="progress", task=asked["id"], fencing=0, content={"judging": {"forMs": 0}}, **head)
+
+
+def open_context(asked: Message) -> Context:
+    """A requester before 0.10.0 names no account and no deadline."""
+    context = Context(math.inf, asked.get("trace"), sender=asked["from"])
+    if isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
+        context.ends_at = time.monotonic() + wait_ms / 1000
+        context.tracestate = write_account(AccountAddress(asked["from"], asked["id"]))
+    return context

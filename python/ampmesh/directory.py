@@ -60,6 +60,8 @@ class Replica:
     """Its entry in the node's list of agents."""
     health: Message = field(default_factory=dict)
     """Its entry in the node's record of health, if it has one."""
+    takes_only_tasks: bool = False
+    """It has no such skill, but fits the description of a part."""
 
     @property
     def is_suspect(self) -> bool:

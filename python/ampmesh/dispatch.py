@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
+from .account import Accounts
 from .auction_forms import BID_SKILL, TURN_SKILL
 from .bidding import Bidding
 from .connection import Connection
@@ -12,6 +13,7 @@ from .mail import from_content, to_content
 from .models import drop_nulls, json_schema
 from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool
 from .tasks import Task
+from .thinking import THINKING_SKILL
 from .typed import read_label
 from .values import to_json
 from .wire import CALL_MARK, Message, activity, new_id, now_ms, suggest
@@ -21,11 +23,14 @@ async def take_call(
     connection: Connection,
     handlers: list[SkillHandler],
     bidding: Bidding,
+    accounts: Accounts,
     frame: Message,
     value: Any,
     emit: Emit | None,
 ) -> Any:
     name, names = frame["skill"], [one.skill.name for one in handlers]
+    if name == THINKING_SKILL:
+        return await accounts.answer(value)
     if name == BID_SKILL:
         return await bidding.answer_bid_request(frame, value)
     if name == TURN_SKILL and emit is not None:
@@ -33,7 +38,8 @@ async def take_call(
 
     award = frame.get("part", {}).get("award", {})
     id = frame["step"]["id"] if "step" in frame else award.get("task") or new_id()
-    terms = {"task": id, "fencing": 1, "deadlineAt": now_ms() + frame["timeoutMs"], "content": value}
+    deadline_at = now_ms() + frame["timeoutMs"] - frame.get("part", {}).get("overtimeMs", 0)
+    terms = {"task": id, "fencing": 1, "deadlineAt": deadline_at, "content": value}
     ext = {"amp/skill": award.get("label", f"[skill:{name}]"), CALL_MARK: frame}
     request = SkillRequest(connection, Task(connection, {**frame, **terms, "ext": ext}), value, frame, emit)
     if name == TOOLS_SKILL and handlers:

@@ -30,6 +30,7 @@ from .wire import (
     CALLS_TAG,
     IDEMPOTENT_TAG,
     NAMED_TAG,
+    THINKING_MARK,
     TOOLS_TAG,
     AmpError,
     Message,
@@ -135,8 +136,10 @@ class SkillHandler:
         if is_llm and self.llm == "approve":
             with waiting(request.on_wait):
                 await self._await_approval(request, task.caller)
-        ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
+        overtime_ms = request.head.get("part", {}).get("overtimeMs", 0)
+        ends_at = time.monotonic() + ((task.deadline_at or math.inf) + overtime_ms - now_ms()) / 1000
         context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate, self.approvers)
+        context.sender = task.sender
         held = request.take_place(request.head, self.limiter) if request.take_place else None
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT), held):
             if task.key is not None and (journal := read_journal()):
@@ -230,7 +233,11 @@ class SkillHandler:
         audience = [f"with:{name}" for name in self.options.get("audience") or []]
         if len(audience) <= 26 and all(len(tag) <= 64 for tag in audience):
             tags += audience
-        bidding = {CALLS_GUARANTEE: not needs_mail, INPUT_GUARANTEE: self.options.get("bids_see_input")}
+        bidding = {
+            THINKING_MARK: True,
+            CALLS_GUARANTEE: not needs_mail,
+            INPUT_GUARANTEE: self.options.get("bids_see_input"),
+        }
         guarantees = OPERATION_TAGS if marks[SOURCE_TAG] else [one for one, is_set in bidding.items() if is_set]
         return {"tags": tags, "guarantees": guarantees, **(schemas if fits else {})}
 

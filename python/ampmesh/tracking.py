@@ -27,7 +27,7 @@ class WorkTracker:
     def __init__(self) -> None:
         self._tallies: defaultdict[str, Tally] = defaultdict(Tally)
         self.on_change: Callable[[], None] = lambda: None
-        self.llm = {"calls": 0, "tokens": 0, "cost": 0}
+        self.llm: dict[str, float] = {"calls": 0, "tokens": 0, "cost": 0}
         self.problem: tuple[int, str] | None = None
         """The time and text of the latest failure. It may quote a request."""
 
@@ -57,9 +57,10 @@ class WorkTracker:
             del self._tallies[name].started_at[key]
             self.on_change()
 
-    def count_llm_call(self, tokens: int) -> None:
+    def count_llm_call(self, tokens: int, cost: float) -> None:
         self.llm["calls"] += 1
         self.llm["tokens"] += tokens
+        self.llm["cost"] += cost
         self.on_change()
 
     def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "") -> None:

@@ -1,16 +1,18 @@
 /** Calls to a model server, good and broken. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { readRetryAfter } from '../../../client/internal.ts';
 import {
   type Manner,
   type ModelServer,
   startModelServer,
   verboseLength,
 } from '../../../test/models/model-server.ts';
-import { findTrouble, openModel, readRetryAfter } from './open-model.ts';
+import { findTrouble, openModel } from './open-model.ts';
 
 let server: ModelServer;
 beforeAll(async () => {

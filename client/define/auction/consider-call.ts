@@ -1,10 +1,13 @@
 /** A defined agent's answer to a `cfp`: from a contract, a team, or an auction that must use mail. */
+
 import * as z from 'zod';
 import { auctionMark, bidRefusals, bidRequest, type Terms } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { jsonObject } from '../../../protocol/message-fields.ts';
+import { readAccount, thinkingLimits } from '../../../protocol/thinking.ts';
 import { CallRefusal } from '../../calls/index.ts';
 import type { TeamContent } from '../../connection/index.ts';
+import { whileWanted } from '../../thinking/index.ts';
 import { modestCost, type WorkAnswer, type WorkCall } from '../../work/index.ts';
 import { fromContent } from '../call-by-mail.ts';
 import type { SkillRunner } from '../run-skill.ts';
@@ -17,17 +20,30 @@ export interface ConsiderInit {
   readonly makeBids: MakeBids;
 }
 
-const auctionFacts = z.object({ inputs: bidRequest.shape.inputs, credential: jsonObject.optional() });
+const auctionFacts = z.object({
+  inputs: bidRequest.shape.inputs,
+  credential: jsonObject.optional(),
+  traceparent: z.string().optional(),
+  tracestate: z.string().optional(),
+});
 
 export function createConsider({ agent, signal }: Self, { match, makeBids }: ConsiderInit) {
-  async function bidFor(runner: SkillRunner, from: Did, goal: string, { context }: WorkCall) {
+  async function bidFor(runner: SkillRunner, from: Did, goal: string, { context, workMs }: WorkCall) {
     const content = context?.[auctionMark] as TeamContent | undefined;
-    const { inputs, credential } = auctionFacts.parse(
-      content ? (await fromContent(agent, content, from)).value : {},
-    );
+    const {
+      inputs,
+      credential,
+      traceparent: trace,
+      tracestate,
+    } = auctionFacts.parse(content ? (await fromContent(agent, content, from)).value : {});
     if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
 
-    const [terms = null] = await makeBids(runner, { from, signal, deadlineAt: Infinity }, { goal, inputs });
+    const deadlineAt = Date.now() + Math.max(workMs, thinkingLimits.totalMs);
+    const [terms = null] = await whileWanted(
+      agent,
+      { account: readAccount(tracestate), signal, deadlineAt },
+      (wanted) => makeBids(runner, { from, signal: wanted, deadlineAt, trace, tracestate }, { goal, inputs }),
+    );
     return terms;
   }
 

@@ -42,7 +42,8 @@ export function createPartRunner(agent: Agent) {
     const { task, label, fencing } = call.part!.award!;
     const id = task as MessageId;
     const budget = openSeatBudget(createMemoryStore(), coalition, grant);
-    const outer = { depth: 0, endsAt: call.deadlineAt, leaseMs: replyMs };
+    const deadlineAt = call.deadlineAt - (call.part!.overtimeMs ?? 0);
+    const outer = { depth: 0, endsAt: deadlineAt, leaseMs: replyMs };
     let joined: JoinedSpace | undefined;
 
     function join(): JoinedSpace {
@@ -63,6 +64,7 @@ export function createPartRunner(agent: Agent) {
         id,
         coalition,
         fencing,
+        deadlineAt,
         signal,
         skills: [label],
         form: (wanted) => formNested(seat, wanted),

@@ -6,9 +6,12 @@ import type { MessagingComponents } from './messaging-components.ts';
 
 export function logWork(
   { core, presence }: MessagingComponents,
-  { did: agent, link }: LocalAgent,
+  reporter: LocalAgent,
   report: EdgeMessageOf<'report_work'>,
 ): void {
+  const { did: agent, link } = reporter;
+  if (report.step === 'reactions') reporter.reactionAlarmAt = core.clock.nowMs();
+
   // The event would tell a guest the name of any agent.
   if (link?.access?.limits !== undefined) return;
 
@@ -39,6 +42,7 @@ export function logWork(
     replaces,
     cause,
     waitMs,
+    usage: report.usage,
     names: Object.fromEntries(attachments.map((one) => [one.agent, one.name])),
   };
   // Any member of a private job may put its text into a goal.

@@ -14,6 +14,7 @@ from typing import Any, BinaryIO
 from websockets.exceptions import ConnectionClosed
 
 from .. import study
+from ..http_post import Response
 from ..node import Node
 from ..typed import misuse
 from ..wire import AmpError, Message
@@ -73,6 +74,9 @@ class VirtualNode(Node):
             advice = "`ask`, `search`, `sources`, `documents` and `board` need real nodes."
             self.world.refuse(f"The request {method} {route}", advice)
         yield io.BytesIO(reply)
+
+    async def post(self, path: str, body: bytes, headers: dict[str, str]) -> Response:
+        return Response(200, {}, await asyncio.to_thread(self.fetch, "POST", path, body))
 
     def _transfer(self, path: str, body: bytes | None) -> bytes:
         data = None if body is None else base64.b64encode(body).decode()

@@ -4,9 +4,10 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
+import { createTries } from '../../../../client/internal.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
-import { createTries, errorTextOf } from '../retry.ts';
-import { addSpending, type Spending } from '../spending.ts';
+import { addSpending, type Spending } from '../../../../protocol/spending.ts';
+import { errorTextOf } from '../retry.ts';
 import type { Calls } from './calls.ts';
 import type { Bidder, Intent, Offer } from './member-types.ts';
 

@@ -10,7 +10,7 @@ import {
   type RequesterMachine,
   requesterTimer,
 } from '../../../../protocol/job/requester.ts';
-import type { Spending } from '../spending.ts';
+import type { Spending } from '../../../../protocol/spending.ts';
 
 type Untimed<Input> = Input extends unknown ? Omit<Input, 'atMs'> : never;
 

@@ -2,6 +2,8 @@
  * Makes one LLM call: chooses a model, fits the prompt, reserves budget, waits for a server slot, and records the
  * usage.
  */
+
+import type { BudgetAccount } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { CallPriority } from '../../../../protocol/model-slots.ts';
@@ -11,7 +13,6 @@ import { type Audit, type CallContext, listReaders } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import type { ModelAnswer, ModelRequest } from '../model.ts';
 import { countTokens, listImages } from '../prompt.ts';
-import type { BudgetAccount } from './agent-budget.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
 import {
   chooseWindow,
@@ -138,8 +139,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     const { signal, id: work, trace } = callContext;
     const readers = listReaders(callContext);
     const isBackground =
-      wanted.priority === 'idle' || (wanted.priority === 'normal' && callContext.job === undefined);
+      wanted.priority === 'idle' ||
+      (wanted.priority === 'normal' && (callContext.job ?? callContext.thought) === undefined);
     const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
+    if (callContext.thought) await callContext.thought.admit();
     const { spare, settle } = parts.budget.reserve(callContext, {
       tokens: readCount + answerTokensMin,
       cost: priceOfCall(model, readCount, answerTokensMin),
@@ -196,6 +199,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         callContext,
       );
       endCall?.();
+      if (answer !== undefined) callContext.thought?.spend({ calls: 1, ...used });
       settle(
         used.tokens === 0
           ? undefined

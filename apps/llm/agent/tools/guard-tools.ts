@@ -2,10 +2,11 @@
  * The single entry point for tool calls from the model, its programs and other agents. It applies limits, approvals,
  * journaling and auditing.
  */
+
+import type { BudgetAccount } from '../../../../client/internal.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { addSpending, errorTextOf, type Spending } from '../../../jobs/job/index.ts';
 import type { Audit, AuditedCall } from '../call-context.ts';
-import type { BudgetAccount } from '../calling/agent-budget.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { ToolApprovals } from './approvals.ts';
 import type { AgentTool, ToolResult, ToolUse } from './tool.ts';

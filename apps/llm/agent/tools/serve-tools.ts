@@ -5,6 +5,7 @@ import {
   type IncomingCall,
   identify,
   Limiter,
+  openBudgetAccount,
   type ToolProgress,
   toolRequestMark,
   toolRequestSchema,
@@ -15,7 +16,6 @@ import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
 import { decide } from '../../../../protocol/privacy/index.ts';
 import { suggest } from '../../../../protocol/suggest.ts';
 import type { Audit } from '../call-context.ts';
-import { openBudgetAccount } from '../calling/agent-budget.ts';
 import { openJournal } from '../journal.ts';
 import { openToolApprovals } from './approvals.ts';
 import { guardTools } from './guard-tools.ts';

@@ -1,0 +1,15 @@
+/** Replies to a broadcast that is no job. */
+import { declineMark, jobMessage } from '../../protocol/job/messages.ts';
+import type { Agent, DeliveredOf } from '../connection/index.ts';
+
+/** Without an offer it declines, if the requester wants to know. */
+export async function answerBroadcast(
+  agent: Agent,
+  { id, from, thread = id, ext }: DeliveredOf<'broadcast'>,
+  made: { readonly offer: string; readonly confidence: number } | undefined,
+): Promise<void> {
+  const head = { to: from, parent: id, thread };
+  if (made !== undefined) await agent.send({ type: 'capability_match', ...head, ...made });
+  else if (ext?.[declineMark] === true)
+    await agent.send({ ...jobMessage(id, { judging: { forMs: 0 } }), ...head });
+}
