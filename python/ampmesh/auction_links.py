@@ -16,6 +16,7 @@ from .auction_forms import (
     AUCTION_MARK,
     BID_SKILL,
     BUSY,
+    CALLS_GUARANTEE,
     DECLINED,
     LISTED_PARTS_MAX,
     TURN_SKILL,
@@ -181,7 +182,10 @@ class MailLink:
             # Its capability stands for its bid, because asking an assistant would cost an LLM call.
             return BidAnswer([Terms(PLAIN_CONFIDENCE)], "tasks", Capacity(LISTED_PARTS_MAX, LISTED_PARTS_MAX, 0, 0, 0))
 
-        self._auction.account.unmetered.add(self.worker.name)
+        # If an agent that takes calls gets mail, a gate may block its reports too.
+        if not self._may_think or CALLS_GUARANTEE in self.worker.record.get("guarantees", []):
+            self._auction.account.unmetered.add(self.worker.name)
+
         bids: list[Terms | None] = []
         declined: list[OpenPart] = []
 
@@ -289,7 +293,9 @@ class MailLink:
         )
 
         label = part.skill.description if self.worker.takes_only_tasks else part.label
-        auction.account.unmetered.add(peer.name)
+        if self.worker.takes_only_tasks:
+            auction.account.unmetered.add(peer.name)
+
         auction.mailed[peer.did] += 1
         connection.loop.call_later(AWARD_SECONDS, self._used.set)
         try:

@@ -109,7 +109,7 @@ class CastBallots:
 
     def _open_context(self, message: Message, item: str) -> Context:
         """With an account, the requester cancels the handler, so that can outlast the ballot's own deadline."""
-        requester: str = message.get("asker", message["from"])
+        requester = message.get("asker") or message["from"]
         mark, _, id = item.partition(" ")
         tracestate = write_account(AccountAddress(requester, id)) if mark == VOTE_MARK and id else None
 
