@@ -71,7 +71,7 @@ export const serviceErrors = {
   },
   'AMP-2102': {
     name: 'agent-budget-used-up',
-    todo: 'Raise `budget` in the agent file, or make a smaller request.',
+    todo: 'Raise the `budget` of the agent or the request, or make a smaller request.',
   },
   'AMP-2103': {
     name: 'tool-server-failed',

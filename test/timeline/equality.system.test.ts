@@ -45,7 +45,7 @@ function predict(scouts: readonly Scout[]): readonly (readonly string[])[] {
         (one) => `${one.name} bids ${one.confidence.toFixed(2)} (reputation 0.50, score ${score(one)})`,
       ),
       `${first.name} wins "north" (the best score, ${compare(first, second)})`,
-      ...(first.isBroken ? [takeover] : []),
+      ...(first.isBroken ? [`grower drops ${first.name} (it failed at a part)`, takeover] : []),
       `${(first.isBroken ? second : first).name} delivers "north"`,
       'grower has all results',
       claim,

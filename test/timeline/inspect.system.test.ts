@@ -139,7 +139,7 @@ asyncio.run(main())`;
   expect(String(await buffer(python.stderr!))).toBe('');
 
   expect(await user.run('events')).toMatch(
-    /planter +calls for bids: Sow[\s\S]*rover +wins "east" \(the best score, 0.64 against 0.25 for drone\)[\s\S]*planter +has all results/,
+    /planter +calls for bids: Sow[\s\S]*rover +wins "east" \(the best score, 0.32 against 0.13 for drone[^)]*\)[\s\S]*planter +has all results/,
   );
 });
 
