@@ -10,7 +10,7 @@ const logs = ['events', 'trail', 'access-log-1', 'job-heads', 'job-notes'];
 /** Agents and neighbours send these again after a restart. */
 const directories = [
   ...['instance', 'instance-grant', 'discovery/outcome', 'discovery/playbook'],
-  ...['agents', 'keys', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
+  ...['agents', 'keys', 'session-keys-1', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
   ...['discovery/capability', 'discovery/annex', 'discovery/sequence', 'discovery/beacon'],
   ...[
     'known-peers',
