@@ -60,6 +60,9 @@ function predict(scouts: readonly Scout[]): readonly (readonly string[])[] {
   ];
 }
 
+/** A line names a machine only if the node knows that name, and a busy computer may delay an award. */
+const withoutCircumstances = (line: string) => line.replaceAll(/ on n\d+|; the part waited [\d.]+ s/g, '');
+
 function simulate(scouts: readonly Scout[], seed: number, folder: string): readonly string[] {
   const program = join(folder, 'program.ts');
   const farm = JSON.stringify(join(import.meta.dirname, 'farm.ts'));
@@ -74,7 +77,8 @@ function simulate(scouts: readonly Scout[], seed: number, folder: string): reado
   expect(events).toContainEqual(expect.objectContaining({ who: 'grower', text: 'logs: done' }));
   return events
     .filter(({ what, kind }) => what === 'timeline' && kind !== 'log')
-    .map(({ who, text, detail }) => `${who} ${text}${detail ? ` (${detail})` : ''}`);
+    .map(({ who, text, detail }) => `${who} ${text}${detail ? ` (${detail})` : ''}`)
+    .map(withoutCircumstances);
 }
 
 test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
@@ -111,7 +115,8 @@ test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
         return events
           .flatMap(createDescriber())
           .filter((entry) => !isRoutine(entry) && entry.kind !== 'problem' && entry.kind !== 'machine')
-          .map(formatEntry);
+          .map(formatEntry)
+          .map(withoutCircumstances);
       }
       await expect.poll(async () => (await readReal()).toSorted(), { timeout: 30_000 }).toEqual(expected);
 

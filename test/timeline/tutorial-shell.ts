@@ -29,6 +29,8 @@ export function readTutorial(page: string): readonly TutorialStep[] {
 export function listAbsentLines(shown: string, output: string, varying: RegExp): readonly string[] {
   const normalize = (line: string) =>
     line
+      // A busy computer may delay an award.
+      .replace(/; the part waited [\d.]+ s/, '')
       .replaceAll(varying, 'N')
       .replaceAll(/[\s─]+/g, ' ')
       .trim();
