@@ -26,6 +26,7 @@ test.skipIf(whyNoHosts() !== undefined).each(['0.8.0', '0.9.0'] as const)(
     async function sendOrder(...flags: string[]) {
       const file = head.write('order.json', '');
       const { said } = await head.try('cluster', 'up', 'web01', '--ssh', `sh ${script}`, ...flags);
+      expect(readFileSync(file, 'utf8'), said).not.toBe('');
       const { profile } = JSON.parse(readFileSync(file, 'utf8')).cluster;
       return { profile, hasNotice: said.includes('newer profile') };
     }

@@ -8,7 +8,13 @@ export async function setup(): Promise<() => void> {
   await buildCommand(folder);
   process.env.AMPMESH_TEST_COMMAND = `${folder}/dist/cli/ampmesh.js`;
   copyAssets(folder);
-  for (const path of ['protocol/schema', 'examples/agents', 'python/ampmesh', 'python/pyproject.toml'])
+  for (const path of [
+    'protocol/schema',
+    'deploy/profiles',
+    'examples/agents',
+    'python/ampmesh',
+    'python/pyproject.toml',
+  ])
     cpSync(path, `${folder}/${path}`, { recursive: true });
   // `agent new` builds the client's package with it, as in a clone.
   mkdirSync(`${folder}/scripts`);

@@ -42,7 +42,13 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(first, take('npm start -- swarm'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
   await type(first, take('npm start -- company'), /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);
 
-  await type(first, take('cli/ampmesh.js agent dev'), /wins "soil".*gets the outcome: yes/s, demo);
+  // Node.js runs no TypeScript inside `node_modules`, so the example is copied.
+  first.write(
+    'examples/agents/survey.ts',
+    readFileSync(join(installed, 'examples/agents/survey.ts'), 'utf8'),
+  );
+  const survey = take('cli/ampmesh.js agent dev').replace('cli/ampmesh.js', 'ampmesh');
+  await type(first, survey, /water: yes/, { staysUp: true });
 
   const create = take('ampmesh agent new');
   await type(first, create, /my-agents/);
