@@ -70,7 +70,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   const link = await type(first, take('ampmesh invite'), /ampmesh:join#[\w-]+/);
   await type(other, take('ampmesh up').replace('ampmesh:join#…', link), /has joined/);
   other.write('Documents/pump.md', 'Pump prices: the Zephyr pump costs 40 euros.\n');
-  await type(other, take('ampmesh add'), /Documents/);
+  await type(other, take('ampmesh add ~'), /Documents/);
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
   await type(first, 'ampmesh query', /lines of pump/);

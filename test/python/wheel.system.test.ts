@@ -6,6 +6,22 @@ import { startChatTeam } from '../integrations/chat-team.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { installWheel } from './venv.ts';
 
+/** These start nodes of their own, and other test files run them. */
+const withOwnMesh = [
+  'auction',
+  'calls',
+  'crowds',
+  'defined_agents',
+  'endurance',
+  'liveness',
+  'runs',
+  'scripts',
+  'state',
+  'thinking',
+  'topic_gaps',
+  'virtual',
+];
+
 const { mesh, launch, carryJobs, atEnd } = useIntegrationMesh();
 let venv: Awaited<ReturnType<typeof installWheel>>;
 
@@ -42,7 +58,7 @@ describe('with the development tools', () => {
     'ruff check --line-length 120 model-pool',
     'mypy --strict --cache-dir example-cache example.py',
     'mypy --strict source/ampmesh',
-    'pytest -q source/tests --ignore source/tests/test_defined_agents.py --ignore source/tests/test_calls.py --ignore source/tests/test_state.py --ignore source/tests/test_runs.py --ignore source/tests/test_crowds.py --ignore source/tests/test_liveness.py --ignore source/tests/test_virtual.py --ignore source/tests/test_scripts.py',
+    `pytest -q source/tests ${withOwnMesh.map((name) => `--ignore source/tests/test_${name}.py`).join(' ')}`,
   ])('%s', async (command) => {
     const env = { OPENAI_BASE_URL: `${mesh.nodes[0]!.httpUrl}/v1` };
     const { code, stdout, stderr } = await launch([venv.python, '-m', ...command.split(' ')], env).ended;
