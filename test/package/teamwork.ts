@@ -1,4 +1,4 @@
-/** One agent on each node forms coalitions with the others, claims their results and calls votes. The second has an older client. */
+/** One agent on each node forms coalitions with the others, claims their results and votes. The second has an older client. */
 import { expect, onTestFinished } from 'vitest';
 import * as current from '../../client/index.ts';
 
@@ -39,6 +39,8 @@ export async function startTeamwork(
     await self.graph.claim(team.results.soil, { subject: self.name, predicate: plot, value: 'dry' });
     claims[at]!.push(team.results.soil);
 
+    // With a client or a node of 0.9.0, a requester can miss the outcome during a restart. The first node goes back to it.
+    if (at < 2) return;
     const vote = await self.decide({
       question: `Water ${plot}?`,
       options: ['yes', 'no'],

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { findCount } from '../../protocol/decisions/index.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { pause } from '../liveness/scene.ts';
@@ -80,5 +80,18 @@ test("the terms of a vote survive a restart of the requester's node", () =>
     crash(0);
     world.boot(0);
 
+    expect(await voting).toMatchObject({ outcome: 'yes', missing: [] });
+  }));
+
+test('a requester gets the outcome that was reached while it was disconnected', () =>
+  inCommittee('yes yes@2 yes@2', { nodes: 3 }, async ({ vote, peers, chair, crash, world }) => {
+    const voting = vote();
+    await pause(1_000);
+    // The socket loses what the node writes just before its end.
+    vi.spyOn(peers[0]!.local.get(chair.did)!.link!, 'send').mockReturnValue();
+    await pause(2_000);
+
+    crash(0);
+    world.boot(0);
     expect(await voting).toMatchObject({ outcome: 'yes', missing: [] });
   }));
