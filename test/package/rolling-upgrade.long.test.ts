@@ -178,6 +178,6 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
       expect(contributions.map(({ id }) => id)).toContain(deliverable!.id);
     }
   console.log(
-    `${teamwork.claims.flat().length} rounds of a coalition, a claim and a vote, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
+    `${teamwork.claims.flat().length} claims among coalitions and votes, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
   );
 });

@@ -29,15 +29,16 @@ export async function startTeamwork(
   async function playRound(at: number, count: number): Promise<void> {
     const { self, probe } = members[at]!;
     const plot = `Plot ${at}.${count}`;
+    const finding = `${plot} is dry`;
 
-    const team = await self.formCoalition({
-      goal: `Survey ${plot}`,
-      parts: { soil: probe.with(plot) },
-      timeoutMs,
-    });
-    expect(team.results.soil).toBe(`${plot} is dry`);
-    await self.graph.claim(team.results.soil, { subject: self.name, predicate: plot, value: 'dry' });
-    claims[at]!.push(team.results.soil);
+    // A client of 0.9.0 only bids. Its own coalitions fail if its node restarts during their two seconds for bids.
+    if (at !== 1) {
+      const parts = { soil: probe.with(plot) };
+      const team = await self.formCoalition({ goal: `Survey ${plot}`, parts, timeoutMs });
+      expect(team.results.soil).toBe(finding);
+    }
+    await self.graph.claim(finding, { subject: self.name, predicate: plot, value: 'dry' });
+    claims[at]!.push(finding);
 
     // With a client or a node of 0.9.0, a requester can miss the outcome during a restart. The first node goes back to it.
     if (at < 2) return;
