@@ -31,7 +31,7 @@ export async function startTeamwork(
     const plot = `Plot ${at}.${count}`;
     const finding = `${plot} is dry`;
 
-    // A client of 0.9.0 only bids. Its own coalitions fail if its node restarts during their two seconds for bids.
+    // A client of 0.9.0 only bids. Its own coalitions fail if no bid arrives within two seconds.
     if (at !== 1) {
       const parts = { soil: probe.with(plot) };
       const team = await self.formCoalition({ goal: `Survey ${plot}`, parts, timeoutMs });
