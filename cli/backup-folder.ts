@@ -18,6 +18,7 @@ import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
 import { copyStore, openSqliteStore } from '../node/adapters/sqlite-store.ts';
 import { homeFolder } from '../node/local/home-folder.ts';
+import { markGraphRestored } from '../node/runtime/graph/index.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { restoreMarker } from '../protocol/raft/index.ts';
 import { deployKeysFolder, listDeployKeys } from './backup-deploy-keys.ts';
@@ -148,6 +149,7 @@ export function restoreBackup(folder: string, { files }: BackupList, data: strin
         });
     const store = openSqliteStore({ file: join(draft, storeFile) });
     store.commit([restoreMarker(randomUUID())]);
+    markGraphRestored(store, Date.now());
     store.close();
   });
 }

@@ -8,7 +8,7 @@
  * ```
  */
 
-export { createMembership, findCut, type KnownAttachments, writeCuts } from './membership.ts';
+export { createMembership, findCut, type KnownAttachments, readCut, writeCuts } from './membership.ts';
 export { type MemoryBody, memoryPageBytesMax, namesPerPacketMax, readMemoryBody } from './memory-body.ts';
 export { readBody } from './read-body.ts';
 export {

@@ -43,9 +43,13 @@ export function applyCheckpoints(state: ReplicaState, author: AuthorState, epoch
   const { unapplied } = author;
   if (!unapplied?.has(epoch)) return;
 
-  // Nobody serves a copy that was replaced in turn.
-  const isComplete = ({ next }: Checkpoint) =>
-    author.replaced?.has(next.epoch) || author.epochs.get(next.epoch)?.hasName(next.seq, next.head);
+  function isComplete({ next }: Checkpoint): boolean {
+    // Nobody serves a copy that was replaced in turn.
+    if (author.replaced?.has(next.epoch)) return true;
+
+    const log = author.epochs.get(next.epoch);
+    return log !== undefined && next.seq <= (log.cutAt ?? next.seq) && log.hasName(next.seq, next.head);
+  }
 
   const due = [epoch];
   for (const copy of due) {

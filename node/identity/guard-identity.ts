@@ -23,6 +23,7 @@ import {
 } from '../local/host-binding.ts';
 import { nodeBucket, ownDid } from '../node-identity.ts';
 import { type NodeInit, readSwarmKey } from '../node-init.ts';
+import { markGraphRestored } from '../runtime/graph/index.ts';
 import { type CopyNotice, copyForm } from '../runtime/roster/index.ts';
 
 export type CopyInit = Pick<NodeInit, 'data' | 'bootstrap' | 'swarmKey'>;
@@ -75,6 +76,7 @@ async function standDown(store: Store, init: CopyInit): Promise<AmpError> {
       const copyId = randomUUID();
       // The original may have voted since. If this folder is accepted later, it counts as a restored backup.
       store.commit([restoreMarker(copyId), { bucket: nodeBucket, key: copyKey, value: copyId }]);
+      markGraphRestored(store, Date.now());
       saveBinding(data, { ...binding, copyId });
     });
   await sendNotice(store, init, false);

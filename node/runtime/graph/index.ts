@@ -3,6 +3,7 @@
 export type { GraphUpkeep } from './compaction/graph-upkeep.ts';
 export type { LostEntry } from './compaction/loss-register.ts';
 export { type CompactionThresholds, defaultThresholds } from './compaction/plan-compaction.ts';
+export { markGraphRestored } from './compaction/restored-logs.ts';
 export type { GraphHost, OpenBody, StoredView, ViewFolder } from './graph-host.ts';
 export { readCertified } from './memory-certificates.ts';
 export { byTime, listStoredSpaces, replayChanges } from './memory-history.ts';
