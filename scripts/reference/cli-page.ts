@@ -8,6 +8,20 @@ type Row = readonly [name: string, description: string];
 /** The key is the joined row. Commands list the flag under its `label`. */
 type CommonFlags = ReadonlyMap<string, { readonly label: string; readonly row: Row }>;
 
+interface Page {
+  readonly common: CommonFlags;
+  /** By joined row: the first command on the page that describes this flag. */
+  readonly describedAt: Map<string, string>;
+}
+
+interface Parent {
+  readonly path: string;
+  /** The common flags that the page states once for its subcommands. */
+  readonly labels: string;
+}
+
+/** A link replaces this many flags of an earlier command. For a single flag, it would save the reader nothing. */
+const linkedFlagsMin = 2;
 /** A flag that this many commands share is described once. */
 const commonUsesMin = 10;
 
@@ -15,19 +29,21 @@ export async function renderCliPage(): Promise<string> {
   const program = await createProgram(undefined);
   const groups = Map.groupBy(listChildren(program), (command) => command.helpGroup().replace(':', ''));
   const common = findCommonFlags(program);
+  const page: Page = { common, describedAt: new Map() };
 
   return renderPage('Command-line reference', [
     'Data goes to stdout and messages go to stderr. `ampmesh COMMAND --help` also shows examples. ' +
       'For shell completion, add `source <(ampmesh completion bash)` to `~/.bashrc`; `zsh` works the same way.',
     '## Common flags',
-    'Each command lists the common flags that it takes. A number marks another meaning of the same flag.',
+    'Each command lists the common flags that it takes. A subcommand without a list takes those that its ' +
+      'parent lists for subcommands. A number marks another meaning of the same flag.',
     renderTable(
       ['Listed as', 'Flag', 'Description'],
       [...common.values()].map(({ label, row }) => [label, ...row]),
     ),
     ...[...groups].flatMap(([title, commands]) => [
       `## ${title}`,
-      ...commands.flatMap((command) => renderCommand(command, 'ampmesh', common)),
+      ...commands.flatMap((command) => renderCommand(command, { path: 'ampmesh', labels: '' }, page)),
     ]),
   ]);
 }
@@ -54,11 +70,13 @@ function listAllFlags(command: Command): Row[] {
   return listChildren(command).flatMap((child) => [...listFlags(child), ...listAllFlags(child)]);
 }
 
+const nameOf = ([flag]: Row) => flag.replace(/ <.*>/, '');
+
 function findCommonFlags(program: Command): CommonFlags {
   const frequent = [...Map.groupBy(listAllFlags(program), (row) => row.join()).values()]
     .filter((uses) => uses.length >= commonUsesMin)
     .map((uses) => uses[0]!);
-  const byName = Map.groupBy(frequent, ([flag]) => flag.replace(/ <.*>/, ''));
+  const byName = Map.groupBy(frequent, nameOf);
 
   const labelled = [...byName].flatMap(([name, meanings]) =>
     meanings.map((row, index) => ({ label: index === 0 ? name : `${name} (${index + 1})`, row })),
@@ -66,27 +84,70 @@ function findCommonFlags(program: Command): CommonFlags {
   return new Map(labelled.map((flag) => [flag.row.join(), flag]));
 }
 
-function renderCommand(command: Command, parent: string, common: CommonFlags): string[] {
-  const path = `${parent} ${command.name()}`;
-  const help = command.createHelp();
-  const flags = listFlags(command);
-  const labels = flags.flatMap((row) => common.get(row.join())?.label ?? []);
-  const rows = [
-    ...command.registeredArguments
-      .filter(({ description }) => description !== '')
-      .map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
-    ...flags.filter((row) => !common.has(row.join())),
-  ];
-  const summary = help.subcommandDescription(command);
+function listCommonLabels(command: Command, common: CommonFlags): string {
+  const labels = listFlags(command).flatMap((row) => common.get(row.join())?.label ?? []);
+  return labels.join(', ');
+}
+
+/** The common flags that more than half of several subcommands share, or an empty text. */
+function findSharedLabels(children: readonly Command[], common: CommonFlags): string {
+  for (const [labels, users] of Map.groupBy(children, (child) => listCommonLabels(child, common))) {
+    if (users.length > 1 && users.length > children.length / 2) return labels;
+  }
+  return '';
+}
+
+function renderCommand(command: Command, parent: Parent, page: Page): string[] {
+  const path = `${parent.path} ${command.name()}`;
+  const children = listChildren(command);
+  const labels = listCommonLabels(command, page.common);
+  const shared = findSharedLabels(children, page.common);
 
   return [
     `### ${path}`,
-    `${code(`${path} ${command.usage()}`)}: ${summary}.`,
+    renderSummary(command, path),
     ...(takesSettings(command) ? ['Every [setting](settings.md) is also a flag of this command.'] : []),
-    ...(rows.length > 0 ? [renderTable(['Argument or flag', 'Description'], rows)] : []),
-    ...(labels.length > 0 ? [`[Common flags](#common-flags): ${labels.join(', ')}`] : []),
-    ...listChildren(command).flatMap((child) => renderCommand(child, path, common)),
+    ...renderOwnFlags(command, path, page),
+    ...(labels === parent.labels ? [] : [`[Common flags](#common-flags): ${labels || 'none'}`]),
+    ...(shared === '' ? [] : [`[Common flags](#common-flags) of its subcommands: ${shared}`]),
+    ...children.flatMap((child) => renderCommand(child, { path, labels: shared }, page)),
   ];
+}
+
+/** Without arguments, the usage would only repeat the heading. */
+function renderSummary(command: Command, path: string): string {
+  const summary = command.createHelp().subcommandDescription(command);
+  if (command.registeredArguments.length === 0) return `${summary[0]!.toUpperCase()}${summary.slice(1)}.`;
+
+  const usage = command.usage().replace('[options] ', '');
+  return `${code(`${path} ${usage}`)}: ${summary}.`;
+}
+
+/** The table of arguments and flags, and links to the flags that earlier commands describe. */
+function renderOwnFlags(command: Command, path: string, { common, describedAt }: Page): string[] {
+  const flags = listFlags(command).filter((row) => !common.has(row.join()));
+  const links: string[] = [];
+  const linked: Row[] = [];
+
+  for (const [earlier, rows] of Map.groupBy(flags, (row) => describedAt.get(row.join()))) {
+    if (earlier === undefined) {
+      for (const row of rows) describedAt.set(row.join(), path);
+    } else if (rows.length >= linkedFlagsMin) {
+      const link = `[${code(earlier)}](#${earlier.replaceAll(' ', '-')})`;
+      links.push(`Flags as in ${link}: ${rows.map(nameOf).join(', ')}`);
+      linked.push(...rows);
+    }
+  }
+
+  const help = command.createHelp();
+  const argumentRows = command.registeredArguments
+    .filter(({ description }) => description !== '')
+    .map((argument) => [code(argument.name()), help.argumentDescription(argument)]);
+  const rows = [...argumentRows, ...flags.filter((row) => !linked.includes(row))];
+  if (rows.length === 0) return links;
+
+  const title = argumentRows.length > 0 ? 'Argument or flag' : 'Flag';
+  return [renderTable([title, 'Description'], rows), ...links];
 }
 
 /** A description of more than two sentences is given in full in a paragraph below the table. */

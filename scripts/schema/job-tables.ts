@@ -1,19 +1,32 @@
 /** The tables of the section "Jobs" in `docs/reference/protocol.md`, from the schemas and from the conformance kit's rules. */
 import * as z from 'zod';
 import { rules } from '../../cli/conformance/rules.ts';
-import { jobMessageSchema, offerMarksSchema } from '../../protocol/job/messages.ts';
+import { evidenceSchema, ownBidSchema } from '../../protocol/job/brief.ts';
+import { jobMessageSchema, offerMarksSchema, spendingSchema } from '../../protocol/job/messages.ts';
+import { credentialSchema } from '../../protocol/privacy/identity.ts';
 
 type Schema = z.core.JSONSchema.JSONSchema;
 
 const propertiesOf = (schema: Schema) => Object.entries(schema.properties ?? {}) as [string, Schema][];
 const fieldsOf = (schema: z.ZodType) => propertiesOf(z.toJSONSchema(schema, { unrepresentable: 'any' }));
 
+/** The page defines these once. A shape comes before those that it contains. */
+const sharedShapes = Object.entries({
+  Bid: ownBidSchema,
+  Credential: credentialSchema,
+  Evidence: evidenceSchema,
+  Usage: spendingSchema,
+}).map(([name, schema]) => {
+  const shape = renderShape(z.toJSONSchema(schema, { unrepresentable: 'any' }));
+  return { name, shape };
+});
+
 export function renderJobTables(): readonly (readonly [string, string])[] {
   const kinds = fieldsOf(jobMessageSchema);
   const team = propertiesOf(kinds.find(([name]) => name === 'team')![1]);
   const describe = ([name, schema]: [string, Schema]) => [
     `\`${name}\``,
-    name === 'team' ? 'see below' : `\`${renderShape(schema)}\``,
+    name === 'team' ? 'see below' : renderValue(schema),
     schema.description ?? '',
   ];
   return [
@@ -28,15 +41,32 @@ export function renderJobTables(): readonly (readonly [string, string])[] {
       'offer-fields',
       renderTable(['Field of `ext`', 'Value', 'Meaning'], fieldsOf(offerMarksSchema).map(describe)),
     ],
+    [
+      'shared-shapes',
+      renderTable(
+        ['Type', 'Value'],
+        sharedShapes.map(({ name, shape }) => [`\`${name}\``, `\`${shape}\``]),
+      ),
+    ],
     ['job-messages', renderTable(['Kind', 'Value', 'Meaning'], kinds.map(describe))],
     [
       'team-fields',
       renderTable(
         ['Field of `team`', 'Value'],
-        team.map(([name, one]) => [`\`${name}\``, `\`${renderShape(one)}\``]),
+        team.map(([name, one]) => [`\`${name}\``, renderValue(one)]),
       ),
     ],
   ];
+}
+
+/** A table's cell, with the names of the shared shapes in place of their fields. */
+function renderValue(schema: Schema): string {
+  let text = renderShape(schema);
+  for (const { name, shape } of sharedShapes) {
+    const extended = `${shape.slice(0, -1)}, `;
+    text = text.replaceAll(shape, name).replaceAll(extended, `{...${name}, `);
+  }
+  return `\`${text}\``;
 }
 
 /** A schema in TypeScript's notation. The type `string` is left out, because it is the most frequent. */
