@@ -20,8 +20,8 @@ interface Parent {
   readonly labels: string;
 }
 
-/** A link replaces this many flags of an earlier command. For a single flag, it would save the reader nothing. */
-const linkedFlagsMin = 2;
+/** A link replaces the flags of an earlier command if their rows have this many characters. */
+const linkedCharsMin = 120;
 /** A flag that this many commands share is described once. */
 const commonUsesMin = 10;
 
@@ -132,7 +132,7 @@ function renderOwnFlags(command: Command, path: string, { common, describedAt }:
   for (const [earlier, rows] of Map.groupBy(flags, (row) => describedAt.get(row.join()))) {
     if (earlier === undefined) {
       for (const row of rows) describedAt.set(row.join(), path);
-    } else if (rows.length >= linkedFlagsMin) {
+    } else if (rows.join().length >= linkedCharsMin) {
       const link = `[${code(earlier)}](#${earlier.replaceAll(' ', '-')})`;
       links.push(`Flags as in ${link}: ${rows.map(nameOf).join(', ')}`);
       linked.push(...rows);
@@ -144,13 +144,13 @@ function renderOwnFlags(command: Command, path: string, { common, describedAt }:
     .filter(({ description }) => description !== '')
     .map((argument) => [code(argument.name()), help.argumentDescription(argument)]);
   const rows = [...argumentRows, ...flags.filter((row) => !linked.includes(row))];
-  if (rows.length === 0) return links;
+  if (rows.length <= 1) return [...rows.map(([name, about]) => `- ${name}: ${about}`), ...links];
 
   const title = argumentRows.length > 0 ? 'Argument or flag' : 'Flag';
   return [renderTable([title, 'Description'], rows), ...links];
 }
 
-/** A description of more than two sentences is given in full in a paragraph below the table. */
+/** A description of more than two sentences continues in a paragraph below the table. */
 export function renderSettingsPage(): string {
   const notes: string[] = [];
   const rows = settingNames.map((name) => {
@@ -158,7 +158,7 @@ export function renderSettingsPage(): string {
     const text = `${about.replace(/^(?!libp2p)./, (first) => first.toUpperCase())}.`;
     const [summary, ...details] = text.split(/(?<=\.) /);
     const isLong = details.length > 1;
-    if (isLong) notes.push(`**${code(name)}.** ${text}`);
+    if (isLong) notes.push(`**${code(name)}.** ${details.join(' ')}`);
     const fallback = describeDefault(name);
     return [
       code(name),
