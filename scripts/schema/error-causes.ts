@@ -1,4 +1,4 @@
-/** The causes in the error table of `docs/reference/protocol.md`. Only the manual uses them, so they are not part of the runtime. */
+/** The causes in the error table of `docs/reference/protocol.md`. Only the manual uses them. */
 import type { ErrorCode } from '../../protocol/errors.ts';
 
 /**
