@@ -23,12 +23,7 @@ test('a farm runs for a year without a failure, at a level cost', { timeout: 7_2
 
     for (let month = 1; month <= 12; month++) {
       const costs = await year.playMonth(month);
-      report({
-        month,
-        ...costs,
-        checkpoints: mesh.rows(0, 'checkpoint').length,
-        frames: mesh.rows(0, 'frame').length,
-      });
+      report({ month, ...costs, store: year.measureStore() });
       expect([...year.failures, ...mesh.errors].slice(0, 5)).toEqual([]);
 
       const latest = fields.map((_, back) => readingOf(year.round - 1 - back)).sort();

@@ -38,6 +38,8 @@ export class Year {
   readonly #teamEvery: number;
   /** The month in which each replica was deployed. */
   readonly #deployedIn = new Map<string, number>();
+  /** Those that node 0 has written to. */
+  readonly #buckets = new Set<string>();
   #agents: Awaited<ReturnType<AgingMesh['start']>>[] = [];
   #nextNode = 3;
   #shift = 0;
@@ -55,6 +57,7 @@ export class Year {
   async begin(): Promise<string> {
     const mesh = this.#mesh;
     mesh.boot(...this.hosts);
+    this.#watchBuckets();
     const clerk = await mesh.connect('clerk', 0);
     const reader = await mesh.connect('reader', 1, { kind: 'replica' });
     await sleep(5_000);
@@ -96,6 +99,25 @@ export class Year {
     const standing = mesh.standing(node);
     this.#discard(node);
     return { ...sizes, standing };
+  }
+
+  /** The rows and bytes of each bucket of node 0. They show what grows. */
+  measureStore(): Record<string, readonly [number, number]> {
+    const sizes = [...this.#buckets].sort().map((bucket) => {
+      const rows = this.#mesh.rows(0, bucket);
+      const bytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      return [bucket, [rows.length, bytes]];
+    });
+    return Object.fromEntries(sizes);
+  }
+
+  #watchBuckets(): void {
+    const store = this.#mesh.place(0).store!;
+    const commit = store.commit.bind(store);
+    store.commit = (writes, ...rest) => {
+      for (const { bucket } of writes) this.#buckets.add(bucket);
+      commit(writes, ...rest);
+    };
   }
 
   /** A simulated disk is part of the heap. */
