@@ -1,0 +1,59 @@
+/** A vote is held again if another replica can cast a missing ballot. */
+import { expect, test } from 'vitest';
+import { defineAgent } from '../../client/index.ts';
+import { playMesh, sleep } from '../endurance/aging-mesh.ts';
+
+/** The replicas of `judge` act in the order in which they are asked. */
+function vote(acts: readonly string[]) {
+  return playMesh({ nodes: 1 }, async (mesh) => {
+    const left = [...acts];
+    const ownBallots: string[] = [];
+    mesh.boot(0);
+
+    const judge = defineAgent({
+      name: 'judge',
+      async onBallot(_, self) {
+        const act = left.shift();
+        if (act === 'yes' || act === 'no') return act;
+
+        if (act === 'leaves') self.agent.close();
+        await sleep(100_000);
+        return undefined;
+      },
+    });
+    for (const _ of acts) await mesh.start(judge, 0);
+
+    function onBallot() {
+      ownBallots.push('yes');
+      return 'yes';
+    }
+    const chair = await mesh.start(defineAgent({ name: 'chair', onBallot }), 0);
+    await sleep(1_000);
+
+    const startedAt = Date.now();
+    const { outcome } = await chair.decide({
+      question: 'Restart?',
+      options: ['yes', 'no'],
+      voters: ['chair', 'judge'],
+      rule: 'unanimity',
+      timeoutMs: 20_000,
+    });
+    return { outcome, ownBallots, left, ms: Date.now() - startedAt };
+  });
+}
+
+test('two replicas that leave are replaced before the deadline, and the other voter is asked once', async () => {
+  const result = await vote(['leaves', 'leaves', 'yes']);
+  expect(result).toMatchObject({ outcome: 'yes', ownBallots: ['yes'] });
+  expect(result.ms).toBeLessThan(20_000);
+});
+
+test('a replica that is silent until the deadline is replaced once, for half of the time', async () => {
+  const result = await vote(['hangs', 'hangs', 'yes']);
+  expect(result).toMatchObject({ outcome: 'undecided', left: ['yes'] });
+  expect(Math.round(result.ms / 5_000) * 5).toBe(30);
+});
+
+test('a replica that dissents is not replaced', async () => {
+  expect(await vote(['no', 'yes'])).toMatchObject({ outcome: 'undecided', left: ['yes'] });
+});
