@@ -3,6 +3,7 @@
  */
 
 import type { Command } from 'commander';
+import type { EntityStatus } from '../../crdt/graph/index.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
@@ -31,6 +32,18 @@ const exportMax = 100_000;
 /** An export reads this many at a time, so that the node stays responsive. */
 const pageItems = 5_000;
 const formats = ['json', 'graphml', 'turtle', 'yjs'] as const;
+const unretracted: readonly EntityStatus[] = [
+  'hypothesis',
+  'fact',
+  'disputed',
+  'contested',
+  'author-forked',
+  'open',
+  'closed',
+  'active',
+  'waiting',
+  'settled',
+];
 
 interface QueryFlags extends MemoryFlags {
   readonly type?: string;
@@ -130,13 +143,17 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
   const limit = Number(flags.limit);
   if (!Number.isSafeInteger(limit) || limit < 1)
     throw new AmpError('AMP-1502', `"${flags.limit}" is not a count.`, { flag: '--limit' });
-  const found = await askSpace(
-    flags,
-    'graph',
-    { filter, limit, ...(text === undefined ? {} : { text }) },
-    'More may match. Raise --limit, or add a filter.',
-  );
-  showEntities(found, flags);
+  const question = { filter, limit, ...(text === undefined ? {} : { text }) };
+  const cutNotice = 'More may match. Raise --limit, or add a filter.';
+  const found = await askSpace(flags, 'graph', question, cutNotice);
+
+  const retracted = found.items.filter(({ status }) => status === 'retracted');
+  if (flags.json || flags.status !== undefined || retracted.length === 0) return showEntities(found, flags);
+
+  // A fact's earlier values would otherwise push its current one out of the table.
+  const standing = { ...question, filter: { ...filter, statuses: unretracted } };
+  const { items } = await askSpace(flags, 'graph', standing, false);
+  showEntities({ ...found, items: [...items, ...retracted].slice(0, limit) }, flags);
 }
 
 function readEarlierTime(text: string): number {

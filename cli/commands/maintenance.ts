@@ -187,6 +187,10 @@ async function compact(flags: OperatorFlags & { readonly history?: boolean }): P
   );
   if (done.keptEpochCount)
     print('Some history was kept, because it holds lost writes. "ampmesh doctor" lists them.');
+  else if (flags.history && done.frameCount === 0)
+    print(
+      'Retracted claims and the earlier values of facts stay in the graph. The setting keepGraphDays deletes them.',
+    );
 }
 
 async function purge(flags: OperatorFlags): Promise<void> {

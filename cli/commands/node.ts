@@ -175,6 +175,9 @@ function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): 
     `  token      ${node.agentTokenFile}`,
     ...list('nodes', addresses.filter(isLoopbackAddress)),
     `  data       ${values.data}`,
+    ...(values.keepHistoryDays === 0
+      ? ['  history    kept for ever (to limit it: --keep-history-days 30)']
+      : []),
     `  your key   ${node.tokenFile} (full access: do not give it to agents)`,
     '',
     ...(outside.length > 0

@@ -2,7 +2,7 @@
  * Finds two running nodes with one key: the protocol `/amp/<mesh>/run/1`. A node that gets a second connection from a peer
  * asks on each which process it leads to. If they differ, it passes the earlier one's signed statement to the later one,
  * which then stops. That statement names the later run, so a third node can neither forge nor replay it.
- * A node that has moved counts as later than one that has not.
+ * If only one of the two data folders was moved to another machine, that node stops, whenever it started.
  */
 import { randomUUID, verify } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

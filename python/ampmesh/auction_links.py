@@ -228,7 +228,7 @@ class MailLink:
             "criteria": {"rule": "quality"},
             "ceiling": {},
             "minConfidence": 0,
-            # A call for a team leaves no state at a bidder that loses.
+            # With `team`, a bidder reserves nothing, so a loser needs no rejection.
             "team": LISTED_PARTS_MAX,
             "bidsMax": 1,
             "leaseMs": left_ms,

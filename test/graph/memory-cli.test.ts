@@ -165,3 +165,28 @@ test('the commands of docs/memory.md work', async () => {
 
   expect(printed.join('')).toMatch(/score.*U-10012.*Ida.*looks-after.*none\nerased did:/s);
 });
+
+test("a query lists a fact's current value before its retracted ones", async () => {
+  const own = await nodesInProcess().startSome(1);
+  onTestFinished(() => own.stop());
+  const memory = openMemory(await own.attach(0, 'meter'), 'commons');
+  for (const id of ['a', 'b', 'c'])
+    await memory.retract(await memory.claim({ id, type: 'fact', text: 'valve' }));
+  await memory.claim({ id: 'd', type: 'fact', text: 'The valve is shut now' });
+
+  const { httpUrl, token } = own.nodes[0]!;
+  for (const words of [[], ['valve']]) {
+    const { out } = await run(
+      'graph',
+      'query',
+      ...words,
+      '--limit',
+      '2',
+      '--node',
+      httpUrl,
+      '--token',
+      token,
+    );
+    expect(out.match(/shut now|retracted/g)).toEqual(['shut now', 'retracted']);
+  }
+});

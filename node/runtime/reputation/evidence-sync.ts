@@ -4,8 +4,8 @@
  * with the next neighbour. A node that sees a difference lists its ids in those buckets and receives the missing
  * records.
  *
- * Full nodes keep different records, and would fetch what they have just evicted for ever. So a full node asks only for
- * the records that its neighbour has received since it last asked.
+ * Nodes at their limit of records evict different ones, and would fetch them from each other for ever. So such a node
+ * asks only for the records that its neighbour has received since it last asked.
  * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance
  */
 
