@@ -11,6 +11,7 @@ import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import { findOrigin } from './log-origins.ts';
 import { readBefore, withLines } from './open-lines.ts';
+import { describeReadError } from './order.ts';
 
 export interface CopyRules {
   /** False for a log that is known to be an original. */
@@ -19,7 +20,7 @@ export interface CopyRules {
   readonly trustsNames?: boolean;
   /** True for a new file whose first lines were read before it existed. That shows its origin under any name. */
   readonly repeatsEarlier?: (input: Input) => boolean;
-  /** Called before each read. If it rejects, that log counts as an original. */
+  /** Called before each read. If it rejects, that log is `uncompared`. */
   readonly beforeRead?: () => Promise<void>;
 }
 
@@ -28,6 +29,8 @@ export interface FoundCopies {
   readonly copies: Map<Input, Input>;
   /** Another log has all lines of each of these, but nothing shows that they are the same events. */
   readonly lookalikes: Map<Input, Input>;
+  /** Why each of these could not be compared. They count as originals. */
+  readonly uncompared: Map<Input, string>;
 }
 
 interface Content {
@@ -68,23 +71,21 @@ const usualRules: Required<CopyRules> = {
 export async function findCopies(inputs: readonly Input[], given: CopyRules = {}): Promise<FoundCopies> {
   const rules = { ...usualRules, ...given };
   const { mayBeCopy, beforeRead } = rules;
-  const found: FoundCopies = { copies: new Map(), lookalikes: new Map() };
+  const found: FoundCopies = { copies: new Map(), lookalikes: new Map(), uncompared: new Map() };
   const files = new Set(inputs.map(({ file }) => file));
   const logs: Log[] = [];
   // A file that cannot be read here counts as no copy, so the caller still reads it and meets the error itself.
   for (const input of inputs.length > 1 ? inputs : []) {
     const content =
       input.kind === 'log' &&
-      (await beforeRead()
-        .then(() => readContent(input))
-        .catch(() => undefined));
+      (await beforeRead().then(() => readContent(input).catch(() => undefined), recordFailure(found, input)));
     if (content) logs.push({ input, content });
   }
 
   for (const alike of Map.groupBy(logs, ({ content }) => content.start).values()) {
     if (alike.length === 1) continue;
     for (const { input, content } of alike)
-      content.bytes ??= await measure(input, beforeRead).catch(() => undefined);
+      content.bytes ??= await measure(input, beforeRead).catch(recordFailure(found, input));
 
     const rank = ({ input }: Log) => 2 * Number(mayBeCopy(input)) + Number(packedName.test(input.file));
     alike.sort(
@@ -100,8 +101,14 @@ export async function findCopies(inputs: readonly Input[], given: CopyRules = {}
   return found;
 }
 
-export function noteCopies({ copies, lookalikes }: FoundCopies): Gap[] {
-  const gaps = noteLookalikes(lookalikes);
+function recordFailure({ uncompared }: FoundCopies, input: Input) {
+  return (error: unknown): undefined => {
+    uncompared.set(input, describeReadError(error));
+  };
+}
+
+export function noteCopies({ copies, lookalikes, uncompared }: FoundCopies): Gap[] {
+  const gaps = [...noteLookalikes(lookalikes), ...noteUncompared(uncompared)];
   if (copies.size > 0)
     gaps.push({ severity: 'assumed', text: `Copies are counted once: ${namePairs(copies, 'in')}.` });
   return gaps;
@@ -110,6 +117,14 @@ export function noteCopies({ copies, lookalikes }: FoundCopies): Gap[] {
 export function noteLookalikes(lookalikes: ReadonlyMap<Input, Input>): Gap[] {
   if (lookalikes.size === 0) return [];
   const text = `Logs with equal lines are all counted: ${namePairs(lookalikes, 'like')}. Its owner can exclude a copy.`;
+  return [{ severity: 'assumed', text }];
+}
+
+export function noteUncompared(uncompared: ReadonlyMap<Input, string>): Gap[] {
+  if (uncompared.size === 0) return [];
+
+  const names = [...uncompared].map(([{ file }, reason]) => `${file} (${reason})`);
+  const text = `Logs that could not be checked for copies may count twice: ${listNames(names, copiesNamedMax)}.`;
   return [{ severity: 'assumed', text }];
 }
 
@@ -137,7 +152,7 @@ async function compareAlike(
     const related = keys.flatMap((key) => [...(byEvidence.get(key) ?? [])]);
     const others = content.timeCount >= uniqueTimesMin ? longest : [];
     const holder = rules.mayBeCopy(input)
-      ? await findHolder(log, [...related, ...others], rules.beforeRead).catch(() => undefined)
+      ? await findHolder(log, [...related, ...others], rules.beforeRead).catch(recordFailure(found, input))
       : undefined;
     const isCopy = holder !== undefined && (related.includes(holder) || rules.repeatsEarlier(input));
 

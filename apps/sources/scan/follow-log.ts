@@ -5,7 +5,7 @@ import type { MaskInit } from '../../host/release/credentials.ts';
 import { packedName, withoutRotation } from '../../host/release/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
-import { noteLookalikes } from './find-copies.ts';
+import { noteLookalikes, noteUncompared } from './find-copies.ts';
 import type { Position } from './follow-cursor.ts';
 import { type LogFile, locatePositions, statLog, tailBytes, toHead, toTail } from './locate-positions.ts';
 import { type OpenLines, readBefore, withLines } from './open-lines.ts';
@@ -46,7 +46,10 @@ export async function followLogs(
   const lookalikes = new Map(
     files.flatMap(({ input, resembles }) => (resembles ? [[input, resembles]] : [])),
   );
-  for (const gap of noteLookalikes(lookalikes)) batch.report(gap);
+  const uncompared = new Map(
+    files.flatMap(({ input, comparisonError }) => (comparisonError ? [[input, comparisonError]] : [])),
+  );
+  for (const gap of [...noteLookalikes(lookalikes), ...noteUncompared(uncompared)]) batch.report(gap);
 
   const logs = Map.groupBy(files, logOf);
   // The logs take turns at being first, so that a flood in one does not starve the others.

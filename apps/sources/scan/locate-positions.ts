@@ -20,6 +20,8 @@ export interface LogFile {
   copyOf?: LogFile | undefined;
   /** That log has all its lines too, but both are read. */
   resembles?: Input;
+  /** Why it could not be checked for being a copy. */
+  comparisonError?: string;
   error?: unknown;
 }
 
@@ -133,11 +135,12 @@ async function markCopies(
   repeatsEarlier: (file: LogFile) => boolean,
 ): Promise<void> {
   const byInput = new Map(files.map((file) => [file.input, file]));
-  const { copies, lookalikes } = await findCopies([...byInput.keys()], {
+  const { copies, lookalikes, uncompared } = await findCopies([...byInput.keys()], {
     mayBeCopy: (input) => byInput.get(input)!.start === undefined,
     trustsNames: true,
     repeatsEarlier: (input) => repeatsEarlier(byInput.get(input)!),
   });
+  for (const [input, reason] of uncompared) byInput.get(input)!.comparisonError = reason;
   for (const [input, other] of lookalikes) byInput.get(input)!.resembles = other;
   for (const [input, original] of copies) byInput.get(input)!.copyOf = byInput.get(original);
 }

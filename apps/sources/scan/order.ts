@@ -33,11 +33,14 @@ export function checkTime({ deadlineAtMs }: Order<unknown>): void {
   if (Date.now() > deadlineAtMs) throw new TimeError('the time ran out. A shorter time window is faster');
 }
 
-export function describeUnread(name: string, error: unknown, effect = 'was not read completely'): Gap {
+export function describeReadError(error: unknown): string {
   // The messages of the file system name paths, and those of the CSV parser quote cells.
   const { code, message } = error as NodeJS.ErrnoException;
-  const reason = code === undefined || code === 'ERR_SQLITE_ERROR' ? message.split('\n', 1)[0] : code;
-  return { severity: 'unread', text: `${name} ${effect}: ${reason}.` };
+  return code === undefined || code === 'ERR_SQLITE_ERROR' ? message.split('\n', 1)[0]! : code;
+}
+
+export function describeUnread(name: string, error: unknown, effect = 'was not read completely'): Gap {
+  return { severity: 'unread', text: `${name} ${effect}: ${describeReadError(error)}.` };
 }
 
 /** The same for a whole input. Its owner can accept damage, but not that the time has run out. */
