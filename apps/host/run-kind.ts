@@ -19,6 +19,8 @@ export interface RunKindInit {
   readonly kind: AgentKind;
   /** The nodes to join. Agent i joins node i, and fails over to the next node. */
   readonly nodes: readonly NodeAccess[];
+  /** The position of the first agent's node. With it, agents are spread even if their kind chooses its nodes. */
+  readonly spreadFrom?: number | undefined;
   /** Agents are called `<name>-<number>`. @default the kind's */
   readonly name?: string | undefined;
   /** The name in the mesh, if it differs from that of the agent's folder. */
@@ -85,16 +87,16 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   if (init.onWork !== undefined) endings.push(reportWork(connected, init.onWork));
   try {
     const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
+    const isSpread = kind.place === undefined || init.spreadFrom !== undefined;
     for (let at = 0; at < init.count && !stopping.aborted; at += 1) {
       const home = homes.next().value;
       const { name, folder } = home;
       endings.push(() => home.store.close());
       const meshName = qualify('agent', init.meshName ?? name, init.environment ?? '');
       const key = await keepKey(home);
+      const nodeAt = isSpread ? (init.spreadFrom ?? 0) + at : 0;
       const agent = await connectAgent({
-        nodes: nodes.map((_, turn) =>
-          followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
-        ),
+        nodes: nodes.map((_, turn) => followAddress(nodes[(nodeAt + turn) % nodes.length]!)),
         reconnectMs,
         name: meshName,
         key,

@@ -77,7 +77,7 @@ export function addAgentCommand(program: Command): void {
     )
     .option(
       '--node <name|url>',
-      'names or URLs of the nodes to connect to, separated by commas. LLM agents join the first one that answers, and share its scheduler. Instances of other kinds are spread (env: AMPMESH_NODE)',
+      'names or URLs of the nodes to connect to, separated by commas. The agents are spread across these nodes, each of which limits LLM calls separately (env: AMPMESH_NODE)',
     )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
     .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
@@ -271,15 +271,16 @@ export async function runAgentsOf(
   let stopNode: (() => Promise<void>) | undefined;
   let runs: readonly ReturnType<typeof runKind>[] | undefined;
   try {
-    if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
-      stopNode = await startOwnNode(abort.signal);
+    const areNodesNamed = (flags.node ?? process.env.AMPMESH_NODE) !== undefined;
+    if (!areNodesNamed && listLocalNodes().length === 0) stopNode = await startOwnNode(abort.signal);
     const nodes = applyRuleFlags(findNodes(flags, 'agent'), rule);
     noteService();
     tuneCompiler();
-    runs = kinds.map((kind) =>
+    runs = kinds.map((kind, at) =>
       runKind({
         kind,
         nodes,
+        spreadFrom: areNodesNamed ? at * told.count : undefined,
         name: flags.name,
         first: flags.first === undefined ? undefined : told.first,
         count: told.count,

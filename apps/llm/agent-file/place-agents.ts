@@ -7,7 +7,7 @@ import type { AgentFile } from './agent-fields.ts';
 const answerMs = 10_000;
 
 /**
- * The order stays as it is, so that all agents of a machine meet at one scheduler.
+ * The order stays as it is, so that all agents of a machine meet at one scheduler, unless the user names several nodes.
  * @throws AmpError AMP-2104 with what each node lacks
  */
 export async function placeAgents(
