@@ -1,17 +1,35 @@
 /** Adds the holders of notes to what a job has checked. */
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
-import type { Checked } from '../../../../protocol/job/brief.ts';
+import type { Checked, TeamBrief } from '../../../../protocol/job/brief.ts';
+import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { documentsCapability } from '../../../../protocol/own-marks.ts';
 import { limitLines } from '../../../sources/follow/job-coverage.ts';
+import { listTerms } from '../../../sources/follow/match-clue.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { followClues } from './follow-clues.ts';
 
 const listAgeMsMax = 500;
 const linesMax = 8;
 
-/** Nodes remember an agent for a day. One whose name or copy is online is not missed. */
-export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promise<string[]> {
+/** Whether the job's material names things that any holder may know more about, whatever its capability. */
+export function hasClues({ passages, facts = [] }: TeamBrief, offers: readonly JobOffer[]): boolean {
+  return (
+    passages !== undefined ||
+    facts.some(({ holder, clue }) => holder === undefined || clue !== undefined) ||
+    offers.some(({ bid }) => bid?.hasLead)
+  );
+}
+
+/**
+ * Nodes remember an agent for a day. One whose name or copy is online is not missed. Nor is one that was stopped on
+ * purpose, if neither the question nor a clue can point to it.
+ */
+export async function listOfflineHolders(
+  agent: Agent,
+  { only, query: question }: AskInit,
+  mayNeedAny: boolean,
+): Promise<string[]> {
   const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   // The search reports the owners of documents.
   const holders = (items as readonly AttachedAgent[])
@@ -20,7 +38,14 @@ export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promi
   // Copies and replicas differ only in their suffix.
   const kindOf = ({ name, capabilities }: AttachedAgent) => `${name.split('-', 1)[0]} ${capabilities[0]}`;
   const online = new Set(holders.flatMap((holder) => (holder.isOnline ? [holder.name, kindOf(holder)] : [])));
+
+  const asked = listTerms(question);
+  const isOnTopic = (text: string) => [...listTerms(text).keys()].some((term) => asked.has(term));
+  // An agent that stops withdraws its bid, and one that is lost cannot.
+  const mayMatter = ({ bid, name, capabilities }: AttachedAgent) =>
+    mayNeedAny || (only ?? bid) !== undefined || [name, ...capabilities].some(isOnTopic);
   const names = holders
+    .filter(mayMatter)
     .filter((one) => !online.has(one.name) && !online.has(kindOf(one)))
     .map(({ name }) => name);
   return limitLines(
