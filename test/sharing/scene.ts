@@ -119,7 +119,7 @@ export interface HeldCall {
 export type HeldServer = Awaited<ReturnType<typeof startHeldServer>>;
 
 /** It answers at once, unless `onCall` is replaced. An answer uses all tokens that it may, or else 5. */
-async function startHeldServer(model: string) {
+export async function startHeldServer(model: string) {
   const calls: HeldCall[] = [];
   const server = createServer(async (request, response) => {
     const { url: path = '', method, headers } = request;

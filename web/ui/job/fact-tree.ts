@@ -6,6 +6,8 @@ import { shortly } from '../parts/format.ts';
 import { badge, div, li, pageLink, small, span, strong, ul } from '../parts/tags.ts';
 import { drawAgent, drawNode, Excerpt } from './graph-node.ts';
 import type { JobMoment } from './job-snapshot.ts';
+import { listRaised } from './objections.ts';
+import { nameIn } from './steps.ts';
 
 /** Deeper facts are not indented further, so that a long chain fits on a phone. */
 const indentsMax = 4;
@@ -57,8 +59,12 @@ export function drawFacts(moment: JobMoment) {
     return [...found, ...asked];
   }
 
-  const isDrawn = (source: Evidence) =>
-    facts.some((fact) => isSame(fact, source)) || answer.parts.some((part) => isSame(part, source));
+  const objections = listRaised(moment.entries, view).map(({ author, text }) => ({
+    by: nameIn(story, author),
+    text,
+  }));
+  const drawn = [...facts, ...answer.parts, ...objections];
+  const isDrawn = (source: Evidence) => drawn.some((one) => isSame(one, source));
   // Until the answer names its sources, the passages of the search stand in for them.
   const passages = view.team?.outcome === undefined ? (view.team?.passages ?? []) : sources;
   const others = [

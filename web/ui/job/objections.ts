@@ -2,8 +2,9 @@
 import { h } from 'preact';
 import { readableText } from '../../../apps/jobs/answer/index.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
-import { badge, li, small, ul } from '../parts/tags.ts';
+import { badge, li, small, span, ul } from '../parts/tags.ts';
 import { drawAgent, drawNode, Excerpt } from './graph-node.ts';
 import type { JobMoment } from './job-snapshot.ts';
 import { nameIn } from './steps.ts';
@@ -31,17 +32,25 @@ export function listRaised(entries: readonly Envelope[], { concerns, contributio
       return {
         author,
         against: target?.author,
+        isOfAnswer: target?.meets.includes(teamAnswer.id) === true,
         text: readableText(content),
         state: isOpen ? 'Open' : settled,
       };
     });
 }
 
-export function drawObjections({ story, entries, view, files }: JobMoment) {
-  const nodes = listRaised(entries, view).map(({ author, against, text, state }) => {
+export function drawObjections({ story, entries, view, files, teamWork }: JobMoment) {
+  const nodes = listRaised(entries, view).map(({ author, against, isOfAnswer, text, state }) => {
+    const name = nameIn(story, author);
+    const source = teamWork?.sources.find((one) => one.by === name && one.text === text);
+    // The lead's draft repeats what others wrote, so the lead is not to blame.
+    const target = isOfAnswer
+      ? 'the draft of the answer'
+      : against && `the text of ${nameIn(story, against)}`;
     const head = [
-      drawAgent(story, nameIn(story, author), author),
-      small(against ? `objects to the text of ${nameIn(story, against)}` : 'objects'),
+      drawAgent(story, name, author),
+      small(target ? `objects to ${target}` : 'objects'),
+      source && span({ class: 'cite', title: `Source ${source.number} of the answer` }, source.number),
       badge(state === 'Open' ? 'warning' : 'good', state),
     ];
     return li('', drawNode('warning', head, h(Excerpt, { text, files })));
