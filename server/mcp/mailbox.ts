@@ -5,8 +5,10 @@ import { isOwnerReply } from '../../apps/documents/client/index.ts';
 import { castVote, describeBallot, readVote, type TextBallot } from '../../apps/launch/adapters/ballots.ts';
 import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connection/index.ts';
 import { makeId, readOwnIdentity } from '../../client/connection/index.ts';
+import { callMark } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../protocol/messages.ts';
+import { skillMark } from '../../protocol/own-marks.ts';
 import { type Credential, credentialSchema } from '../../protocol/privacy/index.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { keptMs } from '../callers/delegate.ts';
@@ -213,7 +215,12 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
         message.type === 'award'
           ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }
           : undefined;
-      return { ...head, task, text: textOf(message), known: task && message.ext?.known };
+      return {
+        ...head,
+        task,
+        text: withDescription(message, textOf(message)),
+        known: task && message.ext?.known,
+      };
     },
     /** Casts the vote that a reply to a ballot states. @throws AmpError if it names no option, or comes too late */
     async vote(agent: Agent, parent: string, reply: string): Promise<string> {
@@ -275,4 +282,10 @@ function textOf(message: Delivered): string {
   const text = typeof content === 'string' ? content : JSON.stringify(content, null, 1);
   const lost = text.length - textCharsMax;
   return lost > 0 ? `${text.slice(0, textCharsMax)}\n[${lost} more characters were not kept]` : text;
+}
+
+/** The input of a call by description does not say what to do with it. */
+function withDescription({ ext }: Delivered, text: string): string {
+  const description = ext?.[callMark] && ext[skillMark];
+  return typeof description === 'string' && description !== text ? `${description}\n\n${text}` : text;
 }
