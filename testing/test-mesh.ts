@@ -31,7 +31,7 @@ export interface TestMeshInit {
   readonly seed?: number;
   /** The round trip between any two nodes, in ms. @default 2 to 40 */
   readonly roundTripMs?: number;
-  /** Answers `self.llm`. */
+  /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. */
   readonly llm?: StartAgentsInit['llm'];
   /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
   readonly sources?: StartAgentsInit['sources'];

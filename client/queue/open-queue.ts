@@ -1,8 +1,15 @@
 /** Opens a named queue of the mesh. A queue is created on first use. */
 import { AmpError } from '../../protocol/errors.ts';
-import { type QueueVerb, type QueueWith, queueLimits, taskStates } from '../../protocol/queue/requests.ts';
+import {
+  isMeshQueue,
+  type QueueVerb,
+  type QueueWith,
+  queueLimits,
+  taskStates,
+} from '../../protocol/queue/requests.ts';
 import type { QueuedState } from '../../protocol/queue/task-record.ts';
 import { makeId } from '../make-id.ts';
+import { noteUncountedWork } from '../uncounted-work.ts';
 import { checkedPart } from './attempt.ts';
 import { createEndWaiter } from './await-ends.ts';
 import { createBatches } from './batches.ts';
@@ -34,6 +41,7 @@ export function openQueue<Value, Result>(
     packing = Promise.allSettled([packing, packed]).then(() => undefined);
     await packing;
     await send(checkedPart('add', { id, ...terms, ...(await packed) }));
+    if (!isMeshQueue(name)) await noteUncountedWork(agent);
     return id;
   }
 

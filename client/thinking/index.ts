@@ -3,4 +3,5 @@
  * handler wraps each wait for an LLM in `think`, and `whileWanted` cancels it once the requester has left.
  */
 export { Account, type AccountInit } from './account.ts';
+export { sendReport } from './send-report.ts';
 export { type Thought, think, whileWanted } from './think.ts';

@@ -9,6 +9,7 @@ import { baseCommitMark, skillMark } from '../../protocol/own-marks.ts';
 import { readWork } from '../../protocol/work/index.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
 import { makeId, sendOrReport, watchBeforeDeadline } from '../connection/index.ts';
+import { noteUncountedWork } from '../uncounted-work.ts';
 import { repeatableMark } from './given-answers.ts';
 import { deadlineReason, overBudget } from './run-work.ts';
 import { createApprovalRelay } from './shared-approvals.ts';
@@ -78,6 +79,8 @@ export async function requestTask(
   const approvals = createApprovalRelay(agent);
   const watch = watchBeforeDeadline(agent, to, deadlineMs);
   let awardId = '';
+  // Only a call carries the address of an account.
+  if (init.callFacts === undefined) void noteUncountedWork(agent);
 
   function onMessage(message: Delivered): void {
     if (!('task' in message) || message.task !== task || message.from !== to) return;

@@ -14,7 +14,7 @@ from .outgoing import OutgoingCalls
 from .thinking import KINDS, LEASE_SECONDS, REPORT_SECONDS, TOTAL_MS, send_report
 from .timeline import LISTED_MAX, WorkReporter
 from .trace_context import AccountAddress, read_account, write_account
-from .wire import Message, new_id
+from .wire import THINKING_MARK, Message, new_id
 
 # The time for a thinker's reply to follow its last report.
 REPLY_MS = 1000
@@ -24,7 +24,7 @@ THOUGHTS_MAX = 100_000
 
 @dataclass(frozen=True)
 class Usage:
-    """The finished LLM calls of a coalition or vote. `cost` counts only models with a price."""
+    """The LLM calls of a coalition or vote, also the cancelled ones. `cost` counts only models with a price."""
 
     calls: int
     tokens: int
@@ -85,6 +85,11 @@ class Account:
             await asyncio.wait([self._closed], timeout=REPORT_SECONDS)
             return "closed" if self._closed.done() else "open"
 
+        if report["step"] == "hired":
+            if len(self.unmetered) < THOUGHTS_MAX:
+                self.unmetered.add(str(report["name"])[:200])
+            return "open"
+
         self._note(report)
         is_asking = report["step"] == "ask"
         is_refused = is_asking and self._is_used_up
@@ -101,9 +106,15 @@ class Account:
         connection = self._outgoing.connection
         self._closed.set_result(None)
 
+        # A provider bills a call that is cancelled.
+        for id in self._calling:
+            self._thoughts[id].spent["calls"] += 1
+            self._spent["calls"] += 1
+
         silent = sorted(self.unmetered - {one.name for one in self._thoughts.values()})
-        unfinished = {id: self._thoughts[id].name for id in self._heard_at} | {new_id(): name for name in silent}
-        unknown = sorted({*self._unknown, *unfinished.values()})
+        unfinished = {id: self._thoughts[id] for id in self._heard_at}
+        unfinished |= {new_id(): _KnownThought(name) for name in silent}
+        unknown = sorted({*self._unknown, *(one.name for one in unfinished.values())})
         spent = self._spent
         if self._thoughts or unknown:
             self.usage = Usage(round(spent["calls"]), round(spent["tokens"]), spent["cost"], unknown)
@@ -111,7 +122,7 @@ class Account:
             listed = {**spent, "unknown": unknown[:LISTED_MAX], "unknownCount": len(unknown)}
             WorkReporter(connection, self.id).send("usage", usage=listed)
 
-        reports = [{"thought": id, "name": name, "step": "end", "isUnknown": True} for id, name in unfinished.items()]
+        reports = [{"thought": id, **vars(one), "step": "end", "isUnknown": True} for id, one in unfinished.items()]
         return [connection.spawn(self._pass_on(one)) for one in reports if self._outer]
 
     def _note(self, report: Message) -> None:
@@ -163,6 +174,7 @@ class Accounts:
     def __init__(self, outgoing: OutgoingCalls) -> None:
         self._outgoing = outgoing
         self._open: dict[str, Account] = {}
+        outgoing.connection.listeners.add(self._on_mail)
 
     @asynccontextmanager
     async def open(self, budget: Mapping[str, Any] | None = None) -> AsyncIterator[Account]:
@@ -178,3 +190,7 @@ class Accounts:
     async def answer(self, report: Message) -> str:
         account = self._open.get(report["account"])
         return await account.answer(report) if account else "closed"
+
+    def _on_mail(self, message: Message) -> None:
+        if message["type"] == "progress" and isinstance(report := message.get("ext", {}).get(THINKING_MARK), dict):
+            self._outgoing.connection.spawn(self.answer(report))

@@ -21,11 +21,12 @@ from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, 
 from .outgoing import OutgoingCalls, Request
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
+from .thinking import report_hired, report_unknown
 from .trace_context import read_account, read_trace_context, write_account
 from .typed import Skill, misuse
 from .values import show
 from .waits import NEEDS_APPROVAL, ask_durably, describe_denial
-from .wire import AUDIENCE_TAG, CALLS_TAG, NAMED_TAG, AmpError, Message, activity, log, now_ms, remember
+from .wire import AUDIENCE_TAG, CALLS_TAG, NAMED_TAG, THINKING_MARK, AmpError, Message, activity, log, now_ms, remember
 
 # A call that an LLM chose may wait for a person.
 APPROVAL_SECONDS = 3600
@@ -168,6 +169,9 @@ class SkillCaller:
             reply = {"name": replica.name, "value": output}
         else:
             reply = await self._by_key(skill, request, options)
+        # A submitted call outlives the account.
+        if options.is_submitted:
+            await report_unknown(self.outgoing)
         if request.on_item is None:
             return reply
 
@@ -195,6 +199,7 @@ class SkillCaller:
                 else (await find_by_meaning(connection, request.skill, probe=True))[0]
             )
         if worker.skill is None:
+            await report_hired(self.outgoing, request, [worker.name])
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)
 
         skill = Skill(worker.skill, worker.description)
@@ -264,6 +269,8 @@ class SkillCaller:
                 if why is not None:
                     skip(one, why)
             usable = [one for one in found if reasons[one] is None]
+            older = [one.name for one in usable if THINKING_MARK not in one.record.get("guarantees", [])]
+            await report_hired(self.outgoing, request, older)
             return [dataclasses.replace(one, needs_mail=True) for one in usable] if options.durable else usable
 
         async def by_mail(replica: Replica, seconds: float) -> Any:

@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -19,7 +19,9 @@ from .thinking import Thought, thinking
 from .trace_context import read_account
 from .wire import AmpError
 
-Script = Callable[[str], str | Awaitable[str]]
+# A text, or a dict with `text` and optionally `tokens` and `cost`.
+ScriptedReply = str | Mapping[str, Any]
+Script = Callable[[str], ScriptedReply | Awaitable[ScriptedReply]]
 
 # As in client/models/retry.ts.
 TRIES_MAX = 4
@@ -116,5 +118,10 @@ class Llm:
         if self.script is None:
             return await call_shared_llm(self.outgoing.connection.node, request, bill)
 
-        reply = self.script(request.prompt)
-        return await reply if inspect.isawaitable(reply) else reply
+        given = self.script(request.prompt)
+        reply = await given if inspect.isawaitable(given) else given
+        if not isinstance(reply, Mapping):
+            return reply
+
+        bill.spend(tokens=reply.get("tokens"), cost=reply.get("cost"))
+        return str(reply["text"])

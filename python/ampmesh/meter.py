@@ -126,10 +126,14 @@ class Meter:
         used = _to_spending(line)
         if self._log:
             self._log.append({"cost": 0, **line})
+
+        if line["outcome"] == "failed":
+            thought.withdraw()
+        else:
+            thought.spend(used)
         if line["outcome"] != "done":
             return used
 
-        thought.spend(used)
         self._connection.workload.count_llm_call(used.get("tokens", 0), used.get("cost", 0))
         for kind in sorted(self._limits.keys() - used.keys()):
             warn_once(f"An LLM call of {self._connection.name} states no {kind}, so that budget cannot limit it.")

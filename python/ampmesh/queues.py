@@ -57,7 +57,14 @@ class Suspended(Exception):
 class Queue:
     """A named queue of the mesh. It is created on first use."""
 
-    def __init__(self, connection: Connection, name: str, owner: Message | None = None) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        name: str,
+        owner: Message | None = None,
+        on_added: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        self._on_added = on_added
         self._connection, self.name, self._owner = connection, name, owner
 
     async def add(
@@ -79,6 +86,8 @@ class Queue:
         constraints = {"after": after, "keys": keys, "on": on}
         task = {name: term for name, term in {**terms, **constraints}.items() if term is not None}
         await self._call("add", {"tasks": [{**task, **await self._pack(value)}]})
+        if self._on_added:
+            await self._on_added()
         return id
 
     async def result(self, id: str) -> Any:

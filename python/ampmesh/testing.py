@@ -27,7 +27,7 @@ from .agent import Agent, start_agents
 from .command import await_node, require_command, spawn_node
 from .directory import count_listed, list_agents
 from .graph import SENSE_SECONDS
-from .llm import Script
+from .llm import Script, ScriptedReply
 from .node import Node
 from .testing_replicas import Deployment
 from .typed import misuse
@@ -50,7 +50,7 @@ class Mesh:
         self.user = Agent("test-user")
         """An agent without skills on node 0, through which the test can act."""
         self.llm: Script | None = None
-        """Answers `agent.llm`. An `async` function can take its time."""
+        """Answers `agent.llm` with a text, or a dict of `text`, `tokens` and `cost`. It can be `async`."""
         self._folder, self._count, self._started = folder, nodes, 0
         self._command = command
         self._seconds = timeout or TEST_SECONDS
@@ -180,7 +180,7 @@ class Mesh:
             raise misuse(f"This mesh has the nodes 0 to {self._count - 1}. For more, use @pytest.mark.mesh(nodes=3).")
         return node
 
-    def _answer(self, prompt: str) -> str | Awaitable[str]:
+    def _answer(self, prompt: str) -> ScriptedReply | Awaitable[ScriptedReply]:
         if self.llm is None:
             raise misuse("Set `mesh.llm` to answer `agent.llm`.")
         return self.llm(prompt)

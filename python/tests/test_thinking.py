@@ -26,11 +26,12 @@ class Provider:
     async def answer(self, prompt: str) -> str:
         seconds, reply = prompt.split()
         self.running += 1
+        # A cancelled call is on the bill too.
+        self.billed += 1
         try:
             await asyncio.sleep(float(seconds))
         finally:
             self.running -= 1
-        self.billed += 1
         return reply
 
 
@@ -62,7 +63,7 @@ async def test_default_deadlines_wait_for_thinkers(mesh: Mesh) -> None:
 
     team = await mesh.user.form_coalition("A guide", {"one": draft.with_input("80 Lisbon")})
     assert (team.results, team.workers) == ({"one": "Lisbon"}, {"one": "bo"})
-    assert team.usage and team.usage.calls == provider.billed == 3
+    assert team.usage and team.usage.calls == provider.billed == 4
 
     assert [one.offer for one in await mesh.user.broadcast("Who drafts?")] == ["cy", "bo", "ada"]
     vote = await mesh.user.decide("Print it?", ["yes", "no"], voters=["ada", "bo"], rule="byzantine")
@@ -117,6 +118,65 @@ async def test_reactions_stop_or_warn(mesh: Mesh, caplog: Any, budget: Any, call
     await mesh.user.graph.claim("Use one database")
     await asyncio.sleep(10)
     assert (provider.billed, "in a loop" in caplog.text) == (calls, warns)
+
+
+async def test_a_budget_that_the_bids_use_up_is_named_once(mesh: Mesh) -> None:
+    mesh.llm = lambda _: {"text": "0.8", "tokens": 40, "cost": 0.5}
+    await mesh.start(*(make_writer(name, 0) for name in ("ada", "bo", "cy")))
+
+    with pytest.raises(AmpError, match=r"\(the budget is used up\)\. Raise") as raised:
+        await mesh.user.form_coalition("A guide", {"one": draft.with_input("a")}, budget={"calls": 1})
+    assert raised.value.facts["usage"] == {"calls": 1, "tokens": 40, "cost": 0.5, "unknown": []}
+
+
+async def test_somebody_is_named_for_work_that_reports_no_usage(mesh: Mesh, monkeypatch: Any) -> None:
+    # Simulated nodes have no HTTP endpoint for questions.
+    monkeypatch.setattr("ampmesh.agent.ask", lambda *_: asyncio.sleep(0))
+    ada = Agent("ada")
+    counter = Agent("counter")
+    counter.can("Counts the words of a text")(lambda _: "2")
+    ways: dict[str, Any] = {
+        "queue": lambda: ada.queue("drafts").add("Rome"),
+        "ask": lambda: ada.ask("Where is Rome?"),
+        "call": lambda: ada.call("Count words", "New York"),
+    }
+
+    @ada.skill(draft)
+    async def write(way: str) -> str:
+        return str(await ways[way]())
+
+    await mesh.start(ada, counter)
+    for way, name in {"queue": "ada", "ask": "ada", "call": "counter"}.items():
+        team = await mesh.user.form_coalition("A guide", {"one": draft.with_input(way)})
+        assert team.usage and team.usage.unknown == [name]
+
+
+async def test_a_report_that_no_call_delivers_comes_by_mail(mesh: Mesh, monkeypatch: Any) -> None:
+    async def refuse(*_: object) -> None:
+        raise AmpError("AMP-1407", "The node has a gate.", {"kind": "unsupported"})
+
+    monkeypatch.setattr("ampmesh.thinking.call_replicas", refuse)
+    mesh.llm = lambda _: {"text": "yes", "tokens": 7}
+    await mesh.start(make_writer("ada", 0), make_writer("bo", 0))
+
+    vote = await mesh.user.decide("Print it?", ["yes", "no"], voters=["ada", "bo"])
+    assert vote.usage and vars(vote.usage) == {"calls": 2, "tokens": 14, "cost": 0, "unknown": []}
+
+
+async def test_no_call_starts_for_a_requester_that_has_just_left(mesh: Mesh) -> None:
+    provider = Provider(mesh)
+    late = Agent("late")
+
+    @late.on_broadcast
+    async def offer(_: object) -> None:
+        await asyncio.sleep(0.3)
+        await late.llm("0 tea")
+
+    await mesh.start(late)
+    with pytest.raises(asyncio.TimeoutError):
+        await asyncio.wait_for(mesh.user.broadcast("Who drafts?"), 0.2)
+    await asyncio.sleep(1)
+    assert provider.billed == 0
 
 
 def test_replies_are_checked() -> None:

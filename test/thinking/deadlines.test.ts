@@ -55,7 +55,7 @@ test('once a bid exists, thinkers get 30 s, and the rest are cancelled before th
     });
 
     expect(workers).toEqual({ one: 'bo' });
-    expect(usage).toEqual({ ...llm.bill, calls: 2, unknown: ['cy'] });
+    expect(usage).toEqual({ ...llm.bill, calls: 3, unknown: ['cy'] });
   }));
 
 test('a cancelled bidder is asked again if the winner fails', () =>
@@ -143,17 +143,26 @@ test.each(['majority', 'byzantine'] as const)('slow ballots overturn quick ones 
   }),
 );
 
-test('a slow model that promises its time keeps winning beside a quick one', () =>
-  withLlm({}, async (mesh) => {
+/** A goal comes every 20 s, so the quick model gets work while the slow one is busy. */
+function countLargeWins(promise: { readonly timeMs?: number }) {
+  return withLlm({}, async (mesh) => {
     const bidder = (name: string, confidence: number, seconds: number) =>
       writer(name, {
-        onBid: () => ({ confidence, timeMs: 50_000 }),
+        onBid: () => ({ confidence, ...promise }),
         skills: [draft.handle((_, self) => self.llm(`wait:${seconds}`))],
       });
-    await mesh.start(bidder('small', 0.5, 4));
-    for (let count = 0; count < 5; count++) await mesh.user.formCoalition(goal);
-    await mesh.start(bidder('large', 0.95, 30));
+    await mesh.start(bidder('large', 0.95, 30), bidder('small', 0.5, 4));
 
-    for (let count = 0; count < 8; count++)
-      expect((await mesh.user.formCoalition(goal)).workers.one).toBe('large');
-  }));
+    const winners: Promise<string>[] = [];
+    while (winners.length < 30) {
+      winners.push(mesh.user.formCoalition(goal).then(({ workers }) => workers.one));
+      await mesh.sleep(20_000);
+    }
+    return (await Promise.all(winners)).filter((name) => name === 'large').length;
+  });
+}
+
+test('a slow model that promises its time keeps winning beside a quick one', async () => {
+  expect(await countLargeWins({ timeMs: 50_000 })).toBe(30);
+  expect(await countLargeWins({})).toBeLessThan(30);
+});

@@ -1,18 +1,23 @@
 /** LLM agents and plain workers take part in a defined agent's broadcasts, coalitions and votes. */
 import { expect, test } from 'vitest';
 import {
+  ask,
   connectAgent,
   defineAgent,
   defineSkill,
   type Model,
+  offerForAsks,
+  requestTask,
+  type Self,
   serveModel,
   serveWork,
 } from '../../client/index.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { draft, question, type SlowLlm, withLlm, writer } from './slow-llm.ts';
+import { designTeam, travelRequest, tripTeam } from './stories.ts';
 
 const connect = (mesh: TestMesh, name: string, text: string) =>
-  connectAgent({ name, nodes: mesh.addresses, capabilities: [{ capability: 'can', text }] });
+  connectAgent({ name, nodes: mesh.addresses, capabilities: [{ capability: 'can', text }], threshold: 0 });
 
 async function startLlmAgent(mesh: TestMesh, llm: SlowLlm, name: string, can: string, calls?: number) {
   const call: Model = async ({ schema, signal }) => {
@@ -29,15 +34,68 @@ async function startLlmAgent(mesh: TestMesh, llm: SlowLlm, name: string, can: st
 
 test('LLM agents offer for the broadcasts that they fit, without an LLM call', () =>
   withLlm({}, async (mesh, llm) => {
-    await startLlmAgent(mesh, llm, 'flights', 'Finds and books flights');
-    await startLlmAgent(mesh, llm, 'hotels', 'Finds and books hotels');
-    await startLlmAgent(mesh, llm, 'itinerary', 'Plans travel itineraries');
-    await startLlmAgent(mesh, llm, 'local', 'Knows New York City well');
-    await startLlmAgent(mesh, llm, 'schemas', 'Designs database schemas');
-    const offers = await mesh.user.broadcast('Who can help with booking travel?');
+    for (const [name, { can }] of Object.entries({ ...tripTeam, ...designTeam }))
+      await startLlmAgent(mesh, llm, name, can);
+    const offers = await mesh.user.broadcast(travelRequest);
 
-    expect(offers.map(({ name }) => name).sort()).toEqual(['flights', 'hotels', 'itinerary']);
+    expect(offers.map(({ name }) => name).sort()).toEqual(Object.keys(tripTeam));
+    expect(offers.filter(({ confidence }) => confidence < 0.25)).toMatchObject([{ name: 'local' }]);
     expect([offers.missing, llm.requests]).toEqual([[], []]);
+
+    const others = [
+      'Tunes pianos',
+      'Prepares tax returns',
+      'Diagnoses sick cattle',
+      'Grades algebra homework',
+      'Bakes wedding cakes',
+      'Drafts patent claims',
+    ];
+    for (const [at, can] of others.entries()) await startLlmAgent(mesh, llm, `other${at}`, can);
+    expect(await mesh.user.broadcast(travelRequest)).toHaveLength(4);
+    expect(await mesh.user.broadcast('Who tunes my piano?')).toMatchObject([{ name: 'other0' }]);
+    expect(await mesh.user.broadcast('Who repairs hydraulic pumps?')).toHaveLength(0);
+  }));
+
+test('the usage includes the job that a part has asked for', () =>
+  withLlm({ ms: () => 70_000 }, async (mesh, llm) => {
+    await startLlmAgent(mesh, llm, 'flights', 'Finds and books flights');
+    const skill = draft.handle(async (query, { agent }) => (await ask(agent, { query })).end);
+    await mesh.start(defineAgent({ name: 'ada', skills: [skill] }));
+    const team = await mesh.user.formCoalition({
+      goal: 'A trip',
+      parts: { one: draft.with('Book a flight') },
+    });
+
+    expect(llm.bill.calls).toBeGreaterThan(0);
+    expect(team).toMatchObject({
+      results: { one: 'complete' },
+      usage: { ...llm.bill, cost: 0, unknown: [] },
+    });
+  }));
+
+test('work that a part passes on is counted, or somebody is named for it', () =>
+  withLlm({}, async (mesh, llm) => {
+    const counter = await connect(mesh, 'counter', 'Counts the words of a text');
+    serveWork(counter, { work: () => '2' });
+    offerForAsks(counter);
+    await startLlmAgent(mesh, llm, 'flights', 'Finds and books flights');
+    const ways: [(self: Self) => Promise<unknown>, number, string[]][] = [
+      [(self) => self.call('Book a flight', 'Rome'), 1, []],
+      [(self) => self.call('Count words', 'New York'), 0, ['counter']],
+      [({ agent }) => ask(agent, { query: 'Count the words of New York', only: [counter.did] }), 0, ['ada']],
+      [({ agent }) => requestTask(agent, counter.did, 'New York'), 0, ['ada']],
+      [({ agent }) => agent.queue('drafts').add('Rome'), 0, ['ada']],
+    ];
+    const skill = draft.handle((at, self) => ways[Number(at)]![0](self).then(() => 'done'));
+    await mesh.start(defineAgent({ name: 'ada', skills: [skill] }));
+
+    for (const [at, [, calls, unknown]] of ways.entries()) {
+      const { usage } = await mesh.user.formCoalition({
+        goal: 'A trip',
+        parts: { one: draft.with(`${at}`) },
+      });
+      expect(usage, `way ${at}`).toMatchObject({ calls, unknown });
+    }
   }));
 
 test('a coalition hires every kind of agent by description, and names those that report no usage', () =>

@@ -4,7 +4,9 @@ import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import { defineAgent, defineTopic, type Self } from '../../client/index.ts';
 import { bin } from '../harness/command.ts';
+import { untilAble } from '../integrations/integration-mesh.ts';
 import { type HeldCall, type HeldServer, useScene } from '../sharing/scene.ts';
+import { draft } from './slow-llm.ts';
 import { capital, startOn, startTrio, vote } from './trio.ts';
 
 const scene = useScene();
@@ -22,6 +24,7 @@ function reply({ body, finish }: HeldCall): void {
   const text = JSON.stringify(body.messages);
   body.max_tokens = undefined;
   if (text.includes('Your chance')) finish('0.9');
+  else if (text.includes('Claim:')) finish('support');
   else finish(text.includes('Vote, by') ? '{"choice":["yes"],"opinion":"It is."}' : 'Yes.');
 }
 
@@ -64,7 +67,7 @@ test.each(vote.voters)("the provider's connection for %s closes when the vote en
   server.onCall = () => undefined;
   const { usage } = await chair.decide({ ...vote, voters: [voter], timeoutMs: 5_000 });
 
-  expect(usage?.unknown).toEqual([voter]);
+  expect(usage).toMatchObject({ calls: 1, unknown: [voter] });
   await expect.poll(() => server.calls.map(({ response }) => response.closed)).toEqual([true]);
 });
 
@@ -90,4 +93,37 @@ test('`status` warns of an agent that reacts without a budget', async () => {
   await expect
     .poll(() => ampmesh('status', '--node', httpUrl, `--token=${token}`))
     .toContain('chatter has made 100');
+});
+
+test("at a busy model, a skill's call passes the reactions to a claim", async () => {
+  const serial = await scene.serve('serial');
+  serial.onCall = () => undefined;
+  scene.share(0, 'serial', { url: serial.url, concurrency: 1 });
+  await scene.untilListed('serial', 1);
+  server.onCall = reply;
+
+  const ask = (prompt: string, self: Self) => self.llm(prompt, { model: 'serial' });
+  const onClaim = (_: unknown, self: Self) => Promise.all(['a', 'b', 'c', 'd'].map((one) => ask(one, self)));
+  await startOn(scene, 0, defineAgent({ name: 'checker', skills: [draft.handle(ask)], onClaim }));
+  const countWaiting = async () => (await scene.modelsAt(0)).find(({ name }) => name === 'serial')?.waiting;
+
+  await chair.graph.claim('The ferry runs hourly');
+  await expect.poll(countWaiting).toBe(3);
+  const calling = chair.call(draft, 'urgent');
+  await expect.poll(countWaiting).toBe(4);
+
+  serial.onCall = reply;
+  reply(serial.calls[0]!);
+  await calling;
+  await expect.poll(() => serial.calls.length).toBe(5);
+  expect(serial.calls[1]!.body.messages.at(-1).content).toBe('urgent');
+});
+
+test('behind a gate, all kinds of voters still report their usage', async () => {
+  server.onCall = reply;
+  await scene.mesh.start({ gates: ['award'] });
+  const gated = await startOn(scene, 4, defineAgent({ name: 'gated' }));
+  for (const name of vote.voters) await untilAble(gated.agent, name);
+
+  expect((await gated.decide({ ...vote, rule: 'unanimity' })).usage).toEqual(billOf(3));
 });

@@ -28,6 +28,8 @@ export function createSlowLlm({ ms = () => 0, isSerial, limitedShare = 0 }: Pace
       throw new AmpError('AMP-2704', 'The LLM answered 429.', { retryAfterMs: 2_000 });
     }
 
+    // A cancelled call is on the bill too.
+    llm.bill = { ...llm.bill, calls: llm.bill.calls + 1 };
     llm.runningCount += 1;
     try {
       const place = await limiter.enter(Infinity, signal, Infinity);
@@ -39,7 +41,7 @@ export function createSlowLlm({ ms = () => 0, isSerial, limitedShare = 0 }: Pace
 
     const tokens = prompt.length;
     const cost = tokens / 1_024;
-    llm.bill = { calls: llm.bill.calls + 1, tokens: llm.bill.tokens + tokens, cost: llm.bill.cost + cost };
+    llm.bill = { ...llm.bill, tokens: llm.bill.tokens + tokens, cost: llm.bill.cost + cost };
     return { text: /say:(\S+)/.exec(prompt)?.[1] ?? prompt, tokens, cost };
   }
   return llm;

@@ -8,6 +8,8 @@ import {
   defineSkill,
   startAgents,
 } from '../../client/index.ts';
+import { testMesh } from '../../testing/index.ts';
+import { onInnerMesh } from '../auction/inner-mesh.ts';
 import { draft, question, timed, withLlm, writer } from './slow-llm.ts';
 
 const partsOf = (length: number) =>
@@ -48,6 +50,73 @@ test.each([
     expect(llm.requests).toHaveLength(calls);
   }),
 );
+
+test('a budget that the bids use up is named once, with the remedy', () =>
+  testMesh({ nodes: 1, llm: () => ({ text: '0.8', tokens: 40, cost: 0.5 }) }, async (mesh) => {
+    await mesh.start(writer('ada'), writer('bo'), writer('cy'));
+    const forming = mesh.user.formCoalition({ goal: 'A guide', parts: partsOf(1), budget: { calls: 1 } });
+
+    await expect(forming).rejects.toMatchObject({
+      message: expect.stringMatching(/\(the budget is used up\)\.\s+Raise the coalition's `budget`/),
+      facts: { usage: { calls: 1, tokens: 40, cost: 0.5, unknown: [] } },
+    });
+  }));
+
+test('a bidder whose own budget is used up says so', () =>
+  withLlm({}, async (mesh, llm) => {
+    const connect = async () => ({ nodes: mesh.addresses, key: await createAgentKey() });
+    const init = { connect, llm: llm.call, onError: () => undefined };
+    const [ada] = await startAgents([writer('ada', { budget: { calls: 1 } })], init);
+    await ada!.llm('Tea?');
+
+    await expect(mesh.user.formCoalition({ goal: 'A guide', parts: partsOf(1) })).rejects.toThrow(
+      /ada: .*budget/,
+    );
+  }));
+
+test.each([
+  ['requester', [{ gates: ['award'] }, {}]],
+  ['voter', [{}, { gates: ['award'] }]],
+])("a vote's usage passes a gate at the node of the %s", (_, settings) =>
+  onInnerMesh(settings, async ({ user, start }) => {
+    const onBallot: AgentDefinition['onBallot'] = (_ballot, self) =>
+      self.think(({ spend }) => spend({ tokens: 7 })).then(() => 'yes');
+    const voters = [await start(1, defineAgent({ name: 'ada', onBallot }))];
+
+    expect((await user.decide({ ...question, voters })).usage).toEqual({
+      calls: 1,
+      tokens: 7,
+      cost: 0,
+      unknown: [],
+    });
+  }),
+);
+
+test('a call that waits for its retry is not on the bill', () =>
+  withLlm({ limitedShare: 1 }, async (mesh) => {
+    const voters = await mesh.start(writer('ada'));
+    const { usage } = await mesh.user.decide({ ...question, voters, timeoutMs: 500 });
+
+    expect(usage).toMatchObject({ calls: 0, unknown: ['ada'] });
+  }));
+
+test('no call starts for a requester that has just left', () =>
+  withLlm({}, async (mesh, llm) => {
+    const ended = Promise.withResolvers<void>();
+    const late = writer('cy', {
+      onBroadcast: (_, self) => ended.promise.then(() => self.llm('Tea?')).then(() => undefined),
+    });
+    await mesh.start(late);
+    const lead = defineSkill({ name: 'lead', description: 'Leads the work' });
+    const skill = lead.handle((_, self) => timed(() => self.broadcast('Who drafts?')).then(String));
+    await mesh.start(defineAgent({ name: 'leader', skills: [skill] }));
+
+    await timed(() => mesh.user.call(lead, '', { timeoutMs: 200 }));
+    await mesh.sleep(100);
+    ended.resolve();
+    await mesh.sleep(1_000);
+    expect(llm.requests).toEqual([]);
+  }));
 
 test("an agent's budget counts calls in flight, and limits how many run", () =>
   withLlm({ ms: () => 10_000 }, async (mesh) => {

@@ -5,6 +5,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type RecalledResult, type RecallInit, reportRequest } from '../cache/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
+import { chargeJob } from './charge-job.ts';
 import { checkRequest } from './check-request.ts';
 import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
@@ -41,7 +42,7 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   // 2 to 4. Run the job, here or detached.
   const runner = await chooseRunner(agent, given, route.runner);
   const connect = async () => (await runner.reconnect?.()) ?? agent;
-  const runOnce = async (request: AskInit) => runner.run(await connect(), request);
+  const runOnce = (request: AskInit) => chargeJob(agent, async () => runner.run(await connect(), request));
   if (cache === undefined) return isGuest ? runOnce(init) : reportRequest(agent, init, runOnce(init));
 
   // 5. Fall back to other agents if nobody answers.

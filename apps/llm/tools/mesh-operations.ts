@@ -149,7 +149,10 @@ export function createMeshTools(agent: Agent, names: readonly MeshOperationName[
     return defineTool(
       { name, description, isWrite: isReadOnly !== true },
       input.shape,
-      async (given, { callContext: { signal, origin } }) => {
+      async (given, { callContext: { signal, origin, thought } }) => {
+        // A queue's worker reports no usage.
+        if (name === 'queue' && given.add !== undefined) thought?.spend({});
+
         const { text } = given;
         const isMarked = name === 'add_memory' && origin !== undefined;
         if (isMarked && typeof text !== 'string')

@@ -200,6 +200,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       );
       endCall?.();
       if (answer !== undefined) callContext.thought?.spend({ calls: 1, ...used });
+      else if (signal.aborted || streamed !== '') callContext.thought?.spend({ calls: 1 });
+      else callContext.thought?.withdraw();
       settle(
         used.tokens === 0
           ? undefined

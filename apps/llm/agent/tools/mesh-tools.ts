@@ -41,7 +41,10 @@ export async function openSharedTools(agent: Agent, scope: SharedToolsScope): Pr
   const call = defineTool(
     { name: 'call_tool', description: 'Call a tool that search_tools found.', isWrite: true },
     { id: z.string(), arguments: z.record(z.string(), z.unknown()).default({}) },
-    async ({ id, arguments: input }, { callContext: { signal, onDoing } }) => {
+    async ({ id, arguments: input }, { callContext: { signal, onDoing, thought } }) => {
+      // The tool may be another agent's skill, whose LLM calls are not reported.
+      thought?.spend({});
+
       const onProgress = ({ message }: { message?: string | undefined }) =>
         void (message && onDoing?.(message));
       const result = await callTool(agent, id, input, { credential, signal, onProgress });
