@@ -101,9 +101,14 @@ test('the agents of one command are spread over the named nodes', async () => {
   expect([...byNode.values()].map(({ length }) => length).sort()).toEqual([1, 1, 2]);
 });
 
-test('the four travel specialists offer, and each part reaches their answer', async () => {
-  const offers = await chair.broadcast(travelRequest, { waitMs: 20_000 });
-  expect(offers.map(({ name }) => name.slice(0, -2)).sort()).toEqual(Object.keys(tripTeam));
+test('the travel specialists that fit a request offer, and each part reaches their answer', async () => {
+  async function listOffers(request: string): Promise<string[]> {
+    const offers = await chair.broadcast(request, { waitMs: 20_000 });
+    return offers.map(({ name }) => name.slice(0, -2)).sort();
+  }
+
+  expect(await listOffers(travelRequest)).toEqual(['flights', 'guide', 'hotels']);
+  expect(await listOffers('Who can help with booking travel to New York?')).toEqual(Object.keys(tripTeam));
   expect(server.calls).toEqual([]);
 
   const query =
