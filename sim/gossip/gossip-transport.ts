@@ -218,6 +218,7 @@ export class GossipWorld {
     attached.cancelRedial?.();
     const edges = this.#graph.edgesOf(attached.index);
     attached.listener = undefined;
+    attached.policy = undefined;
     for (const edge of edges) this.#hangUp(edge);
     for (const topic of attached.subscriptions) this.network.unsubscribe(attached.index, topic);
     attached.subscriptions.clear();

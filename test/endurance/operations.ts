@@ -8,6 +8,7 @@ export type Draw = (count: number) => number;
 interface MadeClaim {
   readonly writer: string;
   readonly subject?: string;
+  readonly side: Step['side'];
   /** Its id is used again or it expires, so nobody retracts it. */
   readonly isFixed?: boolean;
   id: string;
@@ -19,6 +20,8 @@ export interface Step {
   readonly atMs: number;
   readonly writer: string;
   readonly visitor: Visitor;
+  /** During a partition: its start, and the writer's node. */
+  readonly side: { readonly splitAtMs: number; readonly node: number } | undefined;
 }
 
 /** Their encoded size is far above their length in JSON, or close to a frame's limit. */
@@ -60,7 +63,7 @@ export class Operations {
     await all[kinds[this.#draw(kinds.length)]!]!();
   }
 
-  #onClaims({ number, atMs, writer, visitor: { memory, graph } }: Step) {
+  #onClaims({ number, atMs, writer, side, visitor: { memory, graph } }: Step) {
     const label = `s${number}`;
     const text = this.#hasLargeValues ? `${label} ${'Насос 点検 '.repeat(this.#draw(200))}` : label;
     const claim = { type: 'fact', text } as const;
@@ -73,7 +76,7 @@ export class Operations {
     const other = this.#pickRecent(open.filter((one) => one.writer !== writer));
 
     const note = async (written: Promise<string>, details?: Partial<MadeClaim>) => {
-      const made = { writer, id: '', ...details };
+      const made = { writer, side, id: '', ...details };
       this.#claims.push(made);
       made.id = await written;
       if (!this.labels.has(made.id)) this.labels.set(made.id, label);
@@ -92,8 +95,15 @@ export class Operations {
         }),
       expiring: () => note(memory.claim({ ...claim, ...expiry }), { isFixed: true }),
       retract: () => own && memory.retract(end(own)),
-      // The reply waits for all nodes. The answers show whether the claim was erased.
-      erase: () => own && value === 0 && void Promise.allSettled([memory.erase(end(own))]),
+      erase() {
+        if (own === undefined || value > 0) return;
+        const id = end(own);
+
+        // A node refuses to erase a claim that it has never had, unless a retention may have deleted it there.
+        const isUnseen = own.side?.splitAtMs === side?.splitAtMs && own.side?.node !== side?.node;
+        // The reply waits for all nodes. The answers show whether the claim was erased.
+        if (!isUnseen) void Promise.allSettled([memory.erase(id)]);
+      },
       attest: () => other && memory.attest(other.id, value ? 'support' : 'dispute'),
       relate: () =>
         own && other && memory.relate(['answers', 'contradicts', 'about'][value]!, own.id, other.id),

@@ -97,7 +97,7 @@ export class Year {
       sizes[key.split('/').some(isOld) ? 'residueBytes' : 'downloadBytes'] += key.length + value!.length;
 
     const standing = mesh.standing(node);
-    this.#discard(node);
+    mesh.discard(node);
     return { ...sizes, standing };
   }
 
@@ -120,19 +120,13 @@ export class Year {
     };
   }
 
-  /** A simulated disk is part of the heap. */
-  #discard(node: number): void {
-    this.#mesh.crash(node);
-    Object.assign(this.#mesh.place(node), { disk: undefined });
-  }
-
   async #redeploy(month: number): Promise<void> {
     const mesh = this.#mesh;
     for (const agent of this.#agents) await agent.stop(100);
 
     if (monthsWithNewHost.includes(month)) {
       await sleep(5_000);
-      this.#discard(this.hosts.pop()!);
+      mesh.discard(this.hosts.pop()!);
       this.hosts.push(this.#nextNode);
       mesh.boot(this.#nextNode++);
       await sleep(60_000);
