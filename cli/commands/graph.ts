@@ -15,7 +15,7 @@ import {
   toTurtle,
   toYjsUpdate,
 } from '../graph-export.ts';
-import { file, json, print, printBytes, table } from '../screen.ts';
+import { file, json, note, print, printBytes, table } from '../screen.ts';
 import { addGraphEditing } from './graph-edit.ts';
 import { addGraphLinks } from './graph-links.ts';
 import { addGraphWriting } from './graph-write.ts';
@@ -146,6 +146,7 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
   const question = { filter, limit, ...(text === undefined ? {} : { text }) };
   const cutNotice = 'More may match. Raise --limit, or add a filter.';
   const found = await askSpace(flags, 'graph', question, cutNotice);
+  if (found.items.length === 0) explainNoMatch(flags);
 
   const retracted = found.items.filter(({ status }) => status === 'retracted');
   if (flags.json || flags.status !== undefined || retracted.length === 0) return showEntities(found, flags);
@@ -154,6 +155,14 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
   const standing = { ...question, filter: { ...filter, statuses: unretracted } };
   const { items } = await askSpace(flags, 'graph', standing, false);
   showEntities({ ...found, items: [...items, ...retracted].slice(0, limit) }, flags);
+}
+
+function explainNoMatch({ status, asOf }: QueryFlags): void {
+  const statuses: readonly string[] = [...unretracted, 'retracted'];
+  const unknown = status?.split(',').find((one) => !statuses.includes(one));
+  if (unknown !== undefined) note(`"${unknown}" is not a status. Use one of: ${statuses.join(', ')}.`);
+  if (asOf !== undefined)
+    note('A node lacks old versions after "compact --history", under keepGraphDays, or if it joined later.');
 }
 
 function readEarlierTime(text: string): number {

@@ -26,6 +26,7 @@ export function measureDisk(peer: MeshPeer, store: SqliteStore, data: string, fi
 
   const views = globSync('graph/*.graph-view', { cwd: data });
   const viewBytes = views.reduce((sum, name) => sum + statSync(join(data, name)).size, 0);
-  const history = Math.max(0, store.bytes() - logBytes);
-  return { atMs: peer.nowMs(), graph: store.bytes() - history + viewBytes, history, files: fileBytes };
+  // The write-ahead log is left out, because it does not grow and belongs to no part.
+  const history = Math.max(0, statSync(join(data, 'node.sqlite')).size - logBytes);
+  return { atMs: peer.nowMs(), graph: logBytes + viewBytes, history, files: fileBytes };
 }

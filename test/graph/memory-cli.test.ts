@@ -80,6 +80,7 @@ describe('the knowledge graph on the command line', () => {
     expect(JSON.parse(known.out).items[0]).toMatchObject({ id: claims[1] });
     const unknown = await run('graph', 'known', 'How do bananas ripen', ...atNode(), '--json');
     expect([unknown.code, JSON.parse(unknown.out).items]).toEqual([1, []]);
+    expect((await run('graph', 'query', '--status', 'facts', ...atNode())).err).toContain('not a status');
     expect((await run('graph', 'open', ...atNode())).out.trim()).toBe('none');
     const traces = await run('traces', 'tasks/', ...atNode(), '--json');
     expect(JSON.parse(traces.out)).toMatchObject([{ location: 'tasks/1', kind: 'done', authors: [ann.did] }]);
