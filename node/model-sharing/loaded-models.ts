@@ -9,7 +9,7 @@ import { BoundedCache } from '../adapters/bounded-cache.ts';
 export const loadedPath = '/loaded';
 
 const memorySchema = z.object({
-  /** The shared models that are loaded, or that a running call is loading. */
+  /** The shared models that it will hold after its running calls. */
   loaded: z.array(z.string()),
   /** The time since its last call through the mesh. It is 0 during one. */
   idleMs: z.number().min(0),
@@ -54,7 +54,7 @@ export class LoadedModels {
     await state.reading;
     if (state.listed === undefined) return undefined;
 
-    const held = [...state.listed, ...state.running];
+    const held = listHeld(state.listed, state.running);
     return {
       loaded: server.models.flatMap(({ name }) => (held.some((one) => isSameModel(one, name)) ? name : [])),
       idleMs: state.running.length > 0 ? 0 : Math.max(1, Date.now() - state.usedAt),
@@ -77,6 +77,15 @@ export class LoadedModels {
       else state.loadMs = Math.min(loadMsMax, Math.max(loadMs.min, replyMs - state.warmMs));
     };
   }
+}
+
+/**
+ * A server that holds one model, while calls wait for another, is about to swap. If both counted, each would attract
+ * further calls, and the server would swap for ever.
+ */
+export function listHeld(listed: readonly string[], running: readonly string[]): readonly string[] {
+  const awaited = running.filter((model) => !listed.some((one) => isSameModel(one, model)));
+  return listed.length <= 1 && awaited.length > 0 ? awaited.slice(-1) : [...listed, ...awaited];
 }
 
 /** Other servers lack the route, and are then chosen by their load alone. */

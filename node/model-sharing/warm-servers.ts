@@ -5,7 +5,7 @@
  * - An unused server loads the model once its calls together have waited as long as that takes.
  * - A server that has recently served another model will have to swap back. So one call must have waited for two loads,
  *   and the server must have been idle for one.
- * - A busy server loads it only if no other has it.
+ * - A busy server loads it only if no other has it. One whose own model is also loaded elsewhere goes first.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -49,6 +49,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
 
   const memoryOf = (server: CatalogEntry) => reports.peek(server.node)?.memories?.[keyOf(server)];
   const callsAt = (server: CatalogEntry) => states.loadOf(server) * server.slots;
+  const isWorking = (server: CatalogEntry) => !states.isAvoided(server) || states.isOnlySlow(server);
 
   function loadAgeOf(server: CatalogEntry): number {
     const load = loads.peek(keyOf(server));
@@ -59,6 +60,19 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     const reportAgeMs = Date.now() - (reports.peek(server.node)?.readAt ?? 0);
     const isReported = loadAgeOf(server) > reportAgeMs + freshMs.withOllama;
     return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
+  }
+
+  /** Leaves out the servers in use that would evict the last copy of a model, if another can load without that. */
+  function spareLastHolders(servers: readonly CatalogEntry[]): readonly CatalogEntry[] {
+    const copies = Map.groupBy(
+      servers.flatMap((one) => memoryOf(one)?.loaded ?? []),
+      (model) => model,
+    );
+    const isNeeded = ({ idleMs, loaded }: ServerMemory) =>
+      idleMs < unusedMs && loaded.some((model) => copies.get(model)!.length === 1);
+
+    const others = servers.filter((one) => !isCold(one) || !isNeeded(memoryOf(one)!));
+    return others.some((one) => isCold(one) && isWorking(one)) ? others : servers;
   }
 
   async function readReport(node: NodeId, report: NodeReport): Promise<void> {
@@ -104,8 +118,10 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
 
     /** Leaves out the servers that should not load the model for a call that has waited `ownMs`. */
     narrow(servers: readonly CatalogEntry[], ownMs: number): readonly CatalogEntry[] {
-      const warm = servers.filter((one) => !isCold(one) && !one.isHosted && !states.isAvoided(one));
-      if (warm.length === 0 || !servers.some(isCold)) return servers;
+      if (!servers.some(isCold)) return servers;
+
+      const warm = servers.filter((one) => !isCold(one) && !one.isHosted && isWorking(one));
+      if (warm.length === 0) return spareLastHolders(servers);
 
       const waited = { allMs: sumWaits(warm), ownMs };
       return servers.filter(

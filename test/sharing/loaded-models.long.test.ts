@@ -17,16 +17,22 @@ const scenes = [useScene(), older.useScene()];
 const seed = process.env.AMPMESH_TEST_SEED ?? 2;
 const runMs = 300_000;
 const workloads = [3, 1].flatMap((modelCount) =>
-  [3, 6, 12].map((clientCount) => ({ modelCount, clientCount })),
+  [3, 6, 12].map((clientCount) => ({ modelCount, clientCount, isEmpty: false })),
 );
+// Two nodes then choose at once where each model loads, and must recover from their conflicts.
+workloads.push({ modelCount: 3, clientCount: 12, isEmpty: true });
 
-async function prepare(side: number, { modelCount, clientCount }: (typeof workloads)[number]) {
-  const models = ['a', 'b', 'c'].map((name) => `${name}-${side}-${modelCount}-${clientCount}`);
-  const { ask, countSwaps } = await shareSwappingServers(scenes[side]!, {
-    models,
-    swapMs: 15_000,
-    callMs: 2_000,
-  });
+async function prepare(side: number, { modelCount, clientCount, isEmpty }: (typeof workloads)[number]) {
+  const models = ['a', 'b', 'c'].map((name) => `${name}-${side}-${modelCount}-${clientCount}-${isEmpty}`);
+  const { ask, countSwaps } = await shareSwappingServers(
+    scenes[side]!,
+    {
+      models,
+      swapMs: 15_000,
+      callMs: 2_000,
+    },
+    isEmpty,
+  );
   const timesMs: number[] = [];
 
   async function runClient(_: unknown, client: number): Promise<void> {
