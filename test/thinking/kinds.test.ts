@@ -11,7 +11,9 @@ import {
   type Self,
   serveModel,
   serveWork,
+  startAgents,
 } from '../../client/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { draft, question, type SlowLlm, withLlm, writer } from './slow-llm.ts';
 import { designTeam, travelRequest, tripTeam } from './stories.ts';
@@ -148,4 +150,23 @@ test('a slow LLM agent votes, until its budget of calls is used up', () =>
 
     expect(await vote()).toMatchObject({ outcome: 'yes', usage: { calls: 1, unknown: [] } });
     expect(await vote()).toMatchObject({ abstentions: { critic: expect.stringContaining('budget') } });
+  }));
+
+test("a bidder's failed LLM call reaches the requester with its reason", () =>
+  withLlm({}, async (mesh) => {
+    const errors: unknown[] = [];
+    const bidder = defineAgent({
+      name: 'ada',
+      skills: [draft.handle((text) => text)],
+      onBid: () => Promise.reject(new AmpError('AMP-2704', 'The model has no credit left.')),
+    });
+    await startAgents([bidder], {
+      nodes: mesh.addresses,
+      onError: (_name, error) => void errors.push(error),
+    });
+    await mesh.sleep(2_000);
+
+    const team = mesh.user.formCoalition({ goal: 'A guide', parts: { one: draft.with('Jazz') } });
+    await expect(team).rejects.toThrow(/ada.*no credit left/);
+    expect(errors).toMatchObject([{ code: 'AMP-2704' }]);
   }));
