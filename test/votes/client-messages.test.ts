@@ -129,6 +129,14 @@ test.for(['voted', 'decided'])(
   },
 );
 
+test('a voter resends an abstention after a reconnect', async () => {
+  const { agent, sent, emit } = connect();
+  answerBallots(agent, () => undefined);
+  await emit('message', ballot);
+  await emit('up');
+  expect(sent).toEqual(Array(2).fill({ type: 'vote', decision: 'd', choice: [] }));
+});
+
 test("a topic's handler takes its ballots and ties from the general one, until it stops", async () => {
   const { agent, sent, emit } = connect();
   const about = (kind: string, id: string) => ({ ...ballot, ext: { [ballotTopicMark]: { kind, id } } });

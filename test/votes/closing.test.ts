@@ -31,6 +31,11 @@ test.for([
   }),
 );
 
+test('the wait for the last voter of a settled vote grows with the latest ballot, not the first', () =>
+  inCommittee('yes@1 yes@3 no@7', { nodes: 3 }, async ({ vote }) => {
+    expect(await vote()).toMatchObject({ outcome: 'yes', missing: [], seconds: 7 });
+  }));
+
 test('one of three machines cannot decide a majority vote, even if only two ballots are counted', () =>
   inCommittee('yes yes no@6', { nodes: 3 }, async ({ vote }) => {
     const { missing, warning } = await vote();

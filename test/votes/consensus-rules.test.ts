@@ -40,6 +40,18 @@ test.for<[string, number, string | null, number]>([
   },
 );
 
+test('a member that restarts in a later round keeps the round of its lock, so a newer polka overrides it', () => {
+  const before = new Lone(realEngine);
+  before.lockOn('a', 0);
+  before.endRound(0);
+  before.endRound(1);
+
+  const member = new Lone(realEngine, { memory: { type: 'restored', rows: before.rows() } });
+  member.votes(3, 'prevote', 1, 'b');
+  member.propose(2, 'b', 1);
+  expect([before.saidValue('precommit', 0), member.saidValue('prevote', 2)]).toEqual(['a', 'b']);
+});
+
 const signed = { voter: 'ada', proposer: 'ada', type: 'precommit', round: 1, value: 'a', validRound: -1 };
 
 test('amnesia is a later prevote for another value, without a polka since the lock', () => {

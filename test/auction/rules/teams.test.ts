@@ -8,7 +8,7 @@ import { nothing } from '../../../protocol/budget/index.ts';
 import { rankCoordinators } from '../../../protocol/coalition/choose-coordinator.ts';
 import { chooseTeam } from '../../../protocol/coalition/choose-team.ts';
 import { type AskerCandidate, dealItems } from '../../../protocol/coalition/index.ts';
-import { createItemAwards } from '../../../protocol/coalition/item-awards.ts';
+import { createItemAwards, returnsPerItemMax } from '../../../protocol/coalition/item-awards.ts';
 import { canReplace, findVacantItem, mustMakeWay } from '../../../protocol/coalition/substitutes.ts';
 import { allocateTasks } from '../../../protocol/contract-net/allocate-tasks.ts';
 import { rankBids, scoreBy } from '../../../protocol/contract-net/choose-winner.ts';
@@ -97,6 +97,19 @@ test('context and reputation count equally for the coordinator, and then the nam
   expect(
     rankCoordinators(rows.map(([name, context, reputation]) => candidate(name, {}, { context, reputation }))),
   ).toEqual(['d', 'a', 'b', 'c']);
+});
+
+test('returned results count against their holder, and not against the next one', () => {
+  const awards = createItemAwards({ items: {}, awardCount: 0 });
+  const known = awards.of('task' as MessageId);
+  awards.award(known, 'a' as Did, 1, false);
+  known.returns = returnsPerItemMax + 1;
+
+  awards.award(known, 'a' as Did, 1, false);
+  expect(awards.isOverdue(known, 0, 500)).toBe(true);
+
+  awards.award(known, 'b' as Did, 1, false);
+  expect(awards.isOverdue(known, 0, 500)).toBe(false);
 });
 
 test('an item goes to the least busy able member, then to the most reputable, and not to one that failed', () => {
