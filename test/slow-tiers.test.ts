@@ -19,6 +19,11 @@ test('each planted bug has exactly one place in the code', () => {
   expect(lost).toEqual([]);
 });
 
+test('each planted bug of a peer names a checker that exists', () => {
+  const checkers = read('sim/peers/ledger.ts') + read('sim/peers/space-checkers.ts');
+  expect(peerBugs.filter(({ checker }) => !checkers.includes(`name: '${checker}'`))).toEqual([]);
+});
+
 test('each guard that the privacy tests remove is in the code', () => {
   expect(Object.values(guards).filter(([file, code]) => !read(file).includes(code))).toEqual([]);
 });

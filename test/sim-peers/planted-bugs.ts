@@ -12,15 +12,15 @@ export interface PlantedBug extends Patch {
 
 const delivery = 'protocol/delivery/delivery-machine.ts';
 const space = 'protocol/space/space-machine.ts';
-const handing = 'receipts are true and nothing is handed out twice';
+const handing = 'receipts are true and no message is delivered twice';
 const lost = 'no acknowledged message is lost';
-const converge = 'holders of a space converge';
+const converge = 'the replicas of a space converge';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'receipts never leave the receiver',
     scenario: 'peers-faults',
-    checker: 'a sender hears of every delivery',
+    checker: 'a sender is notified of every delivery',
     file: 'node/runtime/delivery/delivery-service.ts',
     find: 'if (node !== this.#core.self) this.#waitingFor(node).receipts.push(receipt);',
     replace: 'if (node !== this.#core.self) return;',
@@ -80,7 +80,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'two member records carry one version',
     isQuick: true,
     scenario: 'peers-faults',
-    checker: 'one version of the members is one record',
+    checker: 'each membership version has one record',
     file: 'node/runtime/spaces/space-service.ts',
     find: 'version: known.version + 1,',
     replace: 'version: known.version + 1 - (known.version % 2),',
