@@ -64,14 +64,12 @@ export function createCrowd(count: number): Crowd {
       expectEqual('offers', (await user.broadcast(request, { waitMs })).length, count);
     },
     async coalition(user) {
-      const bidders = new Set<string>();
-      const stopCounting = user.agent.on('message', ({ type, from }) => type === 'bid' && bidders.add(from));
-      // A bid after the first invitation came too late.
-      user.agent.on('sent', ({ type }) => type === 'invite' && stopCounting());
-
       const parts = { a: survey.with('a'), b: survey.with('b'), c: survey.with('c') };
-      const { workers } = await user.formCoalition({ goal: request, parts, timeoutMs: waitMs });
-      expectEqual('bidders', bidders.size, count);
+      const bids = countBids(user);
+      const { workers } = await user
+        .formCoalition({ goal: request, parts, timeoutMs: waitMs })
+        .finally(bids.stop);
+      expectEqual('bidders', bids.count, count);
       expectEqual('workers', Object.values(workers).sort().join(), best.toSorted().join());
     },
     async vote(user) {
@@ -90,6 +88,23 @@ export function createCrowd(count: number): Crowd {
     },
   };
   return { agents, steps, counts };
+}
+
+/** Reads the number of timely bids from the report that a requester sends to its node when the bidding closes. */
+function countBids({ agent }: Self) {
+  const { tellNode } = agent;
+  const bids = {
+    count: 0,
+    stop() {
+      agent.tellNode = tellNode;
+    },
+  };
+
+  agent.tellNode = (message) => {
+    if (message.type === 'report_work' && message.step === 'bids') bids.count = Number(message.bidCount);
+    return tellNode(message);
+  };
+  return bids;
 }
 
 function expectEqual(what: string, actual: unknown, expected: unknown): void {
