@@ -38,7 +38,8 @@ async function startService(root: string, large: string) {
   );
   machine.command = join(built, 'cli/ampmesh.js');
   onTestFinished(async () => void (await machine.try('down')));
-  await machine.run('up', '--name', 'web', ...(await ownPortFlags()));
+  // The node keeps its host's name, because 0.8.0 names root's shares after the host, and later releases after the node.
+  await machine.run('up', ...(await ownPortFlags()));
   await machine.run('add', 'logs');
   await machine.untilOutput(/2000/, 'query', 'SELECT count(*) FROM requests', '--path', 'small.log');
   const { pid } = (await machine.status()).service!;
@@ -58,7 +59,7 @@ async function compare(name: string, roundCount: number, sides: readonly (() => 
   const runs = sides.map((): Awaited<ReturnType<Measure>>[] => []);
   for (let round = 0; round <= roundCount; round += 1)
     for (const [at, run] of sides.entries()) runs[at]!.push(await run());
-  expect(new Set(runs.flat().map(({ out }) => out)).size, name).toBe(1);
+  for (const { out } of runs.flat()) expect(out, name).toBe(runs[0]![0]!.out);
   const median = (part: 'command' | 'service') =>
     runs.map((own) => medianOf(own.slice(1).map((one) => one[part])));
   console.log(
