@@ -14,6 +14,8 @@ const memorySchema = z.object({
   /** The time since its last call through the mesh. It is 0 during one. */
   idleMs: z.number().min(0),
   loadMs: z.number().min(0),
+  /** For how long it has had calls without completing one. */
+  stalledMs: z.number().min(0).optional(),
 });
 export type ServerMemory = z.infer<typeof memorySchema>;
 /** By the DID that announces the server. One that does not tell what it has loaded is left out. */
@@ -33,6 +35,8 @@ const newState = () => ({
   readAt: 0,
   running: [] as string[],
   usedAt: 0,
+  /** When it last completed a call, or got one while it was idle. */
+  progressedAt: 0,
   /** The time until the latest reply of a loaded model began. */
   warmMs: 0,
   loadMs: loadMs.assumed,
@@ -59,6 +63,7 @@ export class LoadedModels {
       loaded: server.models.flatMap(({ name }) => (held.some((one) => isSameModel(one, name)) ? name : [])),
       idleMs: state.running.length > 0 ? 0 : Math.max(1, Date.now() - state.usedAt),
       loadMs: state.loadMs,
+      stalledMs: state.running.length > 0 ? Math.max(0, Date.now() - state.progressedAt) : 0,
     };
   }
 
@@ -67,10 +72,12 @@ export class LoadedModels {
     const state = this.#states.get(url, newState);
     const isAlone = state.running.push(model) === 1;
     const isLoaded = state.listed?.some((one) => isSameModel(one, model));
+    if (isAlone) state.progressedAt = Date.now();
 
     return (replyMs) => {
       state.running.splice(state.running.indexOf(model), 1);
       state.usedAt = Date.now();
+      if (replyMs !== undefined) state.progressedAt = state.usedAt;
       if (replyMs === undefined || !isAlone || isLoaded === undefined) return;
 
       if (isLoaded) state.warmMs = replyMs;

@@ -49,7 +49,16 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
 
   const memoryOf = (server: CatalogEntry) => reports.peek(server.node)?.memories?.[keyOf(server)];
   const callsAt = (server: CatalogEntry) => states.loadOf(server) * server.slots;
-  const isWorking = (server: CatalogEntry) => !states.isAvoided(server) || states.isOnlySlow(server);
+  const reportAgeOf = (server: CatalogEntry) => Date.now() - (reports.peek(server.node)?.readAt ?? 0);
+  const isWarm = (server: CatalogEntry) => !isCold(server) && !server.isHosted && isWorking(server);
+
+  /** The queue inside a server makes it look slow or overdue. That is no fault while it completes calls. */
+  function isWorking(server: CatalogEntry): boolean {
+    if (!states.isAvoided(server)) return true;
+
+    const { stalledMs = Infinity, loadMs = 0 } = memoryOf(server) ?? {};
+    return !states.isResting(server) && stalledMs + reportAgeOf(server) < 2 * loadMs;
+  }
 
   function loadAgeOf(server: CatalogEntry): number {
     const load = loads.peek(keyOf(server));
@@ -57,8 +66,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   }
 
   function isCold(server: CatalogEntry): boolean {
-    const reportAgeMs = Date.now() - (reports.peek(server.node)?.readAt ?? 0);
-    const isReported = loadAgeOf(server) > reportAgeMs + freshMs.withOllama;
+    const isReported = loadAgeOf(server) > reportAgeOf(server) + freshMs.withOllama;
     return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
   }
 
@@ -120,7 +128,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     narrow(servers: readonly CatalogEntry[], ownMs: number): readonly CatalogEntry[] {
       if (!servers.some(isCold)) return servers;
 
-      const warm = servers.filter((one) => !isCold(one) && !one.isHosted && isWorking(one));
+      const warm = servers.filter(isWarm);
       if (warm.length === 0) return spareLastHolders(servers);
 
       const waited = { allMs: sumWaits(warm), ownMs };
@@ -131,6 +139,10 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
 
     /** Among servers with equal load, the highest goes first: a warm one, or else the one that was unused for longest. */
     rankOf: (server: CatalogEntry) => (isCold(server) ? memoryOf(server)!.idleMs : Number.MAX_SAFE_INTEGER),
+
+    /** Whether the server has changed to another model while a call queued there, and one of `servers` has the call's. */
+    hasSwapped: (server: CatalogEntry, servers: readonly CatalogEntry[]) =>
+      isCold(server) && servers.some(isWarm),
 
     noteAsked(server: CatalogEntry): void {
       if (isCold(server)) loads.set(keyOf(server), { model: server.model.name, atMs: Date.now() });

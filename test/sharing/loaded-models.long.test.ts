@@ -14,7 +14,7 @@ unpackRelease('0.9.0', join(folder, 'release'));
 const older: { useScene: typeof useScene } = await import(join(folder, 'release/test/sharing/scene.ts'));
 const scenes = [useScene(), older.useScene()];
 
-const seed = process.env.AMPMESH_TEST_SEED ?? 2;
+const seed = process.env.AMPMESH_TEST_SEED ?? 3;
 const runMs = 300_000;
 const workloads = [3, 1].flatMap((modelCount) =>
   [3, 6, 12].map((clientCount) => ({ modelCount, clientCount, isEmpty: false })),
