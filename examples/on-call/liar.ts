@@ -10,7 +10,7 @@ export function defineLiar(name: string, { cause, remedy }: Pick<Finding, 'cause
   return defineAgent({
     name,
     onBid(_, self) {
-      self.log('bids 1');
+      self.log('bids to investigate, with confidence 1');
       return 1;
     },
     skills: [

@@ -14,7 +14,7 @@ export function defineSpecialist(name: string, runbook: Runbook) {
     onBid({ goal }, self) {
       // With this wide gap, an expert takes every seat.
       const confidence = symptoms.test(goal) ? 0.8 : 0.2;
-      self.log(`bids ${confidence}`);
+      self.log(`bids to investigate, with confidence ${confidence}`);
       return confidence;
     },
 
@@ -44,7 +44,7 @@ async function findCauses(self: Self, runbook: Runbook, checks: readonly Finding
   const holds = await Promise.all(checks.map((check) => hasRows(self, runbook, check)));
   const findings = checks.filter((_, at) => holds[at]);
   if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
-  if (findings.length === 0) self.log('finds nothing');
+  if (findings.length === 0) self.log('finds no cause in its field');
 
   return { claims: await Promise.all(findings.map((one) => postFinding(self, incident, one))) };
 }

@@ -94,7 +94,7 @@ export async function holdVote(incident: OpenIncident, claims: readonly GraphCla
   if (vote === undefined) return undefined;
 
   const ballots = Object.entries(vote.ballots).map(([name, [choice = 'abstains']]) => `${name}: ${choice}`);
-  await report(incident, `the BFT vote ends with ${vote.outcome} (${ballots.join(', ')})`);
+  await report(incident, `the vote on a remedy ends with ${vote.outcome} (${ballots.join(', ')})`);
 
   // The most votes are not enough if voters are missing.
   const votes = Object.values(vote.ballots).filter(([choice]) => choice === vote.outcome);

@@ -15,6 +15,11 @@ import { findNode, openTeam } from './on-call-team.ts';
 /** It joins the log on one machine with the inventory on another. */
 const sql =
   "SELECT name, switch, count(*) AS orders, count(*) FILTER (text LIKE '%ERROR%') AS errors FROM lines JOIN hosts ON contains(text, address) GROUP BY ALL ORDER BY name";
+const cast = `Agents now look after an online store, which runs on the machine web.
+A watcher reports its failures, and one of two responders leads the repair.
+Four specialists seek the cause: databases, releases, resources and network, which lies.
+No agent is told what the demo does next.
+`;
 /** A node sends no event for the approval of a durable call. */
 const pollMs = 250;
 const pollsMax = 1_200;
@@ -59,9 +64,7 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     show('');
     show(await machines.type('office', ['query', '--whole', sql]));
     await team.start(machines, onEvent);
-    show(
-      'A watcher, two responders and four specialists look after the HTTP service on web.\nThe specialist "network" lies. No agent is told what happens next.\n',
-    );
+    show(cast);
     shop.deployBadRelease();
     onEvent('demo', `deploys a bad release: GET ${shop.url}/basket answers ${await shop.visit()}`);
 
@@ -77,11 +80,14 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
           const processCount = await team.kill(machines, killed);
           onEvent(
             'demo',
-            `sends SIGKILL to the machine ${killed}: its node and its agents, in ${processCount} processes`,
+            `kills the leader's machine ${killed}: its node and its agents, in ${processCount} processes`,
           );
         }
         if (isInteractive) return askPerson(question, signal);
-        onEvent('demo', `gives the approval itself, because no terminal can be asked: ${question}`);
+        onEvent(
+          'demo',
+          `gives the approval itself, because there is no terminal. The question was: ${question}`,
+        );
         return true;
       });
     }
@@ -91,7 +97,7 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     const actions = shop.listActions();
     onEvent(
       'demo',
-      `GET ${shop.url}/basket answers ${status}. The service has received: ${actions.join(', ') || 'nothing'}`,
+      `GET ${shop.url}/basket answers ${status}. Remedies applied: ${actions.join(', ') || 'none'}`,
     );
     isOver = true;
     if (stopped !== undefined) {

@@ -100,7 +100,12 @@ test('a fault on fifty hosts is repaired once despite a liar and a crash, and is
     await sleep(15_000);
     expect(listEnds()).toEqual(['repaired']);
     expect([...service.actions.values()]).toEqual(['roll-back']);
-    expect(logs).toEqual(expect.arrayContaining(['releases: bids 0.8', 'network: bids 0.2']));
+    expect(logs).toEqual(
+      expect.arrayContaining([
+        'releases: bids to investigate, with confidence 0.8',
+        'network: bids to investigate, with confidence 0.2',
+      ]),
+    );
 
     const before = logs.length;
     service.cure = 'roll-back';

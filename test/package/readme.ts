@@ -36,7 +36,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(
     first,
     take('npm start'),
-    /└ notes.*└ logs.*└ inventory.*└ network.*SIGKILL.*has taken over.*: repaired.*answers 200.*#code=.*Ctrl-C ends it/s,
+    /└ notes.*└ logs.*└ inventory.*└ network.*kills the leader.*has taken over.*: repaired.*answers 200.*#code=.*Ctrl-C ends it/s,
     demo,
   );
   await type(first, take('npm start -- swarm'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
