@@ -1,4 +1,4 @@
-/** A worker process that does the same work as an agent and over HTTP. It has one skill and one path for each sickness. */
+/** A worker process that does the same work as an agent and over HTTP. It has one agent and one path for each sickness. */
 import { createServer } from 'node:http';
 import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
 import { pause } from './scene.ts';
@@ -18,7 +18,10 @@ createServer((request, response) => {
   );
 }).listen(Number(port), '127.0.0.1');
 
-const skills = Object.keys(sicknesses).map((kind) => skillFor(kind).handle(() => work(kind)));
+// HAProxy counts open requests for each backend, and a caller for each agent. One agent would mix the experiments' counts.
+const agents = Object.keys(sicknesses).map((kind) =>
+  defineAgent({ name: `${name}-${kind}`, skills: [skillFor(kind).handle(() => work(kind))] }),
+);
 const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
-await startAgents([defineAgent({ name, skills })], { connect });
+await startAgents(agents, { connect });
 console.log('ready');
