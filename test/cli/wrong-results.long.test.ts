@@ -6,7 +6,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { bin, spawnNode } from '../harness/command.ts';
@@ -36,7 +36,7 @@ function launch([program, ...args]: readonly string[], user = 'ann') {
     AMPMESH_HOME: join(folder, user),
     AMPMESH_NODE: node.agentUrl,
     AMPMESH_TOKEN: node.token,
-    PYTHONPATH: join(dirname(bin), '../python'),
+    PYTHONPATH: join(import.meta.dirname, '../../python'),
   };
   const child = spawn(program!, args, { cwd: folder, env, stdio: ['ignore', 'pipe', 'ignore'] });
   children.push(child);

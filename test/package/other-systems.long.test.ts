@@ -94,6 +94,7 @@ describe.runIf(hasWine)('under Wine', () => {
 
   test('a file that is open can be replaced', async () => {
     cpSync(fromRoot('node/local/private-file.ts'), join(folder, 'private-file.mts'));
+    cpSync(fromRoot('node/local/disk-space.ts'), join(folder, 'disk-space.ts'));
     writeFileSync(join(folder, 'held.txt'), 'old');
     await runInWine(
       `node -e "fs.openSync('held.txt'); require('./private-file.mts').writePrivateFile('held.txt', 'new')"`,
