@@ -110,3 +110,13 @@ def test_without_a_node_the_error_names_a_step_that_exists(
 
     with pytest.raises(AmpError, match=advice):
         asyncio.run(Agent("alone").start())
+
+
+def test_an_interpreter_without_websockets_gets_advice() -> None:
+    package_parent = Path(__file__).parent.parent
+    ended = subprocess.run(
+        [sys.executable, "-SEB", "-m", "ampmesh"], cwd=package_parent, capture_output=True, text=True
+    )
+
+    assert ended.returncode == 1
+    assert "pip install websockets" in ended.stderr
