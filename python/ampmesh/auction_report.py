@@ -25,6 +25,8 @@ class AuctionReport:
         self.failures: dict[str, None] = {}
         """Why parts have failed at a worker."""
         self.missing: list[str] = []
+        self.without_bids: list[str] = []
+        """The parts that had no bid when the bidding closed."""
         self.winners: dict[str, None] = {}
         self._auction = auction
         self._timeline = WorkReporter(auction.connection, auction.id)
@@ -37,6 +39,7 @@ class AuctionReport:
 
     def close_bidding(self, closed: CloseBidding) -> None:
         self.missing = closed.missing
+        self.without_bids = [one.key for one in self._parts if closed.bids_by_lot.get(one.lot) == []]
         lots = list(closed.bids_by_lot)[:LISTED_PARTS_MAX]
 
         for lot in lots:

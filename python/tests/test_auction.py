@@ -71,6 +71,14 @@ async def seconds_of(*jobs: Awaitable[object]) -> int:
 
 
 @both_ways
+async def test_the_error_names_the_part_without_a_bid(mesh: Mesh, by_mail: bool) -> None:
+    await mesh.start(gpu("only", lambda call: 0.5 if call.input == "1" else None, by_mail))
+
+    with pytest.raises(AmpError, match=r"\(nobody bid for p1\)"):
+        await form(mesh, render.with_input("1"), render.with_input("2"))
+
+
+@both_ways
 async def test_experts_get_their_own_parts(mesh: Mesh, by_mail: bool) -> None:
     await mesh.start(
         gpu("renderer", lambda call: 0.9 if call.skill == "render" else 0.1, by_mail),

@@ -36,6 +36,16 @@ test.each(ways)('by %s, a busy bidder is waited for, and one that declines is no
   }),
 );
 
+test.each(ways)('by %s, the error names the part without a bid', (_, way) =>
+  onOneNode(async (mesh) => {
+    await mesh.start(gpu('only', { ...way, onBid: ({ skill }) => (skill === 'render' ? 0.5 : undefined) }));
+    const parts = { frame: render.with('0'), model: train.with('0') };
+    await expect(mesh.user.formCoalition({ goal: 'Make a scene', parts })).rejects.toThrow(
+      '(nobody bid for model)',
+    );
+  }),
+);
+
 test.each(ways)(
   'by %s, each cart gets the nearest job, and only a skill that asks sees the input',
   (_, way) =>

@@ -26,6 +26,8 @@ export class AuctionReport {
   readonly done = new Map<string, DonePart>();
   /** Why parts have failed at a worker. */
   readonly failures = new Set<string>();
+  /** The parts that had no bid when the bidding closed. */
+  withoutBids: readonly string[] = [];
   readonly #auction: Auction;
   readonly #parts: readonly OpenPart[];
   readonly #startedAt = Date.now();
@@ -42,6 +44,8 @@ export class AuctionReport {
   }
 
   closeBidding({ bidsByLot, missing }: CloseBidding): void {
+    this.withoutBids = this.#parts.flatMap(({ key, lot }) => (bidsByLot.get(lot)?.length === 0 ? key : []));
+
     const byLot = Map.groupBy(this.#parts, ({ lot }) => lot);
     const lots = [...bidsByLot].slice(0, teamSkillsMax);
 
