@@ -151,7 +151,12 @@ test('a note hides no matching failure, one word answers no question, and unread
   const log = `${time(0)} ERROR Internal Server Error: /checkout/\n`;
   await share(
     'logs',
-    { 'app.log': log, 'old.log.gz': gzipSync(log), 'a.journal': Buffer.alloc(64) },
+    {
+      'app.log': log,
+      'old.log.gz': gzipSync(log),
+      'a.journal': Buffer.alloc(64),
+      'logs.tar': Buffer.alloc(1_024),
+    },
     { include: [] },
   );
 
@@ -160,6 +165,7 @@ test('a note hides no matching failure, one word answers no question, and unread
   expect(text).toContain('Some data of logs was not read.');
   expect(text).not.toContain('a.journal');
   expect(team!.checked!.notices.join()).toContain('a.journal');
+  expect(team!.checked!.notices.join()).toContain('--include logs');
   expect((await ask('Who built the sauna?')).text).toMatch(/^No source covers.*closes at eight/s);
 });
 
