@@ -28,9 +28,9 @@ test('each guard that the privacy tests remove is in the code', () => {
   expect(Object.values(guards).filter(([file, code]) => !read(file).includes(code))).toEqual([]);
 });
 
-test('each long file belongs to a group in CONTRIBUTING.md, and each filter selects a file', () => {
+test('each long file belongs to a group with a duration in CONTRIBUTING.md, and each filter selects a file', () => {
   const [, table] = /### Long tests(.*?)\n## /s.exec(read('CONTRIBUTING.md'))!;
-  const filters = [...table!.matchAll(/^\| `([^|]+)` \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
+  const filters = [...table!.matchAll(/^\| `([^|]+)` \| \d+ \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
   const files = globSync('{apps,extras,sim,test}/**/*.test.ts', {
     cwd: root,
     exclude: ['**/node_modules'],

@@ -62,7 +62,7 @@ test.each(Object.entries(loads))('%s', async (name, init) => {
 const overloadSeeds = seeds.map((seed) => seed + 100);
 
 test.each(overloadSeeds)(
-  'at threefold overload, the goodput is at least 90 %%, with the seed %i',
+  'at threefold overload, the goodput is at least 0.9, with the seed %i',
   async (seed) => {
     const workload = makeWorkload({ seed, load: 3, jobCount: 400, isEven: true, timeoutMs: 20_000 });
     const goodput = findGoodput(workload, await serveWorkload(workload, { seed, isTried: false }));
