@@ -55,7 +55,21 @@ describe.each(measures)('%s', (name, measure) => {
 
       expect(baseline.failedCount).toBe(0);
       expect(failedCount).toBeLessThanOrEqual(name === 'queue' ? 0 : 240 * (kind === 'hangs' ? 0.06 : 0.03));
-      expect(p95Ms).toBeLessThanOrEqual(2 * baseline.p95Ms);
+
+      // A top bidder that was always slow counts as thorough once it has a result. Only the long run gets that far.
+      const keepsWinning = name === 'coalition' && kind === 'slow' && isLong;
+      if (keepsWinning) expect(p95Ms).toBeGreaterThanOrEqual(50_000);
+      else expect(p95Ms).toBeLessThanOrEqual(2 * baseline.p95Ms);
     },
   );
+});
+
+test.runIf(isLong)('coalitions flow around a top bidder that becomes slow', async () => {
+  let startedCount = 0;
+  const slowDown = () => (++startedCount <= 5 ? pause(1_000) : sicknesses.slow());
+
+  const { failedCount, p95Ms } = await measureWay(ways.coalition, 240, slowDown);
+  console.log(`coalition, becomes slow: ${startedCount - 5} slow parts, p95 ${p95Ms} ms`);
+  expect(failedCount).toBe(0);
+  expect(p95Ms).toBeLessThanOrEqual(2_000);
 });

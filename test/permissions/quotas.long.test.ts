@@ -134,7 +134,7 @@ test.runIf(runMs > 0)(
 
     expect(await culprits()).toEqual({
       ...Object.fromEntries(quotas.map((quota) => [quota, quota])),
-      'invalid tokens': '127.0.0.1',
+      'wrong tokens': '127.0.0.1',
     });
   },
   280_000,
