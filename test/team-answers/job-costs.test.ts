@@ -78,7 +78,8 @@ test('a vote of two takes a call to each voter, and one record', async () => {
         expect((await ask('What is the capital of Japan?', { vote: 2 })).team.vote?.outcome).toBe('Tokyo');
       },
   );
-  expectAtMost(costs, { socketMessages: 70, commits: 4, signatures: 12, storedBytes: 27_000 });
+  // The proofs of the voters' keys take 2,400 of these bytes.
+  expectAtMost(costs, { socketMessages: 70, commits: 4, signatures: 12, storedBytes: 29_400 });
 });
 
 test('labelled items travel in batches', async () => {
