@@ -30,7 +30,9 @@ test('each guard that the privacy tests remove is in the code', () => {
 
 test('each long file belongs to a group with a duration in CONTRIBUTING.md, and each filter selects a file', () => {
   const [, table] = /### Long tests(.*?)\n## /s.exec(read('CONTRIBUTING.md'))!;
-  const filters = [...table!.matchAll(/^\| `([^|]+)` \| \d+ \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
+  const filters = [...table!.matchAll(/^\| `([^|]+)` \| \d+ \|/gm)].flatMap(([, cell]) =>
+    cell!.split('`, `'),
+  );
   const files = globSync('{apps,extras,sim,test}/**/*.test.ts', {
     cwd: root,
     exclude: ['**/node_modules'],
