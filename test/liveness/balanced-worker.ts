@@ -1,4 +1,4 @@
-/** A worker process that does the same work as an agent and over HTTP. It has one agent and one path for each sickness. */
+/** A worker process that serves the same work through the mesh and over HTTP, with one agent and one URL for each kind of fault. */
 import { createServer } from 'node:http';
 import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
 import { pause } from './scene.ts';
@@ -18,7 +18,8 @@ createServer((request, response) => {
   );
 }).listen(Number(port), '127.0.0.1');
 
-// HAProxy counts open requests for each backend, and a caller for each agent. One agent would mix the experiments' counts.
+// A caller balances by each agent's open calls, over all skills. Separate agents keep the four experiments independent,
+// as separate backends do in HAProxy.
 const agents = Object.keys(sicknesses).map((kind) =>
   defineAgent({ name: `${name}-${kind}`, skills: [skillFor(kind).handle(() => work(kind))] }),
 );

@@ -56,7 +56,8 @@ describe.each(measures)('%s', (name, measure) => {
       expect(baseline.failedCount).toBe(0);
       expect(failedCount).toBeLessThanOrEqual(name === 'queue' ? 0 : 240 * (kind === 'hangs' ? 0.06 : 0.03));
 
-      // A top bidder that was always slow counts as thorough once it has a result. Only the long run gets that far.
+      // A bidder is judged against its own usual time, so one that was always slow wins again after its first result.
+      // The short run has awarded all parts by then.
       const keepsWinning = name === 'coalition' && kind === 'slow' && isLong;
       if (keepsWinning) expect(p95Ms).toBeGreaterThanOrEqual(50_000);
       else expect(p95Ms).toBeLessThanOrEqual(2 * baseline.p95Ms);

@@ -1,5 +1,5 @@
 /**
- * Measures memory and CPU of an idle machine, start times, and what questions leave behind.
+ * Measures memory and CPU of an idle machine, start times, and the growth after many questions.
  * `AMPMESH_TEST_QUESTIONS=100,5000` sets the two counts. It needs Linux and faketime. `npm run test:long` builds
  * the command as it is published; the source needs more memory.
  */

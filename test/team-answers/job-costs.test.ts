@@ -78,7 +78,7 @@ test('a vote of two takes a call to each voter, and one record', async () => {
         expect((await ask('What is the capital of Japan?', { vote: 2 })).team.vote?.outcome).toBe('Tokyo');
       },
   );
-  // The proofs of the voters' keys take 2,400 of these bytes.
+  // `storedBytes` includes 2,400 for the attachment records that prove the voters' keys.
   expectAtMost(costs, { socketMessages: 70, commits: 4, signatures: 12, storedBytes: 29_400 });
 });
 

@@ -8,7 +8,7 @@ const run = (agents: number, seed: number, more: Record<string, unknown> = {}) =
 
 test('nested teams complete six deliverables, even if a tenth of the agents die', () => {
   for (const deadShare of [0, 0.1]) {
-    // With some seeds, the job ends before the last planned death.
+    // Agents crash at random times. With this seed, all ten crash before the job ends.
     const { metrics } = run(100, 2, { deadShare });
     expect(metrics).toMatchObject({ deliverables: 6, wholeShare: 1, depth: 3, died: deadShare * 100 });
     expect(metrics.makespanMs).toBeLessThan(1_800_000);
