@@ -42,10 +42,25 @@ async function finishCalls({ calls }: MeshPeer): Promise<void> {
   while (!calls.isIdle && performance.now() < endsAtMs);
 }
 
+/** Bounds the wait even if the peer has failed, and runs no timers any more. */
+const retireMsMax = 3_000;
+
+/** Waits until the neighbours confirm that an ephemeral node retires, because stopping the transport drops packets. */
+async function retireIfEphemeral(peer: MeshPeer): Promise<void> {
+  if (!peer.roster.entries.has(peer.self) || !peer.roster.own.isEphemeral) return;
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  const timer = setTimeout(resolve, retireMsMax);
+  peer.roster.retire();
+  peer.tokens.confirm(peer.peers(), {}, resolve);
+  await promise;
+  clearTimeout(timer);
+}
+
 export async function stopAll(parts: NodeParts, gateway: Gateway, servers: readonly Server[]): Promise<void> {
   await finishCalls(parts.peer);
   await gateway.stop();
   await Promise.all(servers.map(closeServer));
+  await retireIfEphemeral(parts.peer);
   await stopParts(parts);
 }
 
