@@ -214,7 +214,7 @@ function describeVoter({ did, name, weight, choice, isProven }: CertifiedVoter, 
 }
 
 function describeBallots(vote: VerifiedCount): string {
-  const { decision, ballots, equivocations, outcome } = vote.count;
+  const { decision, ballots, equivocations, outcome, tieBreak } = vote.count;
   const result =
     outcome.type === 'decided'
       ? `decided: ${outcome.option}`
@@ -226,6 +226,7 @@ function describeBallots(vote: VerifiedCount): string {
     `${result} (by ${decision.rule.method})`,
     `${ballots.length} of ${decision.voters.length} voters counted, ${equivocations.length} voted twice`,
     ...describeVoters(vote),
+    ...(tieBreak ? [`tie-break: ${tieBreak.leader} chose ${tieBreak.option}`] : []),
     'not Byzantine fault tolerant: one node counted the ballots and could have omitted some',
   ]);
 }

@@ -1,6 +1,7 @@
 /** What `decide` of a defined agent refuses and reports. */
 import { expect, test } from 'vitest';
 import { findCount } from '../../protocol/decisions/index.ts';
+import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { pause } from '../liveness/scene.ts';
 import { inCommittee } from './committee.ts';
 
@@ -22,6 +23,15 @@ test('a result counts each voter and machine once, and gives the errors of faile
 
     const namesake = await start(0, { name: 'voter0', onBallot: () => 'no' });
     expect(Object.keys((await vote({ voters: [...voters, namesake] })).ballots)).toHaveLength(4);
+  }));
+
+test('a verified certificate names the voter that broke its tie', () =>
+  inCommittee('yes no', { nodes: 1 }, async ({ vote, voters, world }) => {
+    const { outcome, certificate } = await vote();
+    const breaker = voters[outcome === 'yes' ? 0 : 1]!.did;
+    expect(verifyCertificateFile(JSON.stringify(certificate), world.agentKeys)).toMatchObject({
+      value: { text: expect.stringContaining(`tie-break: ${breaker} chose ${outcome}`) },
+    });
   }));
 
 test('a vote that cannot work fails before anybody is asked', () =>
