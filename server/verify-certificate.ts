@@ -224,9 +224,9 @@ function describeBallots(vote: VerifiedCount): string {
   return inLines([
     `question: ${decision.question}`,
     `${result} (by ${decision.rule.method})`,
+    ...(tieBreak ? [`tie-break: ${tieBreak.leader} chose ${tieBreak.option}`] : []),
     `${ballots.length} of ${decision.voters.length} voters counted, ${equivocations.length} voted twice`,
     ...describeVoters(vote),
-    ...(tieBreak ? [`tie-break: ${tieBreak.leader} chose ${tieBreak.option}`] : []),
     'not Byzantine fault tolerant: one node counted the ballots and could have omitted some',
   ]);
 }

@@ -13,6 +13,8 @@ import { json, note, print } from '../screen.ts';
 
 /** The maximum size of a certificate file. */
 const fileBytesMax = 1024 * 1024;
+const machinesCaveat =
+  'It does not record `machinesMin`. If too few machines voted, the caller got "undecided".';
 
 export function addCertificateCommand(program: Command): void {
   program
@@ -64,6 +66,7 @@ function verify(file: string, flags: { readonly json?: boolean; readonly voters?
         ? 'The count is right, but the certificate does not prove who voted.'
         : 'The certificate is valid.',
     );
+    if (facts.voters !== undefined) note(machinesCaveat);
   }
 }
 

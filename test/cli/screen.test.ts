@@ -233,6 +233,7 @@ test('a certificate cannot print a verdict of its own, nor hide the true one', a
     expect(screen.join('')).toContain(`question: REAL${at}.`);
     expect(screen.filter((row) => /^\W*(decided: yes|FORGED)/.test(row) && !row.includes('↪'))).toEqual([]);
     expect(screen.filter((row) => row.startsWith('decided: no'))).toHaveLength(1);
+    expect(screen.join('')).toContain('It does not record `machinesMin`.');
   }
 });
 

@@ -34,6 +34,13 @@ test('a verified certificate names the voter that broke its tie', () =>
     });
   }));
 
+test('an invalid ranking abstains, and its error asks for a list', () =>
+  inCommittee('yes yes', { nodes: 1 }, async ({ vote, voters, start }) => {
+    const unsure = await start(0, { name: 'unsure', onBallot: () => ['yes', 'maybe'] });
+    const { abstentions } = await vote({ voters: [...voters, unsure], rule: 'ranked' });
+    expect(abstentions).toEqual({ unsure: expect.stringContaining('must return a list') });
+  }));
+
 test('a vote that cannot work fails before anybody is asked', () =>
   inCommittee('yes yes', { nodes: 1 }, async ({ vote, voters, chair, asked, start }) => {
     const deaf = await start(0, { name: 'deaf' });
