@@ -42,7 +42,7 @@ async function finishCalls({ calls }: MeshPeer): Promise<void> {
   while (!calls.isIdle && performance.now() < endsAtMs);
 }
 
-/** Bounds the wait even if the peer has failed, and runs no timers any more. */
+/** Limits the wait for confirmations. A peer that has failed may never report its own timeout. */
 const retireMsMax = 3_000;
 
 /** Waits until the neighbours confirm that an ephemeral node retires, because stopping the transport drops packets. */
