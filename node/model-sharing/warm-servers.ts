@@ -26,7 +26,7 @@ interface NodeReport {
 
 /** Ollama sends no notice when it loads a model, so a node is asked again after this time. */
 const freshMs = { withOllama: 1_000, without: 60_000 };
-/** A call waits this long for the reports, and otherwise uses the earlier ones. */
+/** A call waits this long for a server's report, and otherwise uses the earlier one. */
 const reportWaitMs = { first: 1_500, later: 100 };
 const reportTimeoutMs = 5_000;
 /** A server without a call for this long is unused. */
@@ -42,6 +42,8 @@ export function isWorthLoading(
 
 export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof createServerStates>) {
   const reports = new BoundedCache<NodeId, NodeReport>(entriesMax);
+  /** The servers for which a report has been requested. */
+  const known = new BoundedCache<string, true>(entriesMax);
   /** By server: the latest load that this node has caused. */
   const loads = new BoundedCache<string, { readonly model: string; readonly atMs: number }>(entriesMax);
   /** By model: the sum of its calls' waits, since one of its servers was last free. */
@@ -70,6 +72,12 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
   }
 
+  /** A report can be older than the latest load. Without this, the next model would evict the one just loaded. */
+  function idleMsOf(server: CatalogEntry): number {
+    const loadedAtMs = loads.peek(keyOf(server))?.atMs ?? -Infinity;
+    return Math.min(memoryOf(server)!.idleMs, Date.now() - loadedAtMs);
+  }
+
   /** Leaves out the servers in use that would evict the last copy of a model, if another can load without that. */
   function spareLastHolders(servers: readonly CatalogEntry[]): readonly CatalogEntry[] {
     const copies = Map.groupBy(
@@ -88,21 +96,28 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     const signal = AbortSignal.timeout(reportTimeoutMs);
     const stream = (await tunnels.connect(node)).request({ ':path': loadedPath }, { signal });
     // A node before 0.10.0 refuses the request.
-    report.memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
+    const memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
+    if (askedAt < (report.readAt ?? 0)) return;
+
+    report.memories = memories;
     report.readAt = askedAt;
   }
 
-  function refreshNode(node: NodeId): Promise<unknown> | undefined {
+  /** A new server is missing from the node's earlier report, and would count as holding every model. */
+  function refreshNode(node: NodeId, servers: readonly CatalogEntry[]): Promise<unknown> | undefined {
     const report = reports.get(node, () => ({ askedAt: 0 }));
     const lacksOllama = report.memories !== undefined && Object.keys(report.memories).length === 0;
+    const hasNew = servers.some((one) => known.peek(keyOf(one)) === undefined);
+    for (const server of servers) known.set(keyOf(server), true);
 
-    if (Date.now() - report.askedAt > freshMs[lacksOllama ? 'without' : 'withOllama']) {
-      const waitMs = reportWaitMs[report.askedAt === 0 ? 'first' : 'later'];
+    if (hasNew || Date.now() - report.askedAt > freshMs[lacksOllama ? 'without' : 'withOllama']) {
       report.askedAt = Date.now();
       // The call itself reports a node that cannot be reached.
-      report.arrived = Promise.race([Promise.allSettled([readReport(node, report)]), sleep(waitMs)]);
+      const reading = Promise.allSettled([readReport(node, report)]);
+      if (hasNew || !lacksOllama)
+        report.arrived = Promise.race([reading, sleep(reportWaitMs[hasNew ? 'first' : 'later'])]);
     }
-    return lacksOllama ? undefined : report.arrived;
+    return report.arrived;
   }
 
   /** Ollama runs one call of a model at a time by default, so all further ones wait. */
@@ -120,8 +135,11 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   return {
     /** Reads what these servers have loaded, if there is a choice between them. */
     async refresh(servers: readonly CatalogEntry[]): Promise<void> {
-      const nodes = new Set(servers.flatMap(({ isHosted, node }) => (isHosted ? [] : node)));
-      if (servers.length > 1) await Promise.all([...nodes].map(refreshNode));
+      if (servers.length <= 1) return;
+
+      const local = servers.filter(({ isHosted }) => !isHosted);
+      const byNode = Map.groupBy(local, ({ node }) => node);
+      await Promise.all([...byNode].map(([node, shared]) => refreshNode(node, shared)));
     },
 
     /** Leaves out the servers that should not load the model for a call that has waited `ownMs`. */
@@ -138,7 +156,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     },
 
     /** Among servers with equal load, the highest goes first: a warm one, or else the one that was unused for longest. */
-    rankOf: (server: CatalogEntry) => (isCold(server) ? memoryOf(server)!.idleMs : Number.MAX_SAFE_INTEGER),
+    rankOf: (server: CatalogEntry) => (isCold(server) ? idleMsOf(server) : Number.MAX_SAFE_INTEGER),
 
     /** Whether the server has changed to another model while a call queued there, and one of `servers` has the call's. */
     hasSwapped: (server: CatalogEntry, servers: readonly CatalogEntry[]) =>

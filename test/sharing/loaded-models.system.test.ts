@@ -17,10 +17,20 @@ test('a call goes to the server that holds its model, and to another once that i
   expect(countSwaps()).toBe(1);
 });
 
-test('empty servers each load another model', async () => {
-  const models = ['d', 'e', 'f'];
-  const { ask, countSwaps } = await shareSwappingServers(scene, { models, swapMs: 1_200, callMs: 10 }, true);
-  for (const model of 'defdef') await ask(model);
+test('the first calls to newly shared servers wait for their report', async () => {
+  const init = { models: ['i', 'j', 'k'], swapMs: 100, callMs: 10, listMs: 200 };
+  const { ask, countSwaps } = await shareSwappingServers(scene, init);
+  await Promise.all(['k', 'k', 'j'].map((model) => ask(model)));
+  expect(countSwaps()).toBe(0);
+});
+
+test.each([
+  ['with a report after each load', { models: ['d', 'e', 'f'], swapMs: 1_200 }],
+  ['when the reports are late', { models: ['l', 'm', 'n'], swapMs: 1_200, listMs: 200 }],
+  ['before the next report is due', { models: ['o', 'p', 'q'], swapMs: 50 }],
+])('empty servers each load another model, %s', async (_, init) => {
+  const { ask, countSwaps } = await shareSwappingServers(scene, { ...init, callMs: 10 }, true);
+  for (const model of [...init.models, ...init.models]) await ask(model);
   expect(countSwaps()).toBe(3);
 });
 

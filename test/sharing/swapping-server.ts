@@ -10,9 +10,12 @@ interface SwappingInit {
   readonly models: readonly string[];
   readonly swapMs: number;
   readonly callMs: number;
+  /** How long it takes to list its loaded models. */
+  readonly listMs?: number;
 }
 
-async function startSwappingServer({ models, swapMs, callMs }: SwappingInit, loaded: string | undefined) {
+async function startSwappingServer(init: SwappingInit, loaded: string | undefined) {
+  const { models, swapMs, callMs, listMs = 0 } = init;
   const state = { loaded, swapCount: 0 };
   const waiting: { readonly model: string; finish(): void }[] = [];
 
@@ -34,8 +37,10 @@ async function startSwappingServer({ models, swapMs, callMs }: SwappingInit, loa
     const send = (body: object) =>
       response.setHeader('content-type', 'application/json').end(JSON.stringify(body));
     if (request.url === '/v1/models') return send({ data: models.map((id) => ({ id })) });
-    if (request.url === '/api/ps')
+    if (request.url === '/api/ps') {
+      await sleep(listMs);
       return send({ models: state.loaded ? [{ name: `${state.loaded}:latest` }] : [] });
+    }
     if (request.url !== '/v1/chat/completions') return response.writeHead(404).end();
 
     const { model } = (await json(request)) as { model: string };
