@@ -72,7 +72,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     return isReported && memoryOf(server)?.loaded.includes(server.model.name) === false;
   }
 
-  /** A report can be older than the latest load. Without this, the next model would evict the one just loaded. */
+  /** The idle time, counting a load that is not yet reported, so that the next model does not evict it. */
   function idleMsOf(server: CatalogEntry): number {
     const loadedAtMs = loads.peek(keyOf(server))?.atMs ?? -Infinity;
     return Math.min(memoryOf(server)!.idleMs, Date.now() - loadedAtMs);
@@ -103,7 +103,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     report.readAt = askedAt;
   }
 
-  /** A new server is missing from the node's earlier report, and would count as holding every model. */
+  /** Requests a report when the last one is stale, or a server is new. Without one, a server counts as warm. */
   function refreshNode(node: NodeId, servers: readonly CatalogEntry[]): Promise<unknown> | undefined {
     const report = reports.get(node, () => ({ askedAt: 0 }));
     const lacksOllama = report.memories !== undefined && Object.keys(report.memories).length === 0;
