@@ -69,6 +69,8 @@ const shared = {
     PYTHONPYCACHEPREFIX: join(tmpdir(), 'python-compile-cache'),
     // Nothing of a test stays in the user's own folder.
     AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
+    // A node that drops a packet for its size ends, so that the test fails.
+    AMPMESH_TEST_STRICT: '1',
     // Tests of the embedding model choose it themselves.
     AMPMESH_EMBEDDER: 'builtin',
     // `model: auto` looks only at servers that a test started.

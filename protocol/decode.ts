@@ -5,6 +5,7 @@ import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
 import { isCallType } from './calls/index.ts';
 import { type SignatureDomain, signingBytes } from './canonical.ts';
+import { cutText } from './cut-text.ts';
 import { accept, type Checked, refuse } from './errors.ts';
 import { checkJson, type JsonObject, parseJsonObject } from './json.ts';
 import { limits } from './limits.ts';
@@ -46,7 +47,7 @@ export function readAgentObject(object: JsonObject): Checked<AgentMessage> {
     return draft.ok ? checkSizes(draft.value, { kind: 'draft', draft: draft.value }) : draft;
   }
   if (!isEdgeType(type))
-    return refuse('AMP-1006', `There is no message type "${type.slice(0, 64)}".`, 'type');
+    return refuse('AMP-1006', `There is no message type "${cutText(type, 64)}".`, 'type');
   const message = matchSchema(edgeSchemas[type] as z.ZodType<EdgeMessage>, object);
   return message.ok ? accept({ kind: 'edge', message: message.value }) : message;
 }
@@ -67,7 +68,7 @@ function checkHead(object: JsonObject): Checked<string> {
   if (object.amp !== undefined && object.amp !== protocolVersion) {
     return refuse(
       'AMP-1007',
-      `This node speaks AMP version ${protocolVersion}, not ${String(object.amp).slice(0, 16)}.`,
+      `This node speaks AMP version ${protocolVersion}, not ${cutText(String(object.amp), 16)}.`,
       'amp',
     );
   }
@@ -140,7 +141,7 @@ function refuseFor(issues: readonly Issue[]): Checked<never> {
     const key = issue.keys[0] ?? '';
     return refuse(
       'AMP-1009',
-      `The key "${key.slice(0, 64)}" is unknown.`,
+      `The key "${cutText(key, 64)}" is unknown.`,
       path === '' ? key : `${path}.${key}`,
     );
   }

@@ -127,6 +127,10 @@ export const errorTable = {
     name: 'copied-key',
     todo: 'Give each machine a key of its own. Build images before their machine joins a mesh.',
   },
+  'AMP-1306': {
+    name: 'node-failed',
+    todo: 'This is a bug in ampmesh: report it with the last line of the node’s log. Do not send the same request again, and check whether it took effect.',
+  },
   'AMP-1310': {
     name: 'over-transport-limit',
     todo: 'Stay below the size limit (`bytesMax`). Upload large content as a file (a blob), and attach the file’s hash.',

@@ -2,6 +2,7 @@
  * Mitigates prompt injection. Untrusted text is passed to an LLM inside a code fence that it cannot close, labelled
  * with its author and origin. A fence marks the text as data, but cannot force the model to treat it that way.
  */
+import { cutText } from './cut-text.ts';
 
 export interface ForeignText {
   readonly text: string;
@@ -46,7 +47,7 @@ export function revealHidden(text: string): string {
 /** Sanitizes an untrusted name or title into a single line of at most `lengthMax` characters. */
 export function oneLine(text: string, lengthMax: number): string {
   const line = text.replaceAll(/[\s\p{C}`]+/gu, ' ').trim();
-  return line.length > lengthMax ? `${line.slice(0, lengthMax - 1).toWellFormed()}…` : line;
+  return line.length > lengthMax ? `${cutText(line, lengthMax - 1)}…` : line;
 }
 
 /** Marks a text that an LLM stored after it had read `origin`, a document or a tool that may have dictated it. */

@@ -1,7 +1,9 @@
 /** Sign and check objects through the {@link Keys} port. */
+
 import type { Did } from './brand.ts';
 import { fromBase64Url, toBase64Url, toHex, utf8 } from './bytes.ts';
 import { type SignatureDomain, signingBytes, toCanonicalJson } from './canonical.ts';
+import { mendTexts } from './mend-texts.ts';
 import type { Keys } from './ports.ts';
 
 /** Brands a value whose signatures, including nested ones, have all been verified. */
@@ -16,16 +18,17 @@ export interface SignatureClaim {
   readonly sig: string;
 }
 
-/** Returns the object with `sig` added: `signer`'s base64url signature over it, under the domain tag. */
+/** Returns the object with `sig` added: `signer`'s base64url signature over it, under the domain tag. @see mendTexts */
 export function signObject<T extends object>(
   keys: Keys,
   signer: Did,
   domain: SignatureDomain,
   object: T,
 ): T & { sig: string } {
+  const signed = mendTexts(object);
   return {
-    ...object,
-    sig: toBase64Url(keys.sign(signer, signingBytes(domain, object as Record<string, unknown>))),
+    ...signed,
+    sig: toBase64Url(keys.sign(signer, signingBytes(domain, signed as Record<string, unknown>))),
   };
 }
 

@@ -1,6 +1,7 @@
 /** The I/O shell that runs an agent's state machines: timers, storage and hashing. */
 
 import { sha256 } from '@noble/hashes/sha2.js';
+import { cutText } from '../../protocol/cut-text.ts';
 import type {
   CancelTimer,
   Machine,
@@ -89,7 +90,7 @@ const delayMsMax = 2 ** 31 - 1;
 /** An error's message, truncated to fit the `reason` field of a protocol message. */
 export function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
-  return maskSecrets(text).slice(0, reasonLengthMax) || 'failed';
+  return cutText(maskSecrets(text), reasonLengthMax) || 'failed';
 }
 
 const reasonLengthMax = 500;

@@ -3,12 +3,14 @@
  * Dropped items are counted, so that a flooded agent knows that it missed some. Items addressed to the agent or about
  * its own work come first and are never dropped.
  */
+
 import {
   createAttention,
   scoreRelevance,
   type TextSimilarity,
   wordSimilarity,
 } from '../../protocol/attention/index.ts';
+import { cutText } from '../../protocol/cut-text.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
 
 export interface ContextChange {
@@ -121,7 +123,7 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   function followClaims(space: string): void {
     const end = agent.subscribe({ topic: 'graph', space }, (event) => {
       for (const change of (event.changes ?? []) as { readonly id: string; readonly entity?: unknown }[]) {
-        const text = JSON.stringify(change.entity ?? change).slice(0, textMax);
+        const text = cutText(JSON.stringify(change.entity ?? change), textMax);
         notice({ id: change.id, space, kind: 'claim', text, isPinned: false, message: undefined });
       }
     });
@@ -162,7 +164,7 @@ const endsTask = new Set<string>(['result', 'failure', 'decline']);
 
 function textOf(message: Delivered): string {
   const said = 'content' in message ? message.content : 'query' in message ? message.query : undefined;
-  return (typeof said === 'string' ? said : JSON.stringify(said ?? '')).slice(0, textMax);
+  return cutText(typeof said === 'string' ? said : JSON.stringify(said ?? ''), textMax);
 }
 
 /** Whether a message refers to one of this agent's messages or current tasks. */

@@ -2,7 +2,9 @@
  * Has another agent summarize a long thread, and adds the summary to the space's knowledge graph. The summary records
  * its author and source entries, and can be disputed like any claim.
  */
+
 import type { Did } from '../../protocol/brand.ts';
+import { cutText } from '../../protocol/cut-text.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { type Agent, type Delivered, makeId, waitFor } from '../connection/index.ts';
@@ -86,7 +88,7 @@ export async function summariseThread(agent: Agent, init: SummariseInit): Promis
 function describeEntry(entry: Envelope): SummaryRequest['entries'][number] | undefined {
   const said = 'content' in entry ? entry.content : 'query' in entry ? entry.query : undefined;
   if (said === undefined) return undefined;
-  const text = (typeof said === 'string' ? said : JSON.stringify(said)).slice(0, excerptLength);
+  const text = cutText(typeof said === 'string' ? said : JSON.stringify(said), excerptLength);
   return { id: entry.id, from: entry.from, type: entry.type, text };
 }
 

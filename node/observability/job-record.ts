@@ -1,6 +1,7 @@
 /**
  * Job details that are not part of the job's space: which agents received the request, which made offers, and the cost.
  */
+import { cutText } from '../../protocol/cut-text.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 
 export interface Spent {
@@ -36,7 +37,7 @@ export function readJobRecord(message: Envelope): JobRecord | undefined {
     return {
       ...head,
       kind: 'offer',
-      text: (typeof offer === 'string' ? offer : JSON.stringify(offer)).slice(0, textCharsMax),
+      text: cutText(typeof offer === 'string' ? offer : JSON.stringify(offer), textCharsMax),
       confidence,
       similarity,
       provides: provides?.map((part) => part.id),
@@ -52,7 +53,7 @@ export function readJobRecord(message: Envelope): JobRecord | undefined {
   const judging = message.content.judging as Record<string, unknown> | null | undefined;
   if (typeof judging?.forMs !== 'number') return undefined;
   if (judging.forMs > 0) return { ...head, id: `judging ${agent}`, kind: 'judging' };
-  const text = typeof judging.trouble === 'string' ? judging.trouble.slice(0, textCharsMax) : undefined;
+  const text = typeof judging.trouble === 'string' ? cutText(judging.trouble, textCharsMax) : undefined;
   return { ...head, kind: 'declined', text, spent: readSpent(judging.spent) };
 }
 

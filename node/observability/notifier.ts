@@ -1,7 +1,9 @@
 /** Notifies a person of pending approvals through a webhook or a command such as `mail`. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { cutText } from '../../protocol/cut-text.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { proxyFetch } from '../adapters/proxy-fetch.ts';
 
@@ -92,7 +94,7 @@ export function createNotifier(init: NotifierInit, stopped: AbortSignal, onProbl
   return (notice: Notice): void => {
     if (notifyUrl === '' && notifyCommand === '') return;
     next.count += 1;
-    if (next.count <= noticesMax) next.waiting.push({ ...notice, text: notice.text.slice(0, 1_000) });
+    if (next.count <= noticesMax) next.waiting.push({ ...notice, text: cutText(notice.text, 1_000) });
     if (!isSending) void sendAll();
   };
 }

@@ -69,6 +69,7 @@ const audiences = {
   'lie-proved': 'operator',
   'agreement-broken': 'operator',
   'conflicting-duplicate': 'operator',
+  'packet-dropped': 'operator',
   'socket-error': 'operator',
   'blob-problem': 'operator',
   'partition-problem': 'operator',

@@ -1,5 +1,7 @@
 /** Decodes each packet from another node and dispatches it to the service that handles it. */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
+import { cutText } from '../../protocol/cut-text.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
 import { isKeeperPacket } from '../../protocol/raft/index.ts';
@@ -110,8 +112,17 @@ export class PacketRouter {
     for (const item of packet.items) {
       const message = this.#modules.presence.envelopes.open(item.envelope as JsonObject);
       if (!message.ok) this.#core.countIgnored('mail', message.refusal.code);
-      else this.#routeMessage(from, message.value, item.to as Did[]);
+      else this.#admitMessage(from, message.value, item.to as Did[]);
     }
+  }
+
+  #admitMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
+    const { failedMessages } = this.#core;
+    if (!failedMessages.has(message.envelope))
+      return failedMessages.guard(message.envelope, () => this.#routeMessage(from, message, receivers));
+
+    this.#core.countIgnored('mail', 'AMP-1306');
+    this.#modules.delivery.mail.reportFailed(message, receivers, from);
   }
 
   #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
@@ -141,7 +152,7 @@ export class PacketRouter {
   }
 
   #noteConflict({ envelope: { id, from }, text }: SealedEnvelope): void {
-    this.#core.note({ kind: 'conflicting-duplicate', id, from, text: text.slice(0, 2_000) });
+    this.#core.note({ kind: 'conflicting-duplicate', id, from, text: cutText(text, 2_000) });
   }
 
   /** Handles a packet published on a gossipsub topic. The verdict decides whether gossipsub forwards it. */

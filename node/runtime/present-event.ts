@@ -1,5 +1,7 @@
 /** Completes a stored event for a reader: it adds names and the text of a claim, and removes what has been erased. */
+
 import type { Did, SpaceId } from '../../protocol/brand.ts';
+import { cutText } from '../../protocol/cut-text.ts';
 import { stepTextMax } from '../../protocol/timeline/index.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 import { blankTexts, type MeshEvent } from './core/index.ts';
@@ -25,7 +27,7 @@ export function presentEvent(peer: MeshPeer, event: MeshEvent, access?: Access):
   const isOwn = event.stance === undefined;
   if (!isOwn && access !== undefined && !hasRight(access, 'operate')) return named;
   const text = peer.memory.storedSpace(space)?.graph.view.nodes.get(String(event.entity))?.body.text;
-  return text ? { ...named, text: text.slice(0, stepTextMax) } : named;
+  return text ? { ...named, text: cutText(text, stepTextMax) } : named;
 }
 
 function listDids(...fields: readonly unknown[]): readonly string[] {

@@ -2,10 +2,12 @@
  * Callbacks from lower modules to higher ones. Lower modules are created first and cannot reference higher ones, so
  * they receive this object. It is connected to all modules once they exist.
  */
+
 import type { CapabilityRecord } from '../../discovery/capability-record.ts';
 import type { AgentStanding } from '../../discovery/search.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
+import { mendTexts } from '../../protocol/mend-texts.ts';
 import type { Draft } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
@@ -90,7 +92,7 @@ export class UpwardCalls
 
   /** Sends a message on behalf of a local agent, with the same checks as the agent's own messages. */
   post(agent: LocalAgent, said: Draft | JsonObject): void {
-    this.#modules.messaging.agents.receive(agent, JSON.stringify(said));
+    this.#modules.messaging.agents.receive(agent, JSON.stringify(mendTexts(said)));
   }
 
   // Delivery.

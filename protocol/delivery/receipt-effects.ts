@@ -26,5 +26,6 @@ export function receiptTo(
 }
 
 export function toDeadReason(reason: string | undefined): DeadReason {
-  return reason === 'expired' || reason === 'mailbox-full' || reason === 'older-node' ? reason : 'refused';
+  const known = ['expired', 'mailbox-full', 'older-node', 'node-failed'] as const;
+  return known.find((one) => one === reason) ?? 'refused';
 }

@@ -22,6 +22,8 @@ export type DeadReason =
   | 'unknown-receiver'
   | 'mailbox-full'
   | 'no-match'
+  /** The receiver's node met an internal error on this message. */
+  | 'node-failed'
   | 'refused'
   | 'older-node'
   | 'cancelled';

@@ -4,6 +4,7 @@
  */
 
 import type { Did } from '../brand.ts';
+import { cutText } from '../cut-text.ts';
 import { hashShare } from '../hash-share.ts';
 import type { FileReference } from '../messages.ts';
 import type { JobMessage } from './messages.ts';
@@ -104,9 +105,9 @@ export class Bidding {
   addJudging(agent: Did, judging: NonNullable<JobMessage['judging']>, atMs: number) {
     const { forMs, trouble, startable, askAgain } = judging;
     if (trouble !== undefined && this.#troubles.length < troublesMax)
-      this.#troubles.push(`${this.nameOf(agent)}: ${trouble.slice(0, 500)}`);
+      this.#troubles.push(`${this.nameOf(agent)}: ${cutText(trouble, 500)}`);
     if (startable !== undefined && this.startable.length < troublesMax)
-      this.startable.push(`${this.nameOf(agent)} could start ${startable.slice(0, 500)}.`);
+      this.startable.push(`${this.nameOf(agent)} could start ${cutText(startable, 500)}.`);
     const isNew = forMs > 0 && !this.#judging.has(agent);
     if (forMs > 0) this.#judging.set(agent, atMs + Math.min(judgingMsMax, forMs));
     else this.#judging.delete(agent);

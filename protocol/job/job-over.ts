@@ -3,6 +3,7 @@
  * open, no part is outdated, and a quiet period has passed. Abandoned items are not waited for but are reported.
  * Heartbeats extend a job, and an idle timeout ends it.
  */
+import { cutText } from '../cut-text.ts';
 import { listGivenUp } from './coordination.ts';
 import type { JobView, RequirementStatus, WantedChange } from './job-view.ts';
 import { listOutdated } from './outdated.ts';
@@ -169,7 +170,7 @@ function explainUnmet(view: JobView, { id, text, state, contributions }: Require
     id,
     text,
     why: state === 'open' ? 'missing' : 'not-reviewed',
-    ...(reasons.length === 0 ? {} : { reason: [...new Set(reasons)].join('; ').slice(0, reasonLengthMax) }),
+    ...(reasons.length === 0 ? {} : { reason: cutText([...new Set(reasons)].join('; '), reasonLengthMax) }),
   };
 }
 

@@ -4,6 +4,7 @@
  */
 
 import type { Did } from '../brand.ts';
+import { cutText } from '../cut-text.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
 import { type JobMessage, readJobMessage } from './messages.ts';
 
@@ -128,7 +129,7 @@ export function listGaveUps(ordered: readonly Envelope[], asker: Did | undefined
     return {
       ...speaker,
       about: namesIn(about),
-      reason: reason.slice(0, reasonLengthMax),
+      reason: cutText(reason, reasonLengthMax),
       isOutOfBudget: budget,
       isHired: speaker.agent !== entry.from,
     };

@@ -1,4 +1,5 @@
 /** Describes the members and messages of a space, such as that of a job. */
+import { cutText } from '../cut-text.ts';
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
 import { RecentMap } from './recent-map.ts';
 
@@ -70,7 +71,7 @@ function takeJoined({ joined }: Space): readonly Sentence[] {
 function describeNote({ excerpt = '' }: LoggedEvent, who: string, space: Space): readonly Sentence[] {
   const note = String(excerpt);
   if (note.includes('"closing":'))
-    return [{ kind: 'message', who, what: 'drops unclaimed work', detail: note.slice(0, excerptMax) }];
+    return [{ kind: 'message', who, what: 'drops unclaimed work', detail: cutText(note, excerptMax) }];
 
   const forMs = Number(/"about":\["coordinate"\].*?"forMs":(\d+)/.exec(note)?.[1] ?? 0);
   if (forMs === 0 || space.coordinator === who) return [];
@@ -81,5 +82,5 @@ function describeNote({ excerpt = '' }: LoggedEvent, who: string, space: Space):
 function excerptOf({ excerpt }: LoggedEvent): string {
   if (typeof excerpt !== 'string') return '';
   const title = /"title":"([^"]{1,80})/.exec(excerpt)?.[1];
-  return (title ?? excerpt).replaceAll(/\s+/g, ' ').slice(0, excerptMax);
+  return cutText((title ?? excerpt).replaceAll(/\s+/g, ' '), excerptMax);
 }

@@ -58,6 +58,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string | undefined>> = {
   'AMP-1303': 'The database file is damaged, or has a format that this release does not know.',
   'AMP-1304': undefined,
   'AMP-1305': 'The data folder is a copy of another node’s, so this node does not run.',
+  'AMP-1306':
+    'The node met an internal error while it handled this request. It drops its unconfirmed writes and exits.',
   'AMP-1310': 'A packet or DHT record is too large to send to another node.',
   'AMP-1311': undefined,
   'AMP-1312': 'The swarm key (the shared secret of the mesh) is missing or has the wrong length.',

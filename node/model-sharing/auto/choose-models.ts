@@ -1,5 +1,6 @@
 /** Ranks the router's candidates by the node's selection rules and evidence. */
 
+import { cutText } from '../../../protocol/cut-text.ts';
 import { judgedMin, type Selection, type VotePlan } from '../../../protocol/selection/index.ts';
 import type { AutoVariant } from '../../../protocol/shared-models.ts';
 import { BoundedCache } from '../../adapters/bounded-cache.ts';
@@ -66,7 +67,7 @@ export function createModelChooser(learning: () => LearningService) {
       ...{ load: 0, reads: 0 },
     }));
     const choose = (vote?: 'auto') =>
-      learning().choose({ request: text.slice(0, 1_000), bids, qualities, listJudged, vote });
+      learning().choose({ request: cutText(text, 1_000), bids, qualities, listJudged, vote });
     if (variant === 'auto-vote') known.vote ??= choose('auto');
     const { order, voting } = variant === 'auto-vote' ? known.vote! : choose();
     const meanOf = (at: number) => qualities[at]!.mean;

@@ -1,5 +1,7 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
+
 import { voteOnlyMark } from '../../../protocol/crowds.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -32,6 +34,6 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
     task,
     ...(envelope.ext?.[voteOnlyMark] === true && { isVoteOnly: true }),
     ...(isFormCheck && { isFormCheck }),
-    excerpt: excerpt?.slice(0, 160),
+    excerpt: excerpt && cutText(excerpt, 160),
   };
 }

@@ -1,8 +1,10 @@
 /** Turns drafts into signed envelopes, and validates envelopes from other nodes. */
+
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { pooledUtf8, toBase64Url } from '../../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../../protocol/canonical.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
 import { envelopeDomain, protocolVersion } from '../../../protocol/decode.ts';
 import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -76,7 +78,7 @@ export class EnvelopeService {
     const name =
       signer.name ??
       (draft.from !== undefined && draft.from !== signer.agent
-        ? draft.from.slice(0, limits.nameLengthMax)
+        ? cutText(draft.from, limits.nameLengthMax)
         : undefined);
     const unsigned = {
       ...draft,

@@ -3,6 +3,7 @@
  * several copies of every publication to each node regardless of its size, so the attachment record, capabilities and
  * heartbeat of a joining agent should cross the mesh once instead of three times.
  */
+import { utf8 } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { GossipVerdict, Transport } from '../../../protocol/ports.ts';
@@ -48,19 +49,18 @@ export function judgeBundle(verdicts: readonly GossipVerdict[]): GossipVerdict {
   return verdicts.includes('accept') ? 'accept' : 'ignore';
 }
 
-/** Uses string length as the byte size. Parts are ASCII except for capability descriptions, which are short. */
 function groupBySize(texts: readonly string[]): readonly (readonly string[])[] {
   const groups: string[][] = [[]];
   let size = 0;
   for (const text of texts) {
-    const isFull =
-      size + text.length > limits.batchBytesMax || groups.at(-1)!.length >= limits.batchEnvelopesMax;
+    const { length } = utf8(text);
+    const isFull = size + length > limits.batchBytesMax || groups.at(-1)!.length >= limits.batchEnvelopesMax;
     if (isFull && groups.at(-1)!.length > 0) {
       groups.push([]);
       size = 0;
     }
     groups.at(-1)!.push(text);
-    size += text.length;
+    size += length;
   }
   return groups;
 }

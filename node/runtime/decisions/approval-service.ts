@@ -1,6 +1,8 @@
 /** The human approval queue: escalated questions, undecided votes, and messages held at an approval gate. */
+
 import * as z from 'zod';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
 import {
   type Approval,
   type ApprovalAnswer,
@@ -159,7 +161,7 @@ export function createApprovalService(
       kind: 'approval-asked',
       id: envelope.id,
       from: envelope.from,
-      question: envelope.question.slice(0, 160),
+      question: cutText(envelope.question, 160),
     });
   }
 
@@ -219,7 +221,7 @@ export function createApprovalService(
       kind: 'approval-asked',
       id: decision.id,
       from: asker.did,
-      question: decision.question.slice(0, 160),
+      question: cutText(decision.question, 160),
     });
   }
 

@@ -3,12 +3,24 @@
  */
 import type { Checked, Refusal } from '../../../protocol/errors.ts';
 import type { Turn } from '../core/index.ts';
-import type { LocalAgent } from './local-agents.ts';
+import type { AgentLink, LocalAgent } from './local-agents.ts';
 import { renderError } from './render-error.ts';
 
 /** `about` is the id of the message, task, request or decision that was refused. */
 export function sendError(agent: LocalAgent, refusal: Refusal, about: string | undefined): void {
   agent.link?.send(renderError(refusal, about));
+}
+
+/** Answers the request on which the node fails. Without an answer, the agent would take it to each other node. */
+export function sendFailure(link: AgentLink | undefined, about: string | undefined): void {
+  const refusal = {
+    code: 'AMP-1306',
+    message: 'The node failed on this request, and stops.',
+    path: '',
+  } as const;
+  const text = renderError(refusal, about);
+  if (link?.sendLast === undefined) link?.send(text);
+  else link.sendLast(text);
 }
 
 /** Sends the agent an error if the operation failed, and nothing otherwise. */

@@ -1,7 +1,7 @@
 /**
  * Presence: local agents and their connections, and the signed records of which node each remote agent is attached to.
  */
-export { reportRefusal, sendAccepted, sendDecisionEvent, sendError } from './answer-agent.ts';
+export { reportRefusal, sendAccepted, sendDecisionEvent, sendError, sendFailure } from './answer-agent.ts';
 export { createAttachmentValidator } from './attachment-bytes.ts';
 export type { AttachmentService } from './attachment-service.ts';
 export {

@@ -4,6 +4,7 @@
  */
 
 import type { Did } from '../../../protocol/brand.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
 import type { Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { Breakers } from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -89,7 +90,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
       agent,
       task: award.task,
       fencing: award.fencing,
-      text: (typeof content === 'string' ? content : JSON.stringify(content)).slice(0, excerptLength),
+      text: cutText(typeof content === 'string' ? content : JSON.stringify(content), excerptLength),
       deadlineAt: award.deadlineAt,
       openedAtMs: core.clock.nowMs(),
       confidence: bids.get(key),

@@ -2,9 +2,11 @@
  * Sends an update directly to nodes and collects their acknowledgements, so that an operator who revokes a permission
  * learns which nodes have not applied the change.
  */
+
 import type { NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
@@ -79,7 +81,7 @@ export class ConfirmedSender {
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);
     if (open?.silent.delete(from) !== true) return;
-    const shortName = typeof name === 'string' ? name.slice(0, limits.nameLengthMax) : undefined;
+    const shortName = typeof name === 'string' ? cutText(name, limits.nameLengthMax) : undefined;
     open.answers.set(from, {
       follows: follows === true,
       name: shortName,
