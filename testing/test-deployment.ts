@@ -15,7 +15,7 @@ export interface TestDeployInit {
 export interface TestDeployment {
   /** The replicas that run now. */
   readonly replicas: readonly RunningAgent[];
-  /** Starts the next version on the nodes that run, and then stops this one. An earlier definition is a rollback. */
+  /** Starts the next version on the nodes that run, and then retires this one as a host does. An earlier definition is a rollback. */
   upgrade(agent: AgentDefinition): Promise<void>;
   /** Ends a replica at once, as `kill -9` does, and starts another in its place. */
   crash(replica: { readonly did: string }): Promise<void>;
@@ -57,7 +57,7 @@ export async function deployReplicas(
     version += 1;
 
     await startOn(nodes);
-    await Promise.all(old.map((replica) => replica.stop()));
+    await Promise.all(old.map((replica) => replica.retire()));
   }
 
   async function crash(given: { readonly did: string }): Promise<void> {

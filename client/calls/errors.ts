@@ -1,9 +1,11 @@
 /** How a call can fail: what a handler throws to say so, and the error that its caller gets. */
+import type { Did } from '../../protocol/brand.ts';
 import {
   type CallError,
   type CallErrorKind,
   type CallPayload,
   hasNotStarted,
+  taskRefusal,
 } from '../../protocol/calls/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 
@@ -18,12 +20,17 @@ export type CallFailure = CallError & { readonly machine?: string | undefined };
 /** Thrown before the work begins, so that the caller may try another replica. */
 export class CallRefusal extends Error {
   readonly kind: CallErrorKind;
+  /** For the kind `moved`: the replica that the worker suggests. */
+  readonly to: Did | undefined;
 
-  constructor(kind: CallErrorKind, message: string) {
+  constructor(kind: CallErrorKind, message: string, to?: Did) {
     super(message);
     this.kind = kind;
+    this.to = to;
   }
 }
+
+export const refuseAsMoved = (to: Did) => new CallRefusal('moved', 'another replica can start it sooner', to);
 
 /** A handler's error with the name and the data that its caller may see. */
 export class ReportedError extends Error {
@@ -79,4 +86,19 @@ export function failureOf(
     undefined,
     todo,
   );
+}
+
+/** Why an attempt has not started, and for the kind `moved`, the replica that its worker suggests. */
+export interface Refusal {
+  readonly error: CallFailure;
+  readonly to: Did | undefined;
+}
+
+/** Reads the error of `requestTask`. It returns a refusal only if the worker has declined the task as it would a call. */
+export function readRefusal(error: unknown): Refusal | undefined {
+  if (!(error instanceof AmpError) || error.facts.type !== 'decline') return undefined;
+
+  const { kind, to } = taskRefusal.safeParse(error.facts.refusal).data ?? {};
+  if (kind === undefined || !hasNotStarted(kind)) return undefined;
+  return { error: { kind, message: String(error.facts.reason) }, to: to as Did | undefined };
 }

@@ -1,7 +1,6 @@
 /** Makes this process an agent host: it obeys a launcher's commands, and reports the agents' work. */
 
 import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
-import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import { sumWork } from '../../../protocol/work/work-report.ts';
 import type { CallCounts, Emit, HostCommand, HostedAgents } from './host-protocol.ts';
 
@@ -59,14 +58,6 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
         if (!agent.capabilities.includes(proof)) agent.announce(proof);
   }
 
-  /** Searches and names then lead to the other instances. */
-  function retire(): void {
-    isRetiring = true;
-    for (const agent of agents)
-      for (const { capability = 'main' } of agent.capabilities)
-        if (!isProofCapability(capability)) agent.withdraw(capability);
-  }
-
   function onJoined(joined: readonly Agent[]): Promise<void> {
     agents = joined;
     announceProofs();
@@ -97,7 +88,8 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
     if ('share' in command) return hosted.setShare?.(command.share);
     if ('offer' in command) return hosted.offer?.(command.offer);
     if ('stopMs' in command) return stop(command.stopMs);
-    return 'retire' in command && retire();
+    if ('retire' in command) isRetiring = true;
+    return undefined;
   }
 
   process.on('SIGTERM', () => stop(kind === 'yaml' ? Infinity : terminateMs));

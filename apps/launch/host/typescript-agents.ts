@@ -100,7 +100,8 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
       });
     },
 
-    stop: (drainMs) => Promise.all(running.map((agent) => agent.stop(drainMs))),
+    stop: (drainMs, isRetiring) =>
+      Promise.all(running.map((agent) => (isRetiring ? agent.retire(drainMs) : agent.stop(drainMs)))),
 
     endTrial() {
       isOnTrial = false;
