@@ -37,12 +37,15 @@ export const requestMs = 700;
 /** A place is not offered twice within this time. Any work may still take it. */
 const offerMs = 500;
 const placesPerOfferMax = 64;
+/** Work that fails at once has failed within this time. */
+const quickFailureMs = 50;
 
 export class Vacancies {
   readonly #init: VacanciesInit;
   readonly #requests = new Set<OpenRequest>();
   /** One entry for each offered place whose work has not arrived. */
   #offers: { readonly to: Did; readonly until: number }[] = [];
+  #startedCount = 0;
   #isDraining = false;
 
   constructor(init: VacanciesInit) {
@@ -86,14 +89,17 @@ export class Vacancies {
 
   /** Call it when work has taken a place. */
   noteStart(): void {
-    this.#offers.shift();
+    this.#startedCount += 1;
+    if (this.#offers.shift() === undefined) return;
+    if (this.#init.describe().freeCount > 0) setTimeout(() => this.noteFree(), quickFailureMs);
   }
 
   /** Call it when a place may be free. The work that has waited longest gets it. */
   noteFree(): void {
     if (this.#requests.size === 0) return;
     this.#offers = this.#offers.filter(({ until }) => until > Date.now());
-    const { freeCount } = this.#init.describe();
+    // A new replica doubles its work step by step, so a broken one fails one call and not one for each place.
+    const freeCount = Math.min(this.#init.describe().freeCount, Math.max(1, this.#startedCount));
 
     for (const request of [...this.#requests].sort((a, b) => a.since - b.since)) {
       const count = Math.min(request.count, freeCount - this.#offers.length, placesPerOfferMax);

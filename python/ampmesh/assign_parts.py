@@ -82,10 +82,10 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
     held = Counter(members)
     assigned: Counter[str] = Counter()
 
-    def weigh(bid: Bid, time_ms: float) -> _Option:
+    def weigh(lot: int, bid: Bid, time_ms: float) -> _Option:
         own_ms = bid.time_ms or bid.capacity.usual_ms or time_ms
         wait_ms = _estimate_wait(bid.capacity, assigned[bid.pool], own_ms)
-        is_too_late = wait_ms > 0 and wait_ms + own_ms > left_ms
+        is_too_late = wait_ms + own_ms > left_ms and (wait_ms > 0 or _has_timely_bid(lots[lot].bids, left_ms))
 
         score = bid.score * (1 + _find_synergy(bid.bidder, held, pairs)) ** 2
         value = (LAST_SHARE if is_too_late else 1) * score / (wait_ms + time_ms)
@@ -94,13 +94,24 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
     timed = {at: _with_times(lot.bids) for at, lot in enumerate(lots) if lot.bids}
     awards: list[Award] = []
 
-    for lot in sorted(timed, key=lambda at: -_find_regret([weigh(*one) for one in timed[at]])):
+    for lot in sorted(timed, key=lambda at: -_find_regret([weigh(at, *one) for one in timed[at]])):
         for _ in range(min(lots[lot].count, AWARDS_PER_LOT_MAX)):
-            award = _choose(lot, [weigh(*one) for one in timed[lot]])
+            award = _choose(lot, [weigh(lot, *one) for one in timed[lot]])
             assigned[award.winner.pool] += 1
             held[award.winner.bidder] += 1
             awards.append(award)
     return awards
+
+
+def rank_free(bids: Sequence[Bid]) -> list[Bid]:
+    """The bids with a free place, in the order in which coalitions of one part take them."""
+    free = [one for one in (_with_times(bids) if bids else []) if one[0].capacity.free_count > 0]
+    return [bid for bid, _ in sorted(free, key=lambda one: -one[0].score / one[1])]
+
+
+def _has_timely_bid(bids: Sequence[Bid], left_ms: float) -> bool:
+    """Whether a bidder with a free place has promised a time that fits."""
+    return any(one.capacity.free_count > 0 and one.time_ms is not None and one.time_ms <= left_ms for one in bids)
 
 
 def _with_times(bids: Sequence[Bid]) -> list[tuple[Bid, float]]:

@@ -143,7 +143,8 @@ class Bidders:
                 self._machine.tickets.note_held(ticket, read_terms(item["terms"]), read_clock())
             else:
                 refusals[name] = "it was busy"
-                self._machine.tickets.note_queued(ticket, read_number(item, "waitMs"), read_clock())
+                ahead_count = int(read_number(item, "aheadCount")) if "aheadCount" in item else 0
+                self._machine.tickets.note_queued(ticket, read_number(item, "waitMs"), read_clock(), ahead_count)
             self._on_change()
 
         end: TicketEnd

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from .assign_parts import STRANGER_TRUST, UNKNOWN_TASK_MS, Bid, Capacity, Pair
+from .assign_parts import STRANGER_TRUST, UNKNOWN_TASK_MS, Bid, Capacity, Pair, rank_free
 from .auction_forms import HOLD_MS_MAX, REPLY_MS, Terms
 from .replies import crowd_delay
 
@@ -168,11 +168,28 @@ class TicketBook:
         self._answer_ms = REPLY_MS + travel_ms
         self._ids = itertools.count()
 
-    def note_queued(self, ticket: Ticket, wait_ms: float, at: int) -> None:
+    def note_queued(self, ticket: Ticket, wait_ms: float, at: int, ahead_count: int = 0) -> None:
         if ticket.id in self.open:
+            has_lost_race = ticket.offer.pool.free_count > 0
             ticket.state = "queued"
             ticket.offer.pool.free_count = 0
             ticket.offer.pool.free_at = at + wait_ms
+            if has_lost_race:
+                self._yield_to_rivals(ticket.offer.lot, ahead_count, at)
+
+    def _yield_to_rivals(self, lot: str, rival_count: int, at: int) -> None:
+        """The coalitions ahead in the queue have seen the same bids, so they will take the next best places."""
+        offers = self._bids.offers[lot]
+        untried = [self.to_bid(one, at) for one in offers.values() if not one.pool.tickets]
+
+        for bid in rank_free(untried)[:-1]:
+            if rival_count <= 0:
+                return
+            pool = offers[bid.bidder].pool
+            taken_count = min(rival_count, max(1, pool.free_count))
+            rival_count -= taken_count
+            pool.free_count = max(0, pool.free_count - taken_count)
+            pool.free_at = at + (bid.time_ms or pool.stated.usual_ms or UNKNOWN_TASK_MS) / pool.stated.place_count
 
     def note_held(self, ticket: Ticket, terms: Terms, at: int) -> None:
         if ticket.id in self.open:

@@ -30,7 +30,7 @@ from .connection import Connection
 from .directory import Peer, Replica
 from .failover import call_replicas, failure_of
 from .liveness import LOST_SECONDS
-from .mail import from_content, request_task, to_content
+from .mail import from_content, request_any_instance, request_task, to_content
 from .outgoing import OutgoingCalls, Request
 from .texts import without_none
 from .values import encode, pack, to_json
@@ -153,7 +153,7 @@ class CallLink:
             # The state machine judges the worker's machine, so the call gets none of the directory's verdicts.
             return [Replica(self.worker.did, self.worker.name, {})]
 
-        async def refuse_mail(replica: Replica, seconds: float) -> None:
+        async def refuse_mail(replica: Replica, *_: object) -> None:
             raise failure_of(replica.name, request.skill, {"kind": "unsupported", "message": "it takes only mail"})
 
         own = replace(request, traceparent=auction.traceparent, waits=False)
@@ -302,7 +302,8 @@ class MailLink:
             what = f"The input of {part.skill.name}"
             content = await to_content(connection, what, part.input, self.worker.has_tag(CALLS_TAG))
             lease = auction.away_seconds(order)
-            result = await request_task(connection, peer, label, content, seconds, lease, facts, part.task)
+            send = request_any_instance if self.worker.takes_only_tasks else request_task
+            result = await send(connection, peer, label, content, seconds, lease, facts, part.task)
         finally:
             auction.mailed[peer.did] -= 1
 

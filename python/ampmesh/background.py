@@ -4,6 +4,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from .directory import until_indexed
+from .retiring import drain_within
 from .wire import log
 
 if TYPE_CHECKING:
@@ -52,10 +53,8 @@ async def stop_agent(agent: "Agent", seconds: float) -> None:
 
 async def _leave(agent: "Agent", seconds: float) -> None:
     try:
-        if seconds > 0:
-            await asyncio.wait_for(agent.drain(), seconds)
-    except asyncio.TimeoutError:
-        log.warning("%s cancels the work that it has not finished within %g s.", agent.name, seconds)
+        if seconds > 0 and not await drain_within(agent, seconds):
+            log.warning("%s cancels the work that it has not finished within %g s.", agent.name, seconds)
     finally:
         await agent.__aexit__()
 

@@ -6,18 +6,22 @@ import math
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Annotated, Any, TypedDict
 
 from .account import Accounts
 from .connection import Connection
 from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
+from .environment import read_address
 from .failover import call_replicas, failure_of
 from .journal import Step, StepRequest, read_journal
 from .keyed import KeyedCall, KeyOptions, check_key
-from .limiter import freeing_place, read_context
+from .lending import freeing_place_for
+from .limiter import read_context
 from .liveness import holding_deadline
-from .mail import from_content, request_task, to_content
+from .mail import from_content, request_any_instance, request_task, to_content
 from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, parse
+from .moves import MoveScope
 from .outgoing import OutgoingCalls, Request
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
@@ -116,15 +120,15 @@ class SkillCaller:
     async def _send(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Any:
         """Within a call with a key, the call is a step."""
         if (journal := read_journal()) is None:
-            async with freeing_place():
-                return await self._route(skill, request, options)
+            async with freeing_place_for(request) as freeing:
+                return await self._route(skill, freeing, options)
 
         async def send_as(step: Step, approval: str, own: CallOptions) -> Message:
             if "steps" in self._connection.features:
                 request.head["step"] = {"id": step.id, "approval": approval}
             # The handler regains its place within the step, so that it gets the outcomes in their recorded order.
-            async with freeing_place():
-                return await self._route(skill, request, own)
+            async with freeing_place_for(request) as freeing:
+                return await self._route(skill, freeing, own)
 
         async def send(step: Step, own: CallOptions = options) -> Message:
             """A worker may leave the wait for a person to this call, which needs no process for it."""
@@ -200,7 +204,8 @@ class SkillCaller:
             )
         if worker.skill is None:
             await report_hired(self.outgoing, request, [worker.name])
-            return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)
+            send = request_task if options.to else request_any_instance
+            return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request, send)
 
         skill = Skill(worker.skill, worker.description)
         await require_open_skill(connection, skill, request.skill)
@@ -258,6 +263,7 @@ class SkillCaller:
 
         async def list_replicas(is_retry: bool) -> list[Replica]:
             found = await find_replicas(connection, skill, options.to, is_retry)
+            request.move_scope = "any" if options.to is None else _find_named_scope(found[0], options.to)
             if any(not one.record or one.has_tag(AUDIENCE_TAG) for one in found):
                 request.head["credential"] = await self.read_credential()
             reasons = {one: find_mismatch(json_schema(skill.output), one.record.get("output", {})) for one in found}
@@ -273,27 +279,27 @@ class SkillCaller:
             await report_hired(self.outgoing, request, older)
             return [dataclasses.replace(one, needs_mail=True) for one in usable] if options.durable else usable
 
-        async def by_mail(replica: Replica, seconds: float) -> Any:
+        async def by_mail(replica: Replica, seconds: float, move_scope: MoveScope | None) -> Any:
             own = dataclasses.replace(request, seconds=seconds)
             # An earlier release refuses the fields that its version lacks, and a null in an optional field.
             if given is not None and not replica.has_tag(CALLS_TAG):
                 own.value = drop_unknown(
                     replica.record.get("input", {}), drop_nulls(json_schema(skill.input), request.value)
                 )
-            return await self._by_mail(replica, f"[skill:{skill.name}]", own)
+            return await self._by_mail(
+                replica, f"[skill:{skill.name}]", own, partial(request_task, move_scope=move_scope)
+            )
 
         activity(connection.name, f"→ call {skill.name}")
         return await call_replicas(connection, self.outgoing, request, list_replicas, by_mail, skip)
 
-    async def _by_mail(self, worker: Replica, label: str, request: Request) -> Any:
+    async def _by_mail(self, worker: Replica, label: str, request: Request, send: Callable[..., Awaitable[Any]]) -> Any:
         connection = self._connection
         content = await to_content(
             connection, f"The input of {request.skill}", request.value, worker.has_tag(CALLS_TAG)
         )
         facts = {name: one for name, one in {**request.head, "trace": request.traceparent}.items() if one is not None}
-        result = await request_task(
-            connection, Peer(worker.did, worker.name), label, content, request.seconds, None, facts
-        )
+        result = await send(connection, Peer(worker.did, worker.name), label, content, request.seconds, None, facts)
         value, error = await from_content(connection, result, worker.did)
         if error is not None:
             raise failure_of(worker.name, request.skill, error, value)
@@ -310,6 +316,12 @@ class SkillCaller:
 
     def stream(self, skill: Skill[Any, Any], input: Any, options: CallOptions) -> AsyncIterator[Any]:
         return pull_items(lambda put: self.call(skill, input, dataclasses.replace(options, on_item=put)))
+
+
+def _find_named_scope(replica: Replica, to: AgentRef) -> MoveScope | None:
+    """The name of a deployed agent stands for all its instances. A call to one agent stays there."""
+    names = [replica.listed.get("identity"), replica.listed.get("identityName")]
+    return "instances" if isinstance(to, str) and read_address(to) in names else None
 
 
 async def require_open_skill(connection: Connection, skill: Skill[Any, Any], asked: str) -> None:

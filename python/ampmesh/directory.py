@@ -62,6 +62,8 @@ class Replica:
     """Its entry in the node's record of health, if it has one."""
     takes_only_tasks: bool = False
     """It has no such skill, but fits the description of a part."""
+    reputation: float = 1
+    """The mean of its ratings."""
 
     @property
     def is_suspect(self) -> bool:
@@ -130,8 +132,10 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
                 CALLS_TAG not in record["tags"],
                 listed[did],
                 health.get(did, {}),
+                reputation=hit["factors"].get("because", {}).get("reputationMean", 1),
             )
-            for did, node, record in ((hit["agent"], hit.get("node"), hit["record"]) for hit in hits)
+            for hit in hits
+            for did, node, record in [(hit["agent"], hit.get("node"), hit["record"])]
         ]
 
     read_at, reading = connection.directory.get(skill.name, (0, None))

@@ -7,10 +7,11 @@ from .account import Accounts
 from .auction_forms import BID_SKILL, TURN_SKILL
 from .bidding import Bidding
 from .connection import Connection
-from .incoming import Emit, Reported, describe_error
+from .incoming import Emit, Reported, SetQueued, describe_error
 from .limiter import Refusal, freeing_place
 from .mail import from_content, to_content
 from .models import drop_nulls, json_schema
+from .moves import read_call_scope
 from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool
 from .tasks import Task
 from .thinking import THINKING_SKILL
@@ -27,6 +28,7 @@ async def take_call(
     frame: Message,
     value: Any,
     emit: Emit | None,
+    set_queued: SetQueued,
 ) -> Any:
     name, names = frame["skill"], [one.skill.name for one in handlers]
     if name == THINKING_SKILL:
@@ -50,6 +52,7 @@ async def take_call(
     if name not in names:
         has = f"It has {', '.join(names) or 'no typed skills'}"
         raise Refusal("no-skill", f"{connection.name} has no skill {name}.{suggest(name, names)} {has}")
+    request = replace(request, move_scope=read_call_scope(frame["id"]), set_queued=set_queued)
     return await handlers[names.index(name)].run(replace(request, take_place=bidding.take_place) if award else request)
 
 
@@ -67,6 +70,7 @@ async def take_task(connection: Connection, handler: SkillHandler, task: Task) -
         task._call is None and bool(read_label(task.skill or "")) and (skill.input is not str or isinstance(value, str))
     )
     request = SkillRequest(connection, task, value, {**(task._call or {}), "checked": is_new or is_typed})
+    request = replace(request, move_scope=task._move_scope, set_queued=task._set_queued)
     what = f"The output of {skill.name}"
     try:
         async with freeing_place(resumes=False):

@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import os
 import time
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 from .connection import Connection
 from .directory import Replica
 from .liveness import holding_deadline
+from .moves import MOVES_MAX, MoveScope, read_moved_to, read_refusal
 from .outgoing import PROBE_SECONDS, Attempt, OutgoingCalls, Request
 from .values import encode, pack, unpack
 from .wire import REMEMBERED_MAX, AmpError, Message
@@ -23,6 +25,7 @@ NOT_STARTED = {
     "congested",
     "unsupported",
     "overloaded",
+    "moved",
     "no-skill",
     "invalid",
     "denied",
@@ -33,6 +36,11 @@ RESENDS_MAX, MAIL_SECONDS = 5, 30
 REQUEST_SECONDS, DISTANCE_MAX = 0.05, 4
 # Puts a failing or overdue replica behind every busy one.
 SICK_SLOWDOWN = 20_000
+# All callers get the same list. In a larger pool, each starts at a random replica that is not rated below a newcomer.
+ORDERED_MAX = 4
+NEWCOMER_REPUTATION = 0.5
+# A worker whose suggestions the caller cannot follow costs the call its position, so that happens only twice.
+UNUSED_MOVE_COST = MOVES_MAX // 2
 
 _CODES = {
     "deadline": "AMP-1505",
@@ -55,6 +63,11 @@ def failure_of(worker: str, skill: str, error: Message, data: Any = None) -> Amp
     return AmpError(_CODES.get(kind, "AMP-1407"), f"{worker} {verb} {skill}: {reason}.", facts)
 
 
+def draw_past_time() -> float:
+    """A random time before every real one, to break ties. It ignores the user's seed, which agents may share."""
+    return -int.from_bytes(os.urandom(4), "big")
+
+
 def _choose(outgoing: OutgoingCalls, replicas: list[Replica]) -> Replica:
     """The fewest open calls win, and distance counts as load. Among equals, the one used least recently wins."""
     now, views = time.monotonic(), {one.did: outgoing.view(one.did) for one in replicas}
@@ -69,11 +82,20 @@ def _choose(outgoing: OutgoingCalls, replicas: list[Replica]) -> Replica:
         distance = 0 if view.round_trip is None else min(DISTANCE_MAX, (view.round_trip - nearest) // REQUEST_SECONDS)
         count = len(view.sent) + len(view.unsent) + view.mail_count + others
         weight = (count + 1) * slowdown + distance + (0 if replica.is_here else 0.5)
-        return view.state != "alive" or replica.is_suspect, weight, view.used_at
+        is_shuffled = len(replicas) > ORDERED_MAX and replica.reputation >= NEWCOMER_REPUTATION
+        unused_rank = draw_past_time() if is_shuffled else 0
+        return view.state != "alive" or replica.is_suspect, weight, view.used_at or unused_rank
 
-    chosen = min(replicas, key=cost) if len(replicas) > 1 else replicas[0]
+    if len(replicas) == 1:
+        return replicas[0]
+    chosen = min(replicas, key=cost)
     views[chosen.did].used_at = now
     return chosen
+
+
+def _is_healthy(replica: Replica) -> bool:
+    """A replica that is only slow counts as healthy, because the worker has compared their durations."""
+    return not replica.is_suspect and ("reason" not in replica.health or "slowdown" in replica.health)
 
 
 async def call_replicas(
@@ -81,7 +103,7 @@ async def call_replicas(
     outgoing: OutgoingCalls,
     request: Request,
     list_replicas: Callable[[bool], Awaitable[list[Replica]]],
-    by_mail: Callable[[Replica, float], Awaitable[Any]],
+    by_mail: Callable[[Replica, float, MoveScope | None], Awaitable[Any]],
     on_skipped: Callable[[Replica, str], None],
 ) -> tuple[Replica, Any]:
     """The replica that has answered, and its output. It waits for one that is offline."""
@@ -89,10 +111,49 @@ async def call_replicas(
     encoded, payload = encode(f"The input of {skill}", request.value), None
     tried: dict[Replica, Message] = {}
     resends, pause, is_retry, may_have_run = 0, 0.05, False, False
-    while True:
+    moves_left = MOVES_MAX
+    moved_to: str | None = None
+
+    async def list_untried() -> list[Replica]:
+        outcome = "unknown" if may_have_run else "not-started"
+        try:
+            with holding_deadline(connection, skill, ends_at, outcome):
+                known = await list_replicas(is_retry and moved_to is None)
+                if moved_to is not None and all(one.did != moved_to for one in known):
+                    known = await list_replicas(True)
+        except AmpError as error:
+            # The replicas that have refused the call may all have left since.
+            if error.code == "AMP-1406":
+                error.facts["outcome"] = outcome
+            raise
+
         out = {one.did for one in tried}
-        with holding_deadline(connection, skill, ends_at, "unknown" if may_have_run else "not-started"):
-            replicas, is_retry = [one for one in await list_replicas(is_retry) if one.did not in out], True
+        return [one for one in known if one.did not in out]
+
+    def note_refusal(replica: Replica, error: Message, to: str | None, has_others: bool) -> None:
+        nonlocal may_have_run, moved_to, resends, tried
+        kind = error["kind"]
+        may_have_run |= kind == "unknown"
+        resends += kind in RESENT
+
+        if kind == "moved" and to is not None and moves_left > 0:
+            moved_to = to
+            tried = {one: why for one, why in tried.items() if (one.did, why["kind"]) != (to, "overloaded")}
+        elif kind not in RESENT or resends > RESENDS_MAX:
+            tried[replica] = error
+            if kind == "invalid" and has_others:
+                on_skipped(replica, error["message"])
+
+    while True:
+        replicas = await list_untried()
+        is_retry = True
+        # The worker only suggests. A replica that this caller does not know, or avoids, gets nothing.
+        suggested = moved_to and next((one for one in replicas if one.did == moved_to and _is_healthy(one)), None)
+        if moved_to is not None:
+            moves_left -= 1 if suggested else UNUSED_MOVE_COST
+        moved_to = None
+        move_scope = request.move_scope if moves_left > 0 else None
+
         has_calls = "calls" in connection.features
         if payload is None and has_calls and not all(one.needs_mail for one in replicas):
             payload = await pack(connection.node, encoded)
@@ -110,12 +171,17 @@ async def call_replicas(
                 {one: error for one, error in tried.items() if error["kind"] not in PASSING},
             )
             continue
-        replica = _choose(outgoing, replicas)
+        replica = suggested or _choose(outgoing, replicas)
         view, key = outgoing.view(replica.did), f"{replica.did} {skill}"
         if payload is None or not has_calls or replica.needs_mail or outgoing.mail_until.get(key, 0) > time.monotonic():
             view.mail_count += 1
             try:
-                return replica, await by_mail(replica, left)
+                return replica, await by_mail(replica, left, move_scope)
+            except AmpError as declined:
+                if (refusal := read_refusal(declined)) is None or refusal["kind"] not in NOT_STARTED:
+                    raise
+                note_refusal(replica, refusal, refusal["to"], len(replicas) > 1)
+                continue
             finally:
                 view.mail_count -= 1
 
@@ -126,6 +192,7 @@ async def call_replicas(
 
         attempt = Attempt(request, payload, ends_at, request.is_idempotent and replica.is_idempotent, has_alternative)
         attempt.is_suspect = replica.is_suspect
+        attempt.move_scope = move_scope
         view.is_instance = "identity" in replica.listed
         reply = await outgoing.attempt(view, attempt)
         error = reply.get("error")
@@ -139,16 +206,12 @@ async def call_replicas(
                 return replica, value
             interrupted = {"kind": "unknown", "message": "its process ended during the stream"}
             raise failure_of(replica.name, skill, interrupted if kind in NOT_STARTED else error, value)
-        may_have_run |= kind == "unknown"
-        resends += kind in RESENT
         if kind == "unsupported":
             if len(outgoing.mail_until) >= REMEMBERED_MAX:
                 outgoing.mail_until.clear()
             outgoing.mail_until[key] = time.monotonic() + MAIL_SECONDS
-        elif kind not in RESENT or resends > RESENDS_MAX:
-            tried[replica] = error
-            if kind == "invalid" and len(replicas) > 1:
-                on_skipped(replica, error["message"])
+        else:
+            note_refusal(replica, error, read_moved_to(reply.get("value")), len(replicas) > 1)
 
 
 def _summarize(request: Request, tried: dict[Replica, Message], has_waited: bool, may_have_run: bool) -> AmpError:

@@ -8,12 +8,17 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .connection import Connection
+from .lending import lending_place
 from .limiter import Refusal
+from .moves import VACANCY_SKILL
 from .values import encode, pack, to_json, unpack
 from .wire import AmpError, Message
 
 Emit = Callable[[Any], Awaitable[None]]
-Handler = Callable[[Message, Any, Emit | None], Awaitable[Any]]
+SetQueued = Callable[[bool], None]
+"""Notes that work waits for a place. If the agent stops then, the sender learns that it has not started."""
+Handler = Callable[[Message, Any, Emit | None, SetQueued], Awaitable[Any]]
+VacancyHandler = Callable[[str, Message], Awaitable[Message]]
 
 # Replies that callers have not confirmed.
 REPLIES_MAX, REPLY_CHARS_MAX = 8192, 16 * 1024 * 1024
@@ -46,6 +51,10 @@ class _Entry:
     recent_chars: int = 0
     """Characters that were sent since the last probe."""
     on_taken: asyncio.Event = field(default_factory=asyncio.Event)
+    is_queued: bool = False
+
+    def set_queued(self, is_queued: bool) -> None:
+        self.is_queued = is_queued
 
     def acknowledge(self, taken: int) -> None:
         self.items = {index: text for index, text in self.items.items() if index >= taken}
@@ -68,6 +77,8 @@ class IncomingCalls:
         self._finished: OrderedDict[_Entry, tuple[_Session, int, int]] = OrderedDict()
         self._chars, self._has_dropped_session = 0, False
         self.running: set[asyncio.Task[None]] = set()
+        self.vacancies: dict[str, VacancyHandler] = {}
+        """By the skill of the request."""
 
     def receive(self, frame: Message) -> None:
         if frame["type"] == "call_probe":
@@ -80,8 +91,10 @@ class IncomingCalls:
             session, number, new = self._add(sender, id)
             self._settle(session, frame.get("settled", 0))
             new.task = self._connection.spawn(self._run(frame, session, number, new))
-            self.running.add(new.task)
-            new.task.add_done_callback(self.running.discard)
+            # A question about places is no load, and no reason to delay a stop.
+            if not frame["skill"].startswith(VACANCY_SKILL):
+                self.running.add(new.task)
+                new.task.add_done_callback(self.running.discard)
         elif isinstance(entry, _Entry) and frame["type"] == "call_ack":
             entry.acknowledge(frame["taken"])
         elif isinstance(entry, _Entry) and entry.task is not None:
@@ -98,9 +111,14 @@ class IncomingCalls:
             late = {"kind": "deadline", "message": f"it took more than {frame['timeoutMs']} ms"}
             outcome = working.result() if working.done() else {"error": late}
         except asyncio.CancelledError:
-            outcome = {"error": {"kind": "cancelled", "message": "the call was cancelled"}}
+            # A caller that has cancelled ignores the reply, so a queued call's reply matters only at a stop.
+            stopping = {"kind": "stopping", "message": "it is stopping"}
+            outcome = {
+                "error": stopping if entry.is_queued else {"kind": "cancelled", "message": "the call was cancelled"}
+            }
         working.cancel()
-        facts = {"items": entry.sent, "load": len(self.running) - 1, "tookMs": int(1000 * (loop.time() - arrived_at))}
+        load = len(self.running) - (entry.task in self.running)
+        facts = {"items": entry.sent, "load": load, "tookMs": int(1000 * (loop.time() - arrived_at))}
         entry.task, entry.reply = None, _reply(frame["from"], frame["id"], {**outcome, **facts})
         entry.recent_chars += len(entry.reply)
         self._connection.post(entry.reply)
@@ -118,7 +136,9 @@ class IncomingCalls:
             payload = await pack(connection.node, encode(f"An item of {skill}", item))
             while len(entry.items) >= frame["window"]:
                 entry.on_taken.clear()
-                await entry.on_taken.wait()
+                # The reader may wait for another skill that shares the handler's places.
+                async with lending_place(only_if_shared=True):
+                    await entry.on_taken.wait()
             head = {"type": "call_item", "id": frame["id"], "to": frame["from"], "index": entry.sent}
             entry.items[entry.sent] = to_json({**head, **payload})
             connection.post(entry.items[entry.sent])
@@ -130,9 +150,13 @@ class IncomingCalls:
                 value = await unpack(connection.node, frame, frame["from"])
             except (AmpError, ValueError) as error:
                 raise Refusal("invalid", f"its input cannot be read: {error}") from None
-            output = await self._handle(frame, value, emit if "window" in frame else None)
+            if answer := self.vacancies.get(skill):
+                return {"value": await answer(frame["from"], value)}
+            output = await self._handle(frame, value, emit if "window" in frame else None, entry.set_queued)
             return await pack(connection.node, encode(f"The output of {skill}", output))
         except Exception as error:
+            if isinstance(error, Refusal) and error.to is not None:
+                return {"value": {"to": error.to}, "error": describe_error(error)}
             data = error.data if isinstance(error, Reported) else None
             payload = {} if data is None else await pack(connection.node, encode("", data))
             return {**payload, "error": describe_error(error)}

@@ -1,12 +1,19 @@
 """Treats the instances of a deployed or autoscaled agent as one agent. The node has verified each `identity`."""
 
 import hashlib
+import math
 import random
+import time
+from weakref import WeakKeyDictionary
 
 from .connection import Connection
 from .wire import Message
 
 PROOF_CAPABILITY = "amp:instance"
+# No event announces a new instance.
+LIST_AGE_SECONDS_MAX = 0.5
+
+_other_instances: WeakKeyDictionary[Connection, tuple[float, list[str]]] = WeakKeyDictionary()
 
 
 def identity_of(agent: Message) -> str:
@@ -43,18 +50,37 @@ def one_per_agent(agents: list[Message]) -> list[Message]:
     return [random.SystemRandom().choice(list_serving(same)) for same in groups.values()]
 
 
+def is_retiring(connection: Connection) -> bool:
+    """Whether an instance has withdrawn all but its proof."""
+    return {one["capability"] for one in connection.capabilities} == {PROOF_CAPABILITY}
+
+
+async def list_other_instances(connection: Connection) -> list[str]:
+    """The DIDs of the other instances that are online. An agent without a lasting identity has none."""
+    if all(one["capability"] != PROOF_CAPABILITY for one in connection.capabilities):
+        return []
+
+    listed_at, dids = _other_instances.get(connection, (-math.inf, []))
+    if time.monotonic() - listed_at >= LIST_AGE_SECONDS_MAX:
+        own = await _list_named(connection, connection.did)
+        listed = await _list_named(connection, own[0]["identity"]) if own and "identity" in own[0] else []
+        dids = [one["did"] for one in listed if one["isOnline"] and one["did"] != connection.did]
+        _other_instances[connection] = (time.monotonic(), dids)
+    return dids
+
+
+async def _list_named(connection: Connection, did: str) -> list[Message]:
+    found = await connection.request(type="query", what="agents", limit=1000, filter={"agents": [did]})
+    return list(found["items"])
+
+
 async def is_own_turn(connection: Connection, event: str) -> bool:
     """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
-
-    async def list_named(did: str) -> list[Message]:
-        found = await connection.request(type="query", what="agents", limit=1000, filter={"agents": [did]})
-        return list(found["items"])
-
-    [own] = await list_named(connection.did)
+    [own] = await _list_named(connection, connection.did)
     if "identity" not in own:
         return True
 
-    dids: list[str] = [one["did"] for one in list_serving(await list_named(own["identity"]))]
+    dids: list[str] = [one["did"] for one in list_serving(await _list_named(connection, own["identity"]))]
     return connection.did == min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest())
 
 

@@ -2,11 +2,13 @@
 
 import asyncio
 import json
+import time
 from typing import Any
 
 from .connection import Connection
-from .directory import Peer
+from .directory import Peer, list_agents
 from .liveness import Liveness, watch_after
+from .moves import MOVABLE_MARK, REFUSAL_MARK, MoveScope, read_refusal
 from .values import encode, invalid, pack, to_json, unpack
 from .wire import CALL_MARK, AmpError, Content, Message, new_id, now_ms
 
@@ -60,10 +62,13 @@ async def request_task(
     lease: float | None = None,
     facts: Message | None = None,
     task: str = "",
+    move_scope: MoveScope | None = None,
 ) -> Any:
     """With `lease`, it gives up on a worker that is offline for so many seconds."""
     task, award, ms = task or new_id(), new_id(), round(1000 * seconds)
     task = (facts or {}).get("step", {}).get("id", task)
+    # A step must find its stored answer again.
+    movable = {MOVABLE_MARK: move_scope} if move_scope and "step" not in (facts or {}) else {}
     late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.", {"outcome": "unknown"})
     if ms <= 0:
         raise late
@@ -77,7 +82,7 @@ async def request_task(
         terms = {
             "deadlineAt": now_ms() + ms,
             "ttlMs": ms,
-            "ext": {"amp/skill": label, **({} if facts is None else {CALL_MARK: facts})},
+            "ext": {"amp/skill": label, **({} if facts is None else {CALL_MARK: facts}), **movable},
         }
         await connection.send(type="award", id=award, to=worker.did, task=task, fencing=1, content=content, **terms)
         return await (_read_while_online(connection, worker, inbox, lease) if lease else inbox.get())
@@ -98,11 +103,43 @@ async def request_task(
     if end["reason"] == "deadline":
         raise late
     code = "AMP-1408" if end["type"] == "receipt" else "AMP-1407"
+    refusal = end.get("ext", {}).get(REFUSAL_MARK) if end["type"] == "decline" else None
+    details = {} if refusal is None else {"refusal": refusal, "reason": end["reason"]}
     raise AmpError(
         code,
         f"{worker.name} failed at the task: {end['reason']}.",
-        {"outcome": {"failure": "failed", "decline": "not-started"}.get(end["type"], "unknown")},
+        {"outcome": {"failure": "failed", "decline": "not-started"}.get(end["type"], "unknown"), **details},
     )
+
+
+async def request_any_instance(
+    connection: Connection,
+    worker: Peer,
+    label: str,
+    content: Content,
+    seconds: float,
+    lease: float | None = None,
+    facts: Message | None = None,
+    task: str = "",
+) -> Any:
+    """A search names one instance of a deployed or autoscaled agent, which may pass the task to an idle one."""
+    ends_at = time.monotonic() + seconds
+    try:
+        return await request_task(connection, worker, label, content, seconds, lease, facts, task, "instances")
+    except AmpError as error:
+        moved_to = (read_refusal(error) or {}).get("to")
+        if not (other := moved_to and await _find_other_instance(connection, worker.did, moved_to)):
+            raise
+    return await request_task(connection, other, label, content, ends_at - time.monotonic(), lease, facts, task)
+
+
+async def _find_other_instance(connection: Connection, worker: str, suggested: str) -> Peer | None:
+    """The worker only suggests, so the requester checks that both have the same identity."""
+    listed = {one["did"]: one for one in await list_agents(connection, [worker, suggested])}
+    identity = listed.get(worker, {}).get("identity")
+    if identity is None or listed.get(suggested, {}).get("identity") != identity:
+        return None
+    return Peer(suggested, listed[suggested]["name"])
 
 
 async def _read_while_online(

@@ -15,6 +15,7 @@ from typing import Any
 
 from .connection import Connection
 from .machine_watch import MachineWatch
+from .moves import MoveScope, write_call_id
 from .values import to_json, unpack
 from .wire import AmpError, Message
 
@@ -52,6 +53,8 @@ class Request:
     """How long a worker may be offline during the call. By default, 5 seconds."""
     waits: bool = True
     """Before the call, it waits for a worker that is offline."""
+    move_scope: MoveScope | None = None
+    """Lets a worker pass the call on to an idle replica while it waits."""
 
 
 @dataclass(eq=False)
@@ -63,6 +66,8 @@ class Attempt:
     has_alternative: Callable[[], bool]
     is_suspect: bool = False
     """A call that cannot be repeated is then sent only after the worker has answered a probe."""
+    move_scope: MoveScope | None = None
+    """If it is set, the worker may reply `moved`."""
     events: asyncio.Queue[Message] = field(default_factory=asyncio.Queue)
     id: str = ""
     number: int = 0
@@ -96,7 +101,7 @@ class Worker:
     round_trip: float | None = None
     others_load: int = 0
     mail_count: int = 0
-    used_at: float = 0
+    used_at: float | None = None
 
     def hear(self) -> None:
         self.state, self.heard_at, self.quiet_ticks, self.away_ticks = "alive", time.monotonic(), None, 0
@@ -192,7 +197,8 @@ class OutgoingCalls:
     def _send(self, worker: Worker, one: Attempt) -> None:
         request = one.request
         one.number, worker.next_number = worker.next_number, worker.next_number + 1
-        one.id, one.instance = f"{worker.session}.{one.number}", None if one.is_idempotent else worker.instance
+        one.id = write_call_id(worker.session, one.number, one.move_scope)
+        one.instance = None if one.is_idempotent else worker.instance
         one.sent_at = one.quiet_since = time.monotonic()
         worker.sent[one.id] = one
         trace, parent = start_span(request.traceparent)

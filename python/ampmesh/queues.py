@@ -46,6 +46,10 @@ class QueuedTask:
 class GivenBack(Exception):
     """This worker cannot run the task now. It uses up no try."""
 
+    def __init__(self, delay_ms: int = GIVEN_BACK_MS) -> None:
+        super().__init__()
+        self.delay_ms = delay_ms
+
 
 class Suspended(Exception):
     """The call waits without a worker."""
@@ -219,7 +223,7 @@ class Attempt:
         if isinstance(error := working.exception(), Suspended):
             await self._suspend(error.terms)
         elif isinstance(error, GivenBack):
-            await self.report("release", delayMs=GIVEN_BACK_MS)
+            await self.report("release", delayMs=error.delay_ms)
         elif error:
             log.error("failed at task %s", self.id, exc_info=error)
             await self.report("fail", error=reason_of(error))

@@ -14,11 +14,14 @@ from .auction_forms import CALLS_GUARANTEE, INPUT_GUARANTEE
 from .connection import Connection
 from .environment import skill_tag
 from .idle import APPROVALS_CHARS_MAX
-from .incoming import Emit, Reported, describe_error
+from .incoming import Emit, Reported, SetQueued, describe_error
 from .journal import read_journal
 from .limiter import Claim, Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
+from .moves import VACANCY_GUARANTEE, MoveScope, digest_terms
+from .overflow import MovableWork
 from .running import call
+from .skill_overflow import SkillOverflow
 from .sources import OPERATION_TAGS, SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
 from .tracking import Outcome, code_of
@@ -64,6 +67,9 @@ class SkillRequest:
     """Gets each item of a live stream."""
     take_place: Callable[[Message, Limiter], Claim | None] | None = None
     """For a part: returns the place that is held for it."""
+    move_scope: MoveScope | None = None
+    """If it is set, the request may be refused as `moved` while it waits for a place."""
+    set_queued: SetQueued = lambda _: None
 
 
 class SkillHandler:
@@ -77,6 +83,7 @@ class SkillHandler:
         self.approvers: tuple[str, ...] = tuple(self.options.get("approvers", ()))
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
+        self.overflow: SkillOverflow | None = None
         self.version = os.environ.get("AMPMESH_AGENT_VERSION", "")[:64] or None
         if "replay" in self.options and skill.state is None:
             raise misuse(f"The skill {skill.name} takes no `replay`, because only a skill with `state` records steps.")
@@ -84,6 +91,12 @@ class SkillHandler:
         """Its version is on trial, so a failed call of an idempotent skill goes to another replica."""
         parameters = inspect.signature(function).parameters.values()
         self._takes_task = sum(one.default is one.empty for one in parameters) > 1
+
+    @property
+    def terms(self) -> str:
+        """Only replicas with the same terms exchange work."""
+        schema = None if self.skill.input is str else json_schema(self.skill.input)
+        return digest_terms(self.options.get("audience"), self.llm, schema)
 
     def admits(self, identity: Message) -> bool:
         names = [identity["agent"], identity.get("signer"), identity.get("person"), *identity["groups"]]
@@ -141,6 +154,8 @@ class SkillHandler:
         context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate, self.approvers)
         context.sender = task.sender
         held = request.take_place(request.head, self.limiter) if request.take_place else None
+        # The next replica would ask the person again.
+        held = held or await self._await_place(request, ends_at, may_move=not (is_llm and self.llm == "approve"))
         async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT), held):
             if task.key is not None and (journal := read_journal()):
                 journal.began.set_result(None)
@@ -149,6 +164,18 @@ class SkillHandler:
                 return await self._produce(request, given)
             except Exception as error:
                 raise self._report(error) from error
+
+    async def _await_place(self, request: SkillRequest, ends_at: float, may_move: bool) -> Claim | None:
+        if self.overflow is None:
+            return None
+        # A call with a key moves through its queue, and not through its sender.
+        sender = request.task.sender if request.task.key is None else None
+        work = MovableWork(sender, request.move_scope) if may_move and request.move_scope else None
+
+        request.set_queued(True)
+        claim = await self.overflow.await_place(work, ends_at, self.options.get("queue", QUEUE_DEFAULT))
+        request.set_queued(False)
+        return claim
 
     async def _await_approval(self, request: SkillRequest, caller: Caller) -> None:
         connection, name, shown = request.connection, self.skill.name, show(request.value)[:8000]
@@ -235,6 +262,7 @@ class SkillHandler:
             tags += audience
         bidding = {
             THINKING_MARK: True,
+            VACANCY_GUARANTEE: True,
             CALLS_GUARANTEE: not needs_mail,
             INPUT_GUARANTEE: self.options.get("bids_see_input"),
         }

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import math
+import time
 from collections.abc import Awaitable
 from contextlib import nullcontext, suppress
 from functools import partial
@@ -30,6 +31,8 @@ CLAIMED_AT_ONCE = 500
 PASS_ON_MS = 10_000
 # A replica must be able to start while the keepers are down.
 OWNER_CHECK_SECONDS = 4
+# Time for an idle replica to claim a call that was given back.
+MOVED_SECONDS = 0.3
 
 
 class StateWorker:
@@ -43,6 +46,7 @@ class StateWorker:
         self._key = read_state_key()
         self._free = max(one.limiter.concurrency for one in handlers)
         self._freed = asyncio.Event()
+        self._paused_until = -math.inf
         self._passed_on: dict[str, tuple[str, float]] = {}
 
     async def check_owner(self) -> None:
@@ -63,6 +67,9 @@ class StateWorker:
             if self._free <= 0:
                 self._freed.clear()
                 await self._freed.wait()
+                continue
+            if (pause := self._paused_until - time.monotonic()) > 0:
+                await asyncio.sleep(max(pause, 0.001))
                 continue
             for claimed in await queue._claim(min(self._free, CLAIMED_AT_ONCE)):
                 self._count_free(-1)
@@ -119,7 +126,10 @@ class StateWorker:
         live = LiveWriter(attempt)
         activity(connection.name, f"← {call['name']} call {call['skill']} for {claimed['key']}")
 
-        running = journal.start(_check_path_after(journal, self._run_handler(handler, attempt, call, stored, live)))
+        # Only other skills can fill the places of a call that this replica has claimed.
+        may_move = handler.limiter.is_shared and ending is None and not call.get("isPinned")
+        handling = self._run_handler(handler, attempt, call, stored, live, may_move)
+        running = journal.start(_check_path_after(journal, handling))
         try:
             if ending is None:
                 return await self._run_forward(handler, journal, running, live)
@@ -172,7 +182,13 @@ class StateWorker:
         return [reply]
 
     async def _run_handler(
-        self, handler: SkillHandler, attempt: Attempt, call: Message, stored: str | None, live: LiveWriter
+        self,
+        handler: SkillHandler,
+        attempt: Attempt,
+        call: Message,
+        stored: str | None,
+        live: LiveWriter,
+        may_move: bool,
     ) -> list[Any]:
         connection = self._connection
         declared = handler.skill.state
@@ -195,6 +211,7 @@ class StateWorker:
             held=(*call["held"], f"{self._name}/{task.key}"),
             on_wait=self._count_free,
             on_item=live.write if handler.options.get("live") else None,
+            move_scope="any" if may_move else None,
         )
         output = await handler.run(request)
         reply = to_text(f"The output of {call['skill']}", output, name=connection.name, version=handler.version)
@@ -207,6 +224,9 @@ class StateWorker:
 
     def _write_failure(self, handler: SkillHandler, attempt: Attempt, error: Exception) -> str:
         """Raises `GivenBack` if another replica may succeed."""
+        if isinstance(error, Refusal) and error.kind == "moved":
+            self._paused_until = time.monotonic() + MOVED_SECONDS
+            raise GivenBack(delay_ms=0)
         if isinstance(error, Refusal) and error.kind == "overloaded":
             raise GivenBack
 

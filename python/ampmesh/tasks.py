@@ -6,6 +6,7 @@ import math
 import threading
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
@@ -13,7 +14,11 @@ from typing import Any
 from .connection import Connection
 from .incoming import Reported
 from .limiter import Context, Limiter, Refusal
+from .moves import MOVABLE_MARK, REFUSAL_MARK, read_move_scope
 from .node import files_of
+from .overflow import MovableWork
+from .skill_overflow import SkillOverflow
+from .texts import without_none
 from .values import show
 from .wire import CALL_MARK, Content, Message, as_text, log, now_ms, reason_of
 
@@ -23,6 +28,8 @@ INLINE_BYTES_MAX = 200_000
 REPEATABLE_MARK = "amp/repeatable"
 # More answers than a worker produces while a crashed requester is replaced.
 ANSWERS_MAX = 1024
+# Requesters that found the agent just before it withdrew have stopped sending once it is this long without a task.
+QUIET_SECONDS = 2
 
 
 class Request:
@@ -100,7 +107,13 @@ class Task(Request):
         self.state: Any = None
         """The key's dict. Change it or replace it: it is stored with the result. `None` deletes it."""
         self._is_mail = award["type"] == "award"
+        # A resumed task may have begun in an earlier process.
+        self._move_scope = None if self.is_resumed else read_move_scope(award.get("ext", {}).get(MOVABLE_MARK))
+        self._is_queued = False
         self._head = {"to": self.sender, "parent": award["id"], "task": self.id, "fencing": award["fencing"]}
+
+    def _set_queued(self, is_queued: bool) -> None:
+        self._is_queued = is_queued
 
     def progress(self, share: float, text: str | None = None) -> None:
         """Tell the asker how much is done, 0 to 1. May be called from any thread."""
@@ -117,15 +130,27 @@ def is_repeatable(award: Message) -> bool:
 class Tasks:
     """An award is acknowledged only when its work is done, so the node redelivers it after a crash."""
 
-    def __init__(self, connection: Connection, work: Callable[[Task], Awaitable[Any]], limiter: Limiter) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        work: Callable[[Task], Awaitable[Any]],
+        limiter: Limiter,
+        overflow: SkillOverflow,
+        is_typed: Callable[[Task], bool],
+    ) -> None:
+        self.is_retiring = False
+        """The agent has no next start, so it goes on with its tasks while it drains."""
         self._connection, self._work = connection, work
         self._limiter = limiter
-        self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None]]] = {}
+        self._overflow = overflow
+        self._is_typed = is_typed
+        self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None], Task]] = {}
+        self._latest_at = -math.inf
         # The answers to repeatable awards as JSON, oldest first.
         self._answers: dict[tuple[str, str, int], str] = {}
 
     def is_open(self, message: Message) -> bool:
-        return any(award["id"] == message["id"] for award, _ in self._open.values())
+        return any(award["id"] == message["id"] for award, *_ in self._open.values())
 
     def is_working(self) -> bool:
         return bool(self._open)
@@ -139,7 +164,28 @@ class Tasks:
             self._connection.spawn(self._repeat(award, answer))
             return
         self.cancel(award)
-        self._open[key] = (award, self._connection.spawn(self._run(award)))
+        self._latest_at = time.monotonic()
+        task = Task(self._connection, award)
+        task._set_queued(True)
+        self._open[key] = (award, self._connection.spawn(self._run(award, task)), task)
+
+    async def finish(self) -> None:
+        """While the agent retires, waits for its tasks, and for those that are still on their way."""
+        while self.is_retiring:
+            if running := [one for _, one, _ in self._open.values() if not one.done()]:
+                await asyncio.wait(running)
+            elif (left := self._latest_at + QUIET_SECONDS - time.monotonic()) > 0:
+                await asyncio.sleep(max(left, 0.001))
+            else:
+                return
+
+    async def decline_queued(self) -> None:
+        """Declines the tasks that have not begun, so that their requesters may give them to other replicas."""
+        queued = [(award, task) for award, _, task in self._open.values() if task._is_queued and not task.is_resumed]
+        for award, _ in queued:
+            self.cancel(award)
+        stopping = Refusal("stopping", "it is stopping")
+        await asyncio.gather(*(self._decline(award, task, stopping) for award, task in queued))
 
     def cancel(self, message: Message) -> None:
         if known := self._open.pop((message["from"], message["task"]), None):
@@ -157,11 +203,34 @@ class Tasks:
             if len(self._answers) > ANSWERS_MAX:
                 del self._answers[next(iter(self._answers))]
 
-    async def _run(self, award: Message) -> None:
-        task = Task(self._connection, award)
+    async def _decline(self, award: Message, task: Task, refusal: Refusal) -> None:
+        task._set_queued(False)
+        ext = {REFUSAL_MARK: without_none({"kind": refusal.kind, "to": refusal.to})}
+        await self._answer(award, type="decline", reason=str(refusal)[:500], ext=ext, **task._head)
+
+    async def _run(self, award: Message, task: Task) -> None:
+        try:
+            if task._move_scope is not None and self._is_typed(task):
+                # It waits only for its skill's place, from where it can move.
+                await self._perform(award, task)
+            else:
+                await self._perform_on_place(award, task)
+        except Refusal as refusal:
+            await self._decline(award, task, refusal)
+            await self._close(award)
+
+    async def _perform_on_place(self, award: Message, task: Task) -> None:
         ends_at = time.monotonic() + (award.get("deadlineAt", math.inf) - now_ms()) / 1000
         context = Context(ends_at, task.traceparent, tracestate=task.tracestate)
-        async with self._limiter.run(context), self._connection.workload.hold():
+        work = MovableWork(task.sender, task._move_scope) if task._move_scope else None
+
+        claim = await self._overflow.await_place(work, ends_at, math.inf)
+        async with self._limiter.run(context, held=claim):
+            await self._perform(award, task)
+
+    async def _perform(self, award: Message, task: Task) -> None:
+        async with nullcontext() if self.is_retiring else self._connection.workload.hold():
+            task._set_queued(False)
             try:
                 log.info("works on %r", task.text[:80])
                 task.progress(0)
@@ -169,10 +238,19 @@ class Tasks:
                 made = await asyncio.wait_for(self._work(task), seconds)
                 await self._answer(award, type="result", **task._head, **await task._pack(made))
             except (Refusal, Reported) as error:
-                reason = f"{error.name}: {error}" if isinstance(error, Reported) else str(error)
-                await self._answer(award, type="failure", reason=reason.rstrip(".")[:500], **task._head)
+                if isinstance(error, Refusal) and error.kind in ("moved", "overloaded"):
+                    await self._decline(award, task, error)
+                else:
+                    reason = f"{error.name}: {error}" if isinstance(error, Reported) else str(error)
+                    await self._answer(award, type="failure", reason=reason.rstrip(".")[:500], **task._head)
             except Exception as error:
                 log.exception("failed at task %s", task.id, extra={"is_reported": True})
                 await self._answer(award, type="failure", reason=reason_of(error), **task._head)
-            self._open.pop((task.sender, task.id), None)
-            await self._connection.confirm(award, "processed")
+            await self._close(award)
+
+    async def _close(self, award: Message) -> None:
+        key = (award["from"], award["task"])
+        # A task that has moved may be back already, with a newer award.
+        if key in self._open and self._open[key][0] is award:
+            del self._open[key]
+        await self._connection.confirm(award, "processed")

@@ -12,6 +12,7 @@ from .agent import Agent
 from .connection import Connection
 from .instances import PROOF_CAPABILITY
 from .keys import Key, encode_did
+from .retiring import retire
 from .typed import misuse
 from .values import to_json
 from .wire import TOOLS_TAG
@@ -35,16 +36,13 @@ class Deployment:
         return list(self._running)
 
     async def upgrade(self, make: Callable[[], Agent]) -> None:
-        """Start the next version on the nodes that run, and then stop this one. An earlier function is a rollback."""
+        """Start the next version on the nodes that run, and retire this one. An earlier function is a rollback."""
         old = self.replicas
         self._make = make
         self._version += 1
 
         await self._start_on(self._nodes)
-        for replica in old:
-            for name in {one["capability"] for one in replica._connection.capabilities} - {PROOF_CAPABILITY}:
-                await replica._connection.withdraw(name)
-        await asyncio.gather(*(replica.drain() for replica in old))
+        await asyncio.gather(*(retire(replica) for replica in old))
         for replica in old:
             await self._stop(replica)
 

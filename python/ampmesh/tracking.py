@@ -57,6 +57,13 @@ class WorkTracker:
             del self._tallies[name].started_at[key]
             self.on_change()
 
+    def is_failing(self, name: str) -> bool:
+        """Whether its latest work of this name has failed, not long ago."""
+        if name not in self._tallies or not self._tallies[name].recent:
+            return False
+        at, outcome = self._tallies[name].recent[-1]
+        return outcome == "failed" and now_ms() - at < WINDOW_MS
+
     def count_llm_call(self, tokens: int, cost: float) -> None:
         self.llm["calls"] += 1
         self.llm["tokens"] += tokens

@@ -14,6 +14,7 @@ const withOwnMesh = [
   'defined_agents',
   'endurance',
   'liveness',
+  'places',
   'runs',
   'scripts',
   'state',
