@@ -1,6 +1,7 @@
 /** Waits until a deployment has its replicas, or its new version is rejected, and prints the progress. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { probationCallCount } from '../../apps/deploy/host/judge-trial.ts';
 import { findDeployment } from '../../apps/deploy/plan/change-plan.ts';
 import type { Plan } from '../../apps/deploy/plan/plan.ts';
 import {
@@ -47,7 +48,7 @@ export async function followRollout(
   const ok = shown.state === 'ready' && shown.version === version;
   if (!ok) process.exitCode = exitCodes.failure;
   // Hosts that all restart with empty disks, as in a Slurm job, would otherwise repeat the trial.
-  if (ok && shown.wanted > 0)
+  if (ok && shown.wanted > 0 && !shown.isOnProbation)
     await deployer.change(({ deployments }) => {
       const { releases = [] } = deployments.find((one) => one.name === name) ?? {};
       if (releases.length > 1 && releases[0]!.version === version) releases[0]!.isProven = true;
@@ -67,6 +68,10 @@ export async function followRollout(
   const isUncalled =
     version > 1 && running.length > 0 && running.every(({ done, failed }) => done + failed === 0);
   const caution = isUncalled ? ['It has had no call yet, so the trial has only shown that it starts.'] : [];
+  if (shown.isOnProbation)
+    caution.push(
+      `Until ${probationCallCount} calls have ended, the hosts roll it back if it fails too many.`,
+    );
   if (ok) return print(`Version ${version} of ${name} runs: ${where}.`, ...caution);
   if (rejection !== undefined)
     return print(

@@ -57,6 +57,7 @@ export function printDeployments({ deployments, problems }: Survey): void {
     problem,
     notices,
     environment,
+    isOnProbation,
   } of deployments) {
     const runningCount = replicas.filter((one) => one.state === 'running').length;
     const where = label === undefined ? '' : ` on hosts with the label ${label}`;
@@ -73,6 +74,7 @@ export function printDeployments({ deployments, problems }: Survey): void {
     printWork(replicas);
     if (problem !== undefined)
       print(replicas.length === 0 ? problem : `${problem} "ampmesh deploy rollback ${name}" goes back.`);
+    if (isOnProbation) print(`Version ${version} is on probation, because too few of its calls have ended.`);
     for (const notice of notices) print(`note   ${notice}`);
     for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
   }

@@ -4,7 +4,7 @@ import type { Deployment, Release } from '../plan/plan.ts';
 import { mergeVerdicts, planReplicas, type RolloutFacts, shouldPrepare } from './plan-replicas.ts';
 import type { ReplicaReport } from './reports.ts';
 
-type Behaviour = 'works' | 'crashes' | 'fails its calls' | 'hangs';
+type Behaviour = 'works' | 'crashes' | 'fails its calls' | 'hangs' | 'is not called';
 
 const release = (version: number): Release => ({
   ...{ version, bundle: { sha256: '', bytes: 1 }, entries: [], secrets: {} },
@@ -77,6 +77,7 @@ class World {
         const heard = {
           passed: action.do === 'pass' ? [action.version] : [],
           rejected: action.do === 'reject' ? [action] : [],
+          probation: action.do === 'pass' ? action.probation : undefined,
         };
         this.verdicts = mergeVerdicts(this.deployment, [this.verdicts, heard]);
       }
@@ -98,7 +99,8 @@ class World {
   #advance(one: ReplicaReport, behaviour: Behaviour): void {
     if (one.state === 'running') {
       one.runningMs += 1_000;
-      one[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
+      if (behaviour !== 'is not called')
+        one[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
     }
     one.state = behaviour === 'crashes' ? 'failing' : 'running';
   }
@@ -225,6 +227,66 @@ describe('a rollout', () => {
     world.behaviourOf = (version) => (version === 1 ? 'crashes' : 'works');
     expect(world.settle().upgrade().settle().layout).toEqual(['2', '2']);
   });
+});
+
+describe('a version whose trial has had no call', () => {
+  function upgradeUncalled(): World {
+    const world = new World(3, 3).settle();
+    world.behaviourOf = (version) => (version === 2 ? 'is not called' : 'works');
+    return world.upgrade().settle();
+  }
+  const listReplicas = (world: World) => [...world.hosts.values()].flat();
+
+  test('runs everywhere, and is rolled back when one call fails on each host', () => {
+    const world = upgradeUncalled();
+    expect(world.layout).toEqual(['2', '2', '2']);
+
+    for (const replica of listReplicas(world)) replica.failed = 1;
+    expect(world.settle().layout).toEqual(['1', '1', '1']);
+    expect(world.seen).toMatchObject({ runningMin: 3, changingMax: 1 });
+    expect(world.verdicts).toMatchObject({ passed: [1], rejected: [{ version: 2 }] });
+  });
+
+  test.each([
+    ['after enough calls', { done: 10 }],
+    ['after a day', { runningMs: 24 * 3_600_000 }],
+  ])('is final %s', (_, counts) => {
+    const world = upgradeUncalled();
+    for (const replica of listReplicas(world)) Object.assign(replica, counts);
+    expect(world.settle(1).verdicts).toEqual({ passed: [2, 1], rejected: [] });
+
+    world.behaviourOf = () => 'fails its calls';
+    expect(world.settle().layout).toEqual(['2', '2', '2']);
+  });
+
+  test('is final beside a host of 0.10.0, which would not go back', () => {
+    const { deployment, verdicts } = upgradeUncalled();
+    expect(verdicts.probation?.version).toBe(2);
+    const older = { passed: [2, 1], rejected: [] };
+    expect(mergeVerdicts(deployment, [verdicts, older])).toEqual(older);
+  });
+
+  test('is not blamed for a skill that never worked before', () => {
+    const price = { agent: 'shop', name: 'price', open: 0, oldestMs: 0, recent: { done: 0, failed: 0 } };
+    const world = new World(1, 1).settle();
+    Object.assign(listReplicas(world)[0]!, { failed: 600, skills: [{ ...price, done: 0, failed: 600 }] });
+    world.behaviourOf = () => 'is not called';
+    world.upgrade().settle();
+
+    Object.assign(listReplicas(world)[0]!, {
+      done: 4,
+      failed: 4,
+      skills: [{ ...price, done: 0, failed: 4 }],
+    });
+    expect(world.settle().layout).toEqual(['2']);
+  });
+});
+
+test('a host cannot put a final version on probation, to reject it', () => {
+  const { deployment, verdicts } = new World(2, 2).settle().upgrade().settle();
+  const probation = { version: 2, done: 0, failed: 0, skills: [] };
+  const forged = { passed: [2], rejected: [{ version: 2, reason: 'Go back.' }], probation };
+  expect(mergeVerdicts(deployment, [verdicts, forged])).toEqual({ passed: [2, 1], rejected: [] });
 });
 
 test('after any upgrades, losses, joins and changes of scale, the newest working version has the wanted replicas', () => {

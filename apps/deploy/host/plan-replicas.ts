@@ -4,16 +4,10 @@
  */
 
 import { compareText } from '../../../protocol/bytes.ts';
-import {
-  brokenFailuresMin,
-  nameSkill,
-  sumWork,
-  type WorkCounts,
-} from '../../../protocol/work/work-report.ts';
-import { compareRoom, judgeVersion } from '../../launch/autoscaler/plan-scaling.ts';
-import type { VersionVerdicts } from '../plan/change-plan.ts';
+import { compareRoom } from '../../launch/autoscaler/plan-scaling.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
-import type { DeploymentReport, HostReport, ReplicaReport } from './reports.ts';
+import { judgeProbation, judgeTrial, type TrialVerdict } from './judge-trial.ts';
+import type { DeploymentReport, HostReport, HostVerdicts, ReplicaReport } from './reports.ts';
 
 /** One admitted host, as it concerns one deployment. */
 export interface HostView {
@@ -29,7 +23,7 @@ export interface HostView {
 export interface RolloutFacts {
   readonly deployment: Deployment;
   readonly hosts: readonly HostView[];
-  readonly verdicts: VersionVerdicts;
+  readonly verdicts: HostVerdicts;
 }
 
 export type ReplicaAction =
@@ -38,15 +32,12 @@ export type ReplicaAction =
   | { readonly do: 'stop'; readonly id: number; readonly why: string }
   /** The surge replica takes the place of an old one. */
   | { readonly do: 'keep'; readonly id: number }
-  | { readonly do: 'pass'; readonly version: number }
-  | { readonly do: 'reject'; readonly version: number; readonly reason: string };
+  | TrialVerdict;
 
 /** Hosts without a replica that install the version in advance, so that they take over quickly. */
 const standbyCount = 2;
 /** Replicas that start at once on one host. Between them, it notices when it is full. */
 const startingMax = 2;
-/** A trial lasts up to this many times as long while a skill has only failed, but too rarely for a verdict. */
-const trialStretchMax = 3;
 
 export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
   const running = deployments.reduce((sum, { replicas }) => sum + replicas.length, 0);
@@ -54,14 +45,30 @@ export function viewHost({ host, machine, room, deployments }: HostReport, name:
   return { host, machine, room, running, replicas, lacks };
 }
 
-/** Combines the verdicts about the releases of a deployment. A pass is final, so no host can force the others back to an old bundle. */
+/**
+ * Combines the verdicts about the releases of a deployment. A pass without probation is final, so no host can force the
+ * others back to an old bundle. A host of 0.10.0 reports no probation, so with one of those, every pass is final.
+ */
 export function mergeVerdicts(
   { releases }: Deployment,
-  all: readonly VersionVerdicts[],
-): Pick<DeploymentReport, 'passed' | 'rejected'> {
-  const passed = releases
-    .filter(({ version, isProven }) => isProven || all.some((one) => one.passed.includes(version)))
-    .map(({ version }) => version);
+  all: readonly HostVerdicts[],
+): Pick<DeploymentReport, 'passed' | 'rejected' | 'probation'> {
+  const isFinal = ({ version, isProven }: Release) =>
+    isProven || all.some((one) => one.passed.includes(version) && one.probation?.version !== version);
+  const isRejected = (version: number) =>
+    all.some(({ rejected }) => rejected.some((one) => one.version === version));
+
+  // Only the wanted release can be on probation.
+  const [wanted] = releases;
+  const probation =
+    wanted === undefined || isFinal(wanted) || isRejected(wanted.version)
+      ? undefined
+      : all.find((one) => one.probation?.version === wanted.version)?.probation;
+  const hasPassed = (release: Release) =>
+    isFinal(release) ||
+    (all.some((one) => one.passed.includes(release.version)) && !isRejected(release.version));
+
+  const passed = releases.filter(hasPassed).map(({ version }) => version);
   const rejections = all
     .flatMap(({ rejected }) => rejected)
     .filter(({ version }) => !passed.includes(version))
@@ -70,6 +77,7 @@ export function mergeVerdicts(
   return {
     passed,
     rejected: releases.flatMap(({ version }) => rejections.find((one) => one.version === version) ?? []),
+    ...(probation && { probation }),
   };
 }
 
@@ -144,7 +152,7 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
   const own = hosts.find(({ host }) => host === self)!.replicas.filter(({ state }) => state !== 'stopping');
   const { version } = findTarget(facts);
   const isProven = verdicts.passed.includes(version);
-  const verdict = isProven ? undefined : judgeTarget(own, facts);
+  const verdict = isProven ? reviewProbation(own, facts) : judgeTarget(own, facts);
   if (verdict !== undefined) return [verdict];
 
   const serving = hosts.flatMap(({ replicas }) => replicas.filter((one) => isRegular(one) && isRunning(one)));
@@ -198,62 +206,25 @@ function findNextToUpgrade({ hosts }: RolloutFacts, version: number, isProven: b
     .sort(compareText)[0];
 }
 
-function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): ReplicaAction | undefined {
+function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): TrialVerdict | undefined {
   const target = findTarget(facts);
-  const { version, trialMs } = target;
+  const { version } = target;
   const mine = own.filter((one) => one.version === version);
   // Without a fallback there is nothing to go back to.
   if (target === facts.deployment.releases.at(-1))
     return mine.some(isRunning) ? { do: 'pass', version } : undefined;
+
   const others = facts.hosts.flatMap(({ replicas }) =>
     replicas.filter((one) => one.version !== version && isRegular(one)),
   );
-  const old = sumWork(others);
-  // A version that never worked is not worth keeping.
-  const isOldUseless = old.done === 0 && old.failed > 0;
-  for (const replica of mine) {
-    const { state, crashCount, problem = 'It crashed.', done, failed, open, runningMs } = replica;
-    if (state === 'failing' || crashCount > 0) return { do: 'reject', version, reason: problem };
-    const isOver = state === 'running' && runningMs >= trialMs;
-    const isWorse = judgeVersion(old, replica, Infinity) === 'worse' || (isOver && done === 0 && failed > 0);
-    if (isWorse && !isOldUseless)
-      return { do: 'reject', version, reason: compareFailures('It', replica, old) };
-
-    const skills = compareSkills(replica, others);
-    const worse = skills.find(
-      ({ fresh, before }) =>
-        judgeVersion(before, fresh, Infinity) === 'worse' ||
-        (isOver && fresh.done === 0 && fresh.failed >= brokenFailuresMin),
-    );
-    if (worse !== undefined)
-      return {
-        do: 'reject',
-        version,
-        reason: compareFailures(nameSkill(worse.fresh), worse.fresh, worse.before),
-      };
-
-    const isInDoubt = skills.some(({ fresh }) => fresh.done === 0 && fresh.failed > 0);
-    if (isInDoubt && runningMs < trialStretchMax * trialMs) continue;
-
-    // Handlers that hang have neither succeeded nor failed yet.
-    if (isOver && (done + failed > 0 || open === 0 || trialMs === 0)) return { do: 'pass', version };
-  }
-  return undefined;
+  return mine.map((replica) => judgeTrial(replica, others, target)).find((one) => one !== undefined);
 }
 
-/** Pairs each skill with its counts in the old version, unless it never worked there. A host of 0.6.0 reports only totals. */
-function compareSkills({ skills = [] }: ReplicaReport, old: readonly ReplicaReport[]) {
-  return skills
-    .map((fresh) => {
-      const same = old.flatMap<WorkCounts>(
-        (one) => one.skills?.filter((skill) => nameSkill(skill) === nameSkill(fresh)) ?? one,
-      );
-      return { fresh, before: sumWork(same) };
-    })
-    .filter(({ before }) => before.done > 0 || before.failed === 0);
-}
+function reviewProbation(own: readonly ReplicaReport[], facts: RolloutFacts): TrialVerdict | undefined {
+  const { probation } = facts.verdicts;
+  const isOnProbation = ({ version }: ReplicaReport) => version === probation?.version;
+  if (probation === undefined || !own.some(isOnProbation)) return undefined;
 
-function compareFailures(subject: string, fresh: WorkCounts, old: WorkCounts): string {
-  const share = ({ done, failed }: WorkCounts) => `${failed} of ${done + failed}`;
-  return `${subject} failed ${share(fresh)} calls, and the old version ${share(old)}.`;
+  const replicas = facts.hosts.flatMap((host) => host.replicas.filter(isOnProbation));
+  return judgeProbation(replicas, probation);
 }

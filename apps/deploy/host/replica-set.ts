@@ -3,7 +3,6 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Grant, signInstance } from '../../../protocol/instance-proof.ts';
-import type { VersionVerdicts } from '../plan/change-plan.ts';
 import type { Pass } from '../plan/pass.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
 import type { BundleFolders } from './bundle-folders.ts';
@@ -16,7 +15,7 @@ import {
   shouldPrepare,
 } from './plan-replicas.ts';
 import { Replica, type ReplicaInit } from './replica.ts';
-import { type DeploymentReport, reasonLengthMax } from './reports.ts';
+import { type DeploymentReport, type HostVerdicts, reasonLengthMax } from './reports.ts';
 
 export interface ReplicaSetInit extends Pick<ReplicaInit, 'launch'> {
   readonly machine: string;
@@ -29,7 +28,7 @@ export interface ReplicaSetInit extends Pick<ReplicaInit, 'launch'> {
   onProblem(problem: unknown): void;
 }
 
-type Verdicts = Pick<DeploymentReport, 'passed' | 'rejected'>;
+type Verdicts = Pick<DeploymentReport, 'passed' | 'rejected' | 'probation'>;
 
 export class ReplicaSet {
   readonly #init: ReplicaSetInit;
@@ -58,10 +57,11 @@ export class ReplicaSet {
       lacks: this.#lacks,
       passed: this.verdicts.passed,
       rejected: this.verdicts.rejected.map((one) => (one.version === own?.version ? own : one)),
+      probation: this.verdicts.probation,
     };
   }
 
-  learn(deployment: Deployment, heard: readonly VersionVerdicts[]): void {
+  learn(deployment: Deployment, heard: readonly HostVerdicts[]): void {
     this.verdicts = mergeVerdicts(deployment, [this.verdicts, ...heard]);
     this.#lacks = this.#init.listLacking(findTarget({ deployment, verdicts: this.verdicts }).needs);
     for (const one of this.#replicas) if (this.verdicts.passed.includes(one.release.version)) one.endTrial();
@@ -104,8 +104,10 @@ export class ReplicaSet {
         find(action.id).isSurge = false;
         return;
       case 'pass':
-        log('This version is accepted.', action.version);
-        return this.learn(deployment, [{ passed: [action.version], rejected: [] }]);
+        log(`This version is accepted${action.probation ? ', on probation' : ''}.`, action.version);
+        return this.learn(deployment, [
+          { passed: [action.version], rejected: [], probation: action.probation },
+        ]);
       case 'reject':
         return this.#reject(deployment, action.version, action.reason);
     }
