@@ -21,3 +21,6 @@ export function createMessageId(atMs: number, rng: Pick<Rng, 'bytes'>): MessageI
   const hex = toHex(bytes);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}` as MessageId;
 }
+
+/** The Unix time in ms at which the id was made, by its maker's clock. */
+export const timeOfId = (id: string) => Number.parseInt(id.slice(0, 8) + id.slice(9, 13), 16);

@@ -1,7 +1,7 @@
 /** A defined agent's vote has one id for all its rounds, which also names its account. */
 import type { Did } from '../../protocol/brand.ts';
 import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
-import { thinkingLimits } from '../../protocol/thinking.ts';
+import { thinkingLimits, toAccountAddress } from '../../protocol/thinking.ts';
 
 /** In an invitation: the vote's id. Voters up to 0.9.0 read it only there. */
 export const voteMark = 'amp/vote';
@@ -22,7 +22,7 @@ export function readVoteBounds({ topic, from, requester = from, deadlineAt }: As
   if (mark !== voteMark || id === undefined) return { account: undefined, deadlineAt };
 
   return {
-    account: { requester, id },
+    account: toAccountAddress(requester, id),
     deadlineAt: Math.max(deadlineAt, Date.now() + thinkingLimits.totalMs),
   };
 }

@@ -25,6 +25,8 @@ export const stepNoteSchema = z.object({
   /** Set in a record which only says that the step with this id has begun. */
   begins: text.optional(),
   hasUndo: z.boolean().optional(),
+  /** The step has succeeded, and its inner records can be deleted. */
+  endsInner: z.boolean().optional(),
   /** The id of the step that this one reverses. */
   undoes: text.optional(),
   error: text.optional(),
@@ -35,6 +37,13 @@ export type StepNote = z.infer<typeof stepNoteSchema>;
 
 /** The ids of the records that mark the stages of an undo: a step has one, the handler has ended, and it is over. */
 export const undoMarks = { wanted: 'undo', begun: 'halted', ended: 'undone' } as const;
+
+/**
+ * A step that is under way can have inner records, such as the finished parts of a coalition. They have no note, and
+ * their ids begin like this. Once the step has succeeded, nobody reads them.
+ */
+export const startOfInnerIds = (step: string) => `${step.slice(-12)}:`;
+export const isInnerId = (id: string) => id.includes(':');
 
 /** A retry keeps the records of the steps that it repeats, under ids such as `failed.1.ID`. */
 export interface PastStep {

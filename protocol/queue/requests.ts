@@ -41,6 +41,8 @@ export const queueLimits = {
   stateKeyBytesMax: 128,
   /** The records of one call: one or two for each step. The leader deletes them in one turn, and a worker loads them all. */
   recordsMax: 20_000,
+  /** Its inner records, such as finished parts. They count separately, and are deleted when their step has succeeded. */
+  innerRecordsMax: 20_000,
   /** How long a call that was cancelled, or is past its deadline, may take to undo its steps. */
   undoMs: 3_600_000,
   /** How long a call that has failed or waited is kept, unless its queue sets `keepMs`. Workflow runs last as long. */
@@ -123,6 +125,8 @@ const callTerms = {
   fingerprint: word.optional(),
   /** A second key that may follow, read and cancel the call. */
   sharedWith: f.did.optional(),
+  /** For a part of a coalition: only this agent, or the instances of this identity, get the call. */
+  winner: f.did.optional(),
 };
 const delayMs = f.unixMs.max(queueLimits.delayMsMax).optional();
 const stateKey = z.string().min(1).max(queueLimits.stateKeyBytesMax);

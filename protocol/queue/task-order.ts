@@ -35,6 +35,14 @@ interface Lane {
   readonly tasks: MinHeap<TaskRecord>;
 }
 
+/** No selector of machines begins with a line break. */
+const winnerMark = '\nwinner ';
+
+/** Names the workers that may take a task: its winner, or else those on the machines that it selects. */
+export const selectorOf = ({ on, winner }: TaskRecord) => (winner === undefined ? on : winnerMark + winner);
+export const readWinner = (selector: string) =>
+  selector.startsWith(winnerMark) ? selector.slice(winnerMark.length) : undefined;
+
 export class TaskLine {
   /** All tasks that have not ended, by id. The heaps may hold outdated entries, which are skipped. */
   readonly open = new Map<string, TaskRecord>();
@@ -108,7 +116,7 @@ export class TaskLine {
   /** Picks a task for a claim and reserves its keys. */
   take({ id, stage, avoid }: ClaimFilter, atMs: number, worker = anyWorker): TaskRecord | undefined {
     const task = id === undefined ? this.#findNext(stage, avoid, worker, atMs) : this.open.get(id);
-    if (task === undefined || !this.#mayStart(task, stage, atMs) || !worker.isSelected(task.on))
+    if (task === undefined || !this.#mayStart(task, stage, atMs) || !worker.isSelected(selectorOf(task)))
       return undefined;
     if (this.#reservations.findConflict(task) !== undefined) return undefined;
     this.#reservations.reserve(task);
@@ -214,7 +222,8 @@ export class TaskLine {
   }
 
   #makeReady(task: TaskRecord, stage: string | undefined): void {
-    const { priority = 0, owner, on } = task;
+    const { priority = 0, owner } = task;
+    const on = selectorOf(task);
     const name = on === undefined ? owner : `${owner} ${on}`;
     const ready = this.#ready.get(stage) ?? new Map<number, Map<string, Lane>>();
     const lanes = ready.get(priority) ?? new Map<string, Lane>();

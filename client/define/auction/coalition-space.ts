@@ -1,13 +1,14 @@
 /** The requester's side of a coalition's space. It exists only once a winner needs it. */
 import { auctionMark } from '../../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import type { UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import { coalitionSizeMax, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import { type Agent, type Delivered, sendOrReport } from '../../connection/index.ts';
 import { signOutcome } from '../../work/index.ts';
 
 export class CoalitionSpace {
   /** Only these may ask for an invitation. */
-  readonly winners = new Set<string>();
+  readonly #winners = new Set<Did>();
+  #isRequested = false;
   readonly #agent: Agent;
   readonly #id: MessageId;
   readonly #goal: string;
@@ -26,6 +27,12 @@ export class CoalitionSpace {
     return this.#invited.size > 0;
   }
 
+  /** Once one winner has asked for the space, all are invited. */
+  addWinner(winner: Did): void {
+    this.#winners.add(winner);
+    if (this.#isRequested && this.#invited.size < coalitionSizeMax) this.invite(winner);
+  }
+
   /** The thread tells an invitation to work from one to a vote. */
   invite(to: Did): void {
     if (this.#invited.has(to)) return;
@@ -36,6 +43,7 @@ export class CoalitionSpace {
       space: this.#id,
       thread: this.#id,
       goal: this.#goal,
+      ext: { [auctionMark]: this.#winners.size },
     });
   }
 
@@ -49,9 +57,14 @@ export class CoalitionSpace {
     this.#endings.push(end);
   }
 
+  #inviteWinners(asker: Did): void {
+    this.#isRequested = true;
+    for (const winner of [asker, ...this.#winners].slice(0, coalitionSizeMax)) this.invite(winner);
+  }
+
   #receive({ type, from, space, ext }: Delivered): void {
-    if (!this.winners.has(from)) return;
-    if (type === 'progress' && ext?.[auctionMark] === this.#id) this.invite(from as Did);
+    if (!this.#winners.has(from as Did)) return;
+    if (type === 'progress' && ext?.[auctionMark] === this.#id) this.#inviteWinners(from as Did);
     if (type !== 'accept' || space !== this.#id) return;
 
     if (this.#joined.size === 0)

@@ -3,7 +3,7 @@ import { auctionMark, replyMs } from '../../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { IncomingCall } from '../../calls/index.ts';
-import { type Agent, createMemoryStore, waitFor } from '../../connection/index.ts';
+import { type Agent, createMemoryStore, holdRequests, sleep, waitFor } from '../../connection/index.ts';
 import { answerInvitation } from '../../decisions/index.ts';
 import { followSpace, type Space } from '../../space/index.ts';
 import {
@@ -21,6 +21,17 @@ import type { SkillRunner } from '../run-skill.ts';
 export const unlimitedMs = 2 ** 31 - 1;
 const grant = modestCost({ content: '', skills: [], ceiling: {}, workMs: unlimitedMs });
 
+/** The coalitions whose invitations an agent still accepts. Its part may end before another winner asks for the space. */
+const recentMax = 256;
+/** How long a member waits for the other winners to join. A Python agent never does. */
+const gatherMs = 500;
+
+interface RecentCoalition {
+  readonly requester: Did;
+  /** As its invitation says. */
+  winnerCount?: number;
+}
+
 interface JoinedSpace {
   readonly space: Space;
   /** Resolves once this agent is a member. */
@@ -31,6 +42,24 @@ interface JoinedSpace {
 export function createPartRunner(agent: Agent) {
   /** The skills whose handlers have read `work.space`. */
   const spaceUsers = new Set<SkillRunner>();
+  /** By id, the oldest first. */
+  const recent = new Map<string | undefined, RecentCoalition>();
+
+  agent.on('message', (message) => {
+    const coalition = message.type === 'invite' ? recent.get(message.space) : undefined;
+    if (message.type !== 'invite' || coalition?.requester !== message.from) return;
+
+    coalition.winnerCount = Number(message.ext?.[auctionMark] ?? 1);
+    answerInvitation(agent, message).catch(agent.report);
+  });
+
+  function remember(id: MessageId, requester: Did): RecentCoalition {
+    const coalition = recent.get(id) ?? { requester };
+    recent.delete(id);
+    recent.set(id, coalition);
+    if (recent.size > recentMax) recent.delete(recent.keys().next().value);
+    return coalition;
+  }
 
   return function runPart(
     call: IncomingCall,
@@ -45,15 +74,16 @@ export function createPartRunner(agent: Agent) {
     const deadlineAt = call.deadlineAt - (call.part!.overtimeMs ?? 0);
     const outer = { depth: 0, endsAt: deadlineAt, leaseMs: replyMs };
     let joined: JoinedSpace | undefined;
+    remember(coalition, call.from);
 
     function join(): JoinedSpace {
       spaceUsers.add(runner);
-      joined ??= joinSpace(agent, coalition, call.from, call.signal);
+      joined ??= joinSpace(agent, coalition, remember(coalition, call.from), call.signal);
       return joined;
     }
 
     /** Members and entries are read without `await`, so a handler that is likely to do so starts as a member. */
-    const prepare = () => (spaceUsers.has(runner) || runner.mentionsSpace ? join().ready : undefined);
+    const prepare = () => (spaceUsers.has(runner) || runner.needsSpace ? join().ready : undefined);
 
     function toWork(hand: WorkHand): Work & { readonly coalition: MessageId } {
       const signal = AbortSignal.any([call.signal, hand.signal]);
@@ -86,19 +116,23 @@ export function createPartRunner(agent: Agent) {
 }
 
 /** Asks the requester for an invitation. After an earlier part, the node already has this agent as a member. */
-function joinSpace(agent: Agent, id: MessageId, requester: Did, signal: AbortSignal): JoinedSpace {
+function joinSpace(
+  agent: Agent,
+  id: MessageId,
+  coalition: RecentCoalition,
+  signal: AbortSignal,
+): JoinedSpace {
   const space = followSpace(agent, id);
-  const ready = waitFor<void>({ signal }, (resolve, reject) => {
-    agent
-      .send({ type: 'progress', to: requester, task: id, fencing: 0, ext: { [auctionMark]: id } })
-      .catch(reject);
-    return [
-      space.onChange(() => space.members().includes(agent.did) && resolve()),
-      agent.on('message', (message) => {
-        if (message.type === 'invite' && message.space === id && message.from === requester)
-          answerInvitation(agent, message).catch(reject);
-      }),
-    ];
+  const joining = waitFor<void>({ signal }, (resolve, reject) => {
+    const request = { to: coalition.requester, task: id, fencing: 0, ext: { [auctionMark]: id } };
+    agent.send({ type: 'progress', ...request }).catch(reject);
+    return [space.onChange(() => space.members().includes(agent.did) && resolve())];
+  });
+  holdRequests(agent.did, id, joining);
+
+  const isComplete = () => space.members().length > (coalition.winnerCount ?? 0);
+  const ready = joining.then(async () => {
+    if (!isComplete()) await sleep(gatherMs, signal, (wake) => space.onChange(() => isComplete() && wake()));
   });
   // Whoever uses the space gets the error.
   void Promise.allSettled([ready]);

@@ -2,16 +2,16 @@
 
 import { countOf } from '../../../protocol/count-of.ts';
 import { parseFrame } from '../../calls/index.ts';
-import { type CallContext, hasAmbientContext, runInContext } from '../call-context.ts';
 import { toText } from '../keyed/texts.ts';
 import { fail } from '../options.ts';
 import { pullItems, StreamLeft } from '../pull-items.ts';
+import { hasAmbientScope, runInScope, type Scope } from '../scope.ts';
 import type { StepInit, StepWork } from '../types.ts';
 import type { Journal } from './journal.ts';
 import type { Step, StepRequest } from './journal-types.ts';
 import { messageOf } from './step-errors.ts';
 
-export type KeyedContext = CallContext & { readonly journal: Journal };
+export type KeyedScope = Scope & { readonly journal: Journal };
 
 interface RecordedItems {
   readonly texts: readonly string[];
@@ -24,34 +24,29 @@ interface RecordedItems {
 const recordedItemsMax = 100_000;
 
 /** For a method with which a handler opts into durable execution. @throws AmpError AMP-1502 outside a call with a key */
-export function requireJournal(method: string, context: CallContext | undefined): KeyedContext {
-  context?.journal?.idle.release();
-  if (context?.journal !== undefined) return context as KeyedContext;
+export function requireJournal(method: string, scope: Scope | undefined): KeyedScope {
+  scope?.journal?.idle.release();
+  if (scope?.journal !== undefined) return scope as KeyedScope;
   return fail(
     `\`${method}\` records a step of a call with a key, so it works only in the handler of a skill with \`state\`.`,
   );
 }
 
 /** The first attempt gets a copy of the result or the error too, so that all attempts take the same path. */
-export function runStep(
-  context: KeyedContext,
-  name: string,
-  act: (step: StepWork) => unknown,
-  init: StepInit,
-) {
-  const { journal, signal, step: parent } = context;
+export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) => unknown, init: StepInit) {
+  const { journal, signal, step: parent } = scope;
   if (init.undo !== undefined && parent !== undefined)
     fail(
       'A step inside another step takes no `undo`, because later attempts skip it. Give it to the outer step.',
     );
-  if (init.undo !== undefined && !hasAmbientContext) fail('`undo` does not work in a browser.');
+  if (init.undo !== undefined && !hasAmbientScope) fail('`undo` does not work in a browser.');
 
   return journal.run(
     { ...init, parent, name: `the step ${name}`, note: { kind: 'step', name } },
     async (step) => {
       const describe = async () =>
         toText(`The result of the step ${name}`, await act({ id: step.id, signal }));
-      const text = await inStep(context, step, describe).catch((error) =>
+      const text = await inStep(scope, step, describe).catch((error) =>
         journal.describeFailure(error, init.errors),
       );
       return journal.read(text, init.errors);
@@ -60,19 +55,19 @@ export function runStep(
 }
 
 export function streamStep<Item>(
-  context: KeyedContext,
+  scope: KeyedScope,
   name: string,
   act: (step: StepWork) => AsyncIterable<Item> | Promise<AsyncIterable<Item>>,
   { input, errors }: StepInit,
 ): AsyncGenerator<Item, void> {
   return pullItems<Item>((onItem, left) =>
     recordItems(
-      context,
+      scope,
       { name: `the stream ${name}`, input, errors, note: { kind: 'step', name } },
       onItem,
       (step, { add }) =>
-        inStep(context, step, async () => {
-          const signal = AbortSignal.any([context.signal, left]);
+        inStep(scope, step, async () => {
+          const signal = AbortSignal.any([scope.signal, left]);
           for await (const item of await act({ id: step.id, signal })) await add(item);
         }),
     ),
@@ -84,7 +79,7 @@ export function streamStep<Item>(
  * the same items, and then the same end.
  */
 export async function recordItems<Item>(
-  { journal, step: parent }: KeyedContext,
+  { journal, step: parent }: KeyedScope,
   request: Pick<StepRequest<never>, 'name' | 'input' | 'note' | 'errors'>,
   onItem: (item: Item) => unknown,
   produce: (step: Step, items: { add(item: Item): Promise<void>; clear(): void }) => Promise<unknown>,
@@ -157,10 +152,7 @@ async function describeRequest(
 }
 
 /** The method, the URL and the body identify the step. The request's headers hold secrets, and are not recorded. */
-export async function fetchAsStep(
-  context: KeyedContext,
-  ...given: Parameters<typeof fetch>
-): Promise<Response> {
+export async function fetchAsStep(scope: KeyedScope, ...given: Parameters<typeof fetch>): Promise<Response> {
   const request = new Request(...given);
   // A path or a query may hold a token.
   const note = { kind: 'fetch', name: `${request.method} ${new URL(request.url).origin}` };
@@ -194,10 +186,10 @@ export async function fetchAsStep(
   }
 
   // The body is read even if the handler ignores it, because only a whole response is recorded.
-  const recorded = recordItems(context, described, onPart, async (step, { add }) => {
+  const recorded = recordItems(scope, described, onPart, async (step, { add }) => {
     if (!request.headers.has('idempotency-key')) request.headers.set('idempotency-key', step.id);
     const response = await fetch(request, {
-      signal: AbortSignal.any([request.signal, context.signal, left.signal]),
+      signal: AbortSignal.any([request.signal, scope.signal, left.signal]),
     });
     const headers = [...response.headers].filter(([name]) => name !== 'set-cookie');
 
@@ -220,6 +212,6 @@ export async function fetchAsStep(
 }
 
 /** Steps inside a step get ids of their own, since they do not run again once the outer one is recorded. */
-export function inStep<Value>(context: CallContext, step: Step, act: () => Value): Value {
-  return runInContext(Object.create(context, { step: { value: step } }), act);
+export function inStep<Value>(scope: Scope, step: Step, act: () => Value): Value {
+  return runInScope({ ...scope, step }, act);
 }

@@ -5,9 +5,9 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
-import type { CallContext } from '../call-context.ts';
 import { deriveId } from '../keyed/texts.ts';
 import { fail } from '../options.ts';
+import { type Scope, waitIn } from '../scope.ts';
 import type { Journal } from './journal.ts';
 import type { Step } from './journal-types.ts';
 
@@ -64,7 +64,8 @@ export interface AskInit {
   /** Identifies the approval. Unlike the question, it must not name the replica. */
   readonly subject?: unknown;
   readonly isForTool?: boolean;
-  readonly place?: CallContext['place'] | undefined;
+  /** That of the handler which asks. */
+  readonly scope?: Scope | undefined;
 }
 
 export function askDurably(
@@ -76,7 +77,7 @@ export function askDurably(
   const {
     subject = [asked.question, asked.options ?? null, asked.opinions ?? null],
     isForTool,
-    place,
+    scope,
   } = init;
   const { signal } = journal;
   const request = {
@@ -86,7 +87,7 @@ export function askDurably(
     note: { kind: 'approval', name: asked.question },
   };
   return journal.run(request, async (step) =>
-    requireApprover(asked, await (place?.freeDuring(() => ask(step)) ?? ask(step))),
+    requireApprover(asked, await waitIn(scope, 'person', () => ask(step))),
   );
 
   async function ask(step: Step): Promise<PersonAnswer> {

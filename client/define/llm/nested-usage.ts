@@ -2,21 +2,31 @@
 import { readAccount } from '../../../protocol/thinking.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { sendReport, type Thought, think } from '../../thinking/index.ts';
-import { type CallContext, readContext } from '../call-context.ts';
+import { readScope, type Scope } from '../scope.ts';
 
 /** One report is enough for a handler that adds thousands of tasks. */
-const reports = new WeakMap<CallContext, Promise<unknown>>();
+const reports = new WeakMap<Scope['life'], Promise<unknown>>();
 
 /** Lists the running handler's agent as one whose spending is unknown. */
-export function reportUnknown(agent: Agent, context = readContext()): Promise<unknown> | undefined {
-  const account = readAccount(context?.tracestate);
-  if (context === undefined || account === undefined) return undefined;
+export function reportUnknown(agent: Agent, scope = readScope()): Promise<unknown> | undefined {
+  const account = readAccount(scope?.tracestate);
+  if (scope === undefined || account === undefined) return undefined;
 
-  if (!reports.has(context)) {
+  if (!reports.has(scope.life)) {
     const report = { step: 'end', thought: makeId(), name: agent.name, isUnknown: true } as const;
-    reports.set(context, sendReport(agent, account, report));
+    reports.set(scope.life, sendReport(agent, account, report));
   }
-  return reports.get(context);
+  return reports.get(scope.life);
+}
+
+/** Lists a worker that was lost during a call, because the reports of its nested work may be lost too. */
+export function reportLost(
+  agent: Agent,
+  tracestate: string | undefined,
+  name: string,
+): Promise<unknown> | undefined {
+  const account = readAccount(tracestate);
+  return account && sendReport(agent, account, { step: 'end', thought: makeId(), name, isUnknown: true });
 }
 
 /** Lists these workers as unknown, unless they report. */
@@ -36,6 +46,6 @@ export function thinkInHandler<Value>(
   agent: Agent,
   run: (thought: Thought) => Promise<Value>,
 ): Promise<Value> {
-  const { tracestate, signal = new AbortController().signal } = readContext() ?? {};
+  const { tracestate, signal = new AbortController().signal } = readScope() ?? {};
   return think(agent, { account: readAccount(tracestate), signal }, run);
 }

@@ -110,6 +110,7 @@ export function createCallReader(
       name,
       machine: caller.machine,
       owner: owner?.did ?? agent,
+      identity: core.instances.find(agent)?.identity,
       isSameAgent: (other) => core.instances.mayActFor(agent, other),
       role,
       isPersonal,

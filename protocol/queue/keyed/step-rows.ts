@@ -1,5 +1,5 @@
 /** The recorded steps of calls. They are stored under their key, so that erasing finds those whose call is gone. */
-import { readStepNote } from '../../calls/index.ts';
+import { readStepNote, startOfInnerIds } from '../../calls/index.ts';
 import { idOfState, type QueueRows } from '../queue-rows.ts';
 import type { TaskPayload } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
@@ -83,6 +83,11 @@ export class StepRows {
     }
   }
 
+  /** Returns the number of the step's inner records. */
+  removeInner(task: TaskRecord, step: string): number {
+    return this.#remove(`${idOfSteps(task)}/step-${startOfInnerIds(step)}`);
+  }
+
   removeOfCall(task: TaskRecord): void {
     this.#remove(`${idOfSteps(task)}/`);
   }
@@ -92,7 +97,8 @@ export class StepRows {
     this.#remove(key === undefined ? `${stepsMark}@` : `${stepsMark}${idOfState(key)}/`);
   }
 
-  #remove(prefix: string): void {
+  #remove(prefix: string): number {
+    let total = 0;
     for (let count = pageSize; count === pageSize; ) {
       const page = this.#rows.scanPayloads(prefix, undefined, pageSize);
       for (const { rest, payload } of page) {
@@ -100,6 +106,8 @@ export class StepRows {
         this.#rows.sealIfFull();
       }
       count = page.length;
+      total += count;
     }
+    return total;
   }
 }

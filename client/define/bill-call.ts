@@ -1,0 +1,48 @@
+/** Gives a call with a `budget` or `onUsage` an account of its own. */
+import { AmpError } from '../../protocol/errors.ts';
+import { nothingSpent, type Usage } from '../../protocol/thinking.ts';
+import { type CallRequest, startSpan } from '../calls/index.ts';
+import type { Agent } from '../connection/index.ts';
+import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';
+import { openAccount } from './llm/open-account.ts';
+
+type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
+
+/** @param send makes the call by the route that it is given, or replays its record */
+export async function billCall(
+  agent: Agent,
+  { budget, onUsage }: CallOptions,
+  route: Route,
+  send: (route: Route) => Promise<CallOutput>,
+): Promise<CallOutput> {
+  let usage: Usage | undefined;
+
+  async function routeOnAccount(request: CallRequest, options: CallOptions): Promise<CallOutput> {
+    const { tracestate, signal, traceparent = startSpan(undefined).trace } = request;
+    const own = await openAccount(agent, { tracestate, budget, signal, within: options.within });
+    // The keepers hold a call with a key. Any other call ends with this attempt, and may have gone on spending.
+    const isLasting = options.key !== undefined;
+    if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1)
+      own.account.addUnknown(agent.name);
+
+    const run = async () => {
+      const address = isLasting ? await own.lastingTracestate() : own.account.tracestate;
+      return route({ ...request, traceparent, tracestate: address }, { ...options, keepsAccount: !!budget });
+    };
+    const [end] = await Promise.allSettled([run()]);
+    usage = (await own.close()) ?? { ...nothingSpent, unknown: [] };
+
+    // A durable run records the bill with the outcome.
+    if (end.status === 'fulfilled') return { ...end.value, usage };
+    if (end.reason instanceof AmpError && end.reason !== signal?.reason)
+      Object.assign(end.reason.facts, { usage });
+    throw end.reason;
+  }
+
+  const [end] = await Promise.allSettled([send(routeOnAccount)]);
+  const recorded = end.status === 'fulfilled' ? end.value.usage : Object(end.reason).facts?.usage;
+  await onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] });
+
+  if (end.status === 'rejected') throw end.reason;
+  return end.value;
+}

@@ -1,0 +1,55 @@
+/** What `self.formCoalition` takes and returns. */
+import type { Spending } from '../../protocol/spending.ts';
+import type { Usage } from '../../protocol/thinking.ts';
+import type { SkillInit } from './types.ts';
+
+export interface Part<Output = unknown> {
+  readonly skill: SkillInit;
+  readonly input: unknown;
+  /** For a skill with `state`: the key of its call. */
+  readonly stateKey?: string | undefined;
+  /** Exists only as a type. */
+  readonly output?: Output;
+}
+
+/** A part for the agents that fit a description best. A plain text is both the description and the input. */
+export type DescribedPart =
+  | string
+  | { readonly description: string; readonly input: string | Record<string, unknown> };
+
+type OutputOf<One> = One extends Part<infer Output> ? Output : unknown;
+
+/** One part of `Parts`, with its result and the name of the agent that did it. */
+export type FinishedPart<Parts> = {
+  readonly [Key in keyof Parts]: {
+    readonly key: Key;
+    readonly result: OutputOf<Parts[Key]>;
+    readonly worker: string;
+  };
+}[keyof Parts];
+
+export interface CoalitionInit<Parts = Readonly<Record<string, Part | DescribedPart>>> {
+  readonly goal: string;
+  readonly parts: Parts;
+  /** No further LLM call starts once `usage` has reached it. */
+  readonly budget?: Spending;
+  /** How often one part may fail. @default once at each bidder */
+  readonly attempts?: number;
+  /** Aborting it cancels the bids and the parts. */
+  readonly signal?: AbortSignal;
+  /**
+   * Gets each part as it finishes. The coalition waits for it, and fails if it throws. In a durable run, each later
+   * attempt calls it again for the parts that have finished.
+   */
+  readonly onPart?: (part: FinishedPart<NoInfer<Parts>>) => unknown;
+  /** @default 60,000, plus the time in which bidders and workers think */
+  readonly timeoutMs?: number;
+}
+
+export interface CoalitionResult<Parts> {
+  readonly results: { readonly [Key in keyof Parts]: OutputOf<Parts[Key]> };
+  /** The name of the agent that did each part. */
+  readonly workers: { readonly [Key in keyof Parts]: string };
+  /** The LLM calls of all bids and parts, and of the work that they requested. It is absent if they made none. */
+  readonly usage?: Usage;
+}
