@@ -33,6 +33,7 @@ from .liveness import LOST_SECONDS
 from .mail import from_content, request_any_instance, request_task, to_content
 from .outgoing import OutgoingCalls, Request
 from .texts import without_none
+from .trace_context import write_account
 from .values import encode, pack, to_json
 from .wire import CALL_MARK, CALLS_TAG, THINKING_MARK, AmpError, Message, new_id, now_ms
 
@@ -73,15 +74,23 @@ class Auction:
     head: Message
     """The `credential` and the `tracestate` of every request."""
     account: Account
+    id: str
+    attempts: float = math.inf
+    """How often a part may fail."""
+    wasted_max: float = math.inf
+    """Once nested coalitions have wasted so many runs, those of a repeated part get one attempt."""
     names: dict[str, str] = field(default_factory=dict)
     refusals: dict[str, str] = field(default_factory=dict)
     """By name: the latest reason why a bidder could not take a part. Only an error shows these."""
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
 
-    @property
-    def id(self) -> str:
-        return self.account.id
+    def head_of(self, fencing: int) -> Message:
+        """The head of one attempt at a part."""
+        if fencing == 1 or self.account.wasted_count < self.wasted_max:
+            return self.head
+        address = replace(self.account.address, is_last_try=True)
+        return {**self.head, "tracestate": write_account(address, self.head["tracestate"])}
 
     def limit_seconds(self, promised_ms: float | None = None, *, may_think: bool = False) -> float:
         """The time that a part may take from now. The auction cancels a request sooner if nobody thinks."""
@@ -133,7 +142,7 @@ class CallLink:
         seconds = auction.limit_seconds(promised_ms, may_think=True)
         overtime_ms = max(0, round(1000 * (seconds - auction.limit_seconds(promised_ms))))
         terms = {**self._part, "award": award, "overtimeMs": overtime_ms}
-        head = {**auction.head, "checked": not part.is_described, "part": terms}
+        head = {**auction.head_of(fencing), "checked": not part.is_described, "part": terms}
 
         request = Request(part.skill.name, part.input, seconds, head)
         return await self._call(replace(request, offline_seconds=auction.away_seconds(order)))
@@ -289,7 +298,7 @@ class MailLink:
             None if self._running_count else order.award.winner.time_ms, may_think=self._may_think
         )
         facts = without_none(
-            {**auction.head, "checked": not part.is_described, "trace": auction.traceparent, "coalition": auction.id}
+            {**auction.head_of(fencing), "checked": not part.is_described, "trace": auction.traceparent, "coalition": auction.id}
         )
 
         label = part.skill.description if self.worker.takes_only_tasks else part.label

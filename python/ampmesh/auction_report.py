@@ -9,6 +9,7 @@ from .assign_parts import Bid
 from .auction_forms import FEATURE, LISTED_PARTS_MAX
 from .auction_links import Auction, read_clock
 from .auction_machine import CloseBidding, OpenPart, StartPart
+from .part_records import PartRecords
 from .texts import without_none
 from .timeline import LISTED_MAX, WorkReporter
 from .wire import Message
@@ -19,9 +20,10 @@ RATINGS_MAX = 16
 
 
 class AuctionReport:
-    def __init__(self, auction: Auction, parts: Sequence[OpenPart]) -> None:
-        self.done: dict[str, tuple[str, Any]] = {}
-        """By part: the worker and the output."""
+    def __init__(self, auction: Auction, parts: Sequence[OpenPart], records: PartRecords) -> None:
+        self.repeats: dict[str, str] = {}
+        """By part: why it may have run twice."""
+        self.failed_counts: Counter[str] = Counter()
         self.failures: dict[str, None] = {}
         """Why parts have failed at a worker."""
         self.missing: list[str] = []
@@ -35,6 +37,13 @@ class AuctionReport:
         self._started_at: dict[int, int] = {}
         self._rating_counts: Counter[tuple[str, int]] = Counter()
         self._dropped: set[str] = set()
+        self._records = records
+        self._delivered: dict[str, str] = {}
+        """By part: the worker that has delivered it."""
+        self._unknown_outcomes: dict[str, str] = {}
+        """By part: why the outcome of its latest run is unknown."""
+        self._raisers: dict[str, list[StartPart]] = {}
+        """By part: the attempts whose handlers have raised, and which are not rated yet."""
         self._send("goal", auction.goal)
 
     def close_bidding(self, closed: CloseBidding) -> None:
@@ -58,6 +67,8 @@ class AuctionReport:
         replaces = holders[-1] if holders and holders[-1] != worker else None
         holders.append(worker)
         self.winners[worker] = None
+        if why := self._unknown_outcomes.get(order.part.key):
+            self.repeats[order.part.key] = why
         self._started_at[order.ticket] = read_clock()
 
         is_next_best = replaces is not None and award.because in ("best-score", "only-bid")
@@ -74,18 +85,33 @@ class AuctionReport:
         self.track(order, "started", kind=f"[skill:{order.offer.skill}]", promisedMs=award.winner.time_ms)
         return len(holders)
 
-    def deliver(self, order: StartPart, output: Any) -> None:
-        self.done[order.part.key] = (order.offer.bidder, output)
+    def deliver(self, order: StartPart) -> None:
+        self._delivered[order.part.key] = order.offer.bidder
         self.track(order, "done")
         self._send("result", order.part.key, worker=order.offer.bidder)
+        for earlier in self._raisers.pop(order.part.key, []):
+            self._rate(earlier, 0)
         self._rate(order, 1)
 
-    def note_failure(self, order: StartPart, cause: str) -> None:
+    def drop(self, order: StartPart, cause: str) -> None:
         self.track(order, "failed")
         if order.offer.bidder not in self._dropped:
             self._send("drop", worker=order.offer.bidder, cause=cause)
         self._dropped.add(order.offer.bidder)
+
+    def note_failure(self, order: StartPart, cause: str) -> None:
+        self.drop(order, cause)
+        if cause == "failed":
+            # If several workers raise and none succeeds, the input is at fault. So the rating waits for the part's end.
+            self._raisers.setdefault(order.part.key, []).append(order)
+            return
+
         self._rate(order, 0)
+        if cause != "late":
+            name = self._auction.names[order.offer.bidder]
+            self._unknown_outcomes[order.part.key] = f"{name} was lost while it had the part"
+            # The reports of its nested work went through it.
+            self._auction.account.unreported.add(name)
 
     def note_lateness(self, order: StartPart) -> None:
         name = self._auction.names[order.offer.bidder]
@@ -103,13 +129,25 @@ class AuctionReport:
             self._post(type="track_work", task=order.part.task, agent=order.offer.bidder, state=state, **facts)
 
     def end(self, cause: str) -> None:
+        # On a last try, the input has already failed under other requesters.
+        for orders in self._raisers.values():
+            if len(orders) == 1 and not self._auction.account.address.is_last_try:
+                self._rate(orders[0], 0)
+
         members = []
-        for worker in list(self.winners)[:MEMBERS_MAX]:
-            own = {one.skill.name for one in self._parts if one.key in self.done and self.done[one.key][0] == worker}
+        for worker in [one for one in self.winners if self._is_member(one, cause)][:MEMBERS_MAX]:
+            own = {one.skill.name for one in self._parts if self._delivered.get(one.key) == worker}
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
-        team = {"goal": self._auction.goal, "members": members, "score": len(self.done) / len(self._parts)}
-        self._send("end", cause=cause, team=team if FEATURE in self._auction.connection.features else None)
+        done_count = sum(one.key in self._records.done for one in self._parts)
+        team = {"goal": self._auction.goal, "members": members, "score": done_count / len(self._parts)}
+        has_record = FEATURE in self._auction.connection.features and (members or not self.winners)
+        self._send("end", cause=cause, team=team if has_record else None)
+
+    def _is_member(self, worker: str, cause: str) -> bool:
+        """A member gets the team's score. A dropped worker is none of a success, nor of a failure of the input."""
+        is_blamed = cause != "done" and self._rating_counts[worker, 0] > 0
+        return is_blamed or worker not in self._dropped or worker in self._delivered.values()
 
     def _rate(self, order: StartPart, score: int) -> None:
         offer = order.offer

@@ -9,7 +9,7 @@ from .connection import Connection
 from .environment import is_own_environment
 from .limiter import Context
 from .liveness import Liveness, watch_after
-from .trace_context import AccountAddress, write_account
+from .trace_context import to_account_address, write_account
 from .wire import THINKING_MARK, Message
 
 DECLINE_MARK = "amp/decline"
@@ -76,5 +76,5 @@ def open_context(asked: Message) -> Context:
     context = Context(math.inf, asked.get("trace"), sender=asked["from"])
     if isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
         context.ends_at = time.monotonic() + wait_ms / 1000
-        context.tracestate = write_account(AccountAddress(asked["from"], asked["id"]))
+        context.tracestate = write_account(to_account_address(asked["from"], asked["id"]))
     return context

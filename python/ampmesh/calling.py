@@ -2,14 +2,16 @@
 
 import dataclasses
 import inspect
-import math
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from typing import Annotated, Any, TypedDict
 
-from .account import Accounts
+from .account import Usage
+from .accounts import Accounts
+from .asking import Budget
+from .bill_call import CallBill
 from .connection import Connection
 from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
 from .environment import read_address
@@ -25,7 +27,8 @@ from .moves import MoveScope
 from .outgoing import OutgoingCalls, Request
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
-from .thinking import report_hired, report_unknown
+from .meter import check_budget
+from .reports import report_hired, report_lost, report_unknown
 from .trace_context import read_account, read_trace_context, write_account
 from .typed import Skill, misuse
 from .values import show
@@ -59,6 +62,10 @@ class CallInit(TypedDict, total=False):
     """Without `key`: the seconds to wait for a silent machine that no replica can replace. By default, `timeout`."""
     durable: bool
     """Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower."""
+    budget: Budget
+    """No further LLM call of the handler, or of the work that it requests, starts once this much is spent."""
+    on_usage: Callable[[Usage], object]
+    """Gets the bill for those LLM calls when the call has ended, also if it has failed."""
     traceparent: str | None
     """The W3C `traceparent` of a span of your own."""
     tracestate: str | None
@@ -75,6 +82,9 @@ class CallOptions(KeyOptions):
     chooser: str | None = None
     tracestate: str | None = None
     on_item: Callable[[Any], Awaitable[object]] | None = None
+    budget: Budget | None = None
+    on_usage: Callable[[Usage], object] | None = None
+    bill: CallBill | None = None
 
 
 class SkillCaller:
@@ -96,11 +106,13 @@ class SkillCaller:
             raise misuse(f"The skill {skill.name} is {form}.")
         if options.needs_state and (isinstance(skill, str) or options.to is not None):
             raise misuse("A call with `key` takes a Skill, and goes to any replica, so it takes no `to`.")
+        if options.is_submitted and (options.budget, options.on_usage) != (None, None):
+            raise misuse("A submitted call outlives its caller, so it takes no `budget` or `on_usage`.")
+        check_budget({} if options.budget is None else options.budget, Budget)
         name, context = skill if isinstance(skill, str) else skill.name, read_context()
         seconds = options.default_timeout if options.timeout is None else options.timeout
         options = dataclasses.replace(options, may_wait=options.timeout is None)
-        is_bound = context is not None and not (context.is_reaction and context.ends_at == math.inf)
-        if context and is_bound and not options.is_submitted:
+        if context and not context.is_unbounded and not options.is_submitted:
             journal = read_journal()
             may_wait = options.may_wait and journal is not None and journal.may_wait
             options = dataclasses.replace(options, held=context.keys, may_wait=may_wait)
@@ -114,8 +126,16 @@ class SkillCaller:
         request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
         request.silence = options.silence
         if isinstance(skill, str):
-            return (await self._send(skill, request, options))["value"]
+            return (await self._send_billed(skill, request, options))["value"]
         return await self._typed(skill, request, options)
+
+    async def _send_billed(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Any:
+        if options.budget is None and options.on_usage is None:
+            return await self._send(skill, request, options)
+
+        bill = CallBill(self.accounts, self._connection.name, options.budget)
+        own = dataclasses.replace(options, bill=bill, keeps_account=bool(options.budget))
+        return await bill.report(self._send(skill, request, own), options.on_usage)
 
     async def _send(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Any:
         """Within a call with a key, the call is a step."""
@@ -165,6 +185,9 @@ class SkillCaller:
 
     async def _route(self, skill: Skill[Any, Any] | str, request: Request, options: CallOptions) -> Message:
         """Returns the worker's `name` and the output as `value`."""
+        if options.bill is not None:
+            unbilled = dataclasses.replace(options, bill=None)
+            return await options.bill.route(request, options.key is not None, lambda own: self._route(skill, own, unbilled))
         if isinstance(skill, str):
             return {"name": "", "value": await self._by_meaning(request, options)}
 
@@ -175,7 +198,7 @@ class SkillCaller:
             reply = await self._by_key(skill, request, options)
         # A submitted call outlives the account.
         if options.is_submitted:
-            await report_unknown(self.outgoing)
+            await report_unknown(self._connection)
         if request.on_item is None:
             return reply
 
@@ -203,7 +226,7 @@ class SkillCaller:
                 else (await find_by_meaning(connection, request.skill, probe=True))[0]
             )
         if worker.skill is None:
-            await report_hired(self.outgoing, request, [worker.name])
+            await report_hired(connection, request, [worker.name])
             send = request_task if options.to else request_any_instance
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request, send)
 
@@ -222,7 +245,7 @@ class SkillCaller:
         request.head["checked"], request.is_idempotent = True, skill.is_idempotent
         request.on_item = on_item if options.on_item else None
         try:
-            reply = await self._send(skill, request, options)
+            reply = await self._send_billed(skill, request, options)
         except AmpError as error:
             declared = next(
                 (one for one in skill.options.get("errors", []) if one.__name__ == error.facts.get("name")), None
@@ -276,7 +299,7 @@ class SkillCaller:
                     skip(one, why)
             usable = [one for one in found if reasons[one] is None]
             older = [one.name for one in usable if THINKING_MARK not in one.record.get("guarantees", [])]
-            await report_hired(self.outgoing, request, older)
+            await report_hired(connection, request, older)
             return [dataclasses.replace(one, needs_mail=True) for one in usable] if options.durable else usable
 
         async def by_mail(replica: Replica, seconds: float, move_scope: MoveScope | None) -> Any:
@@ -290,6 +313,7 @@ class SkillCaller:
                 replica, f"[skill:{skill.name}]", own, partial(request_task, move_scope=move_scope)
             )
 
+        request.on_lost = lambda name: report_lost(connection, request.head.get("tracestate"), name)
         activity(connection.name, f"→ call {skill.name}")
         return await call_replicas(connection, self.outgoing, request, list_replicas, by_mail, skip)
 

@@ -9,7 +9,7 @@ from .broadcasts import DECLINE_MARK, DECLINING_MAX, await_receivers, is_offer_o
 from .connection import Connection
 from .directory import discover_all
 from .replies import SMALL_GROUP_MAX, identify_sender, read_replies
-from .thinking import TOTAL_MS
+from .reports import TOTAL_MS
 from .wire import THINKING_MARK, AmpError, as_text, log
 
 OFFER_SECONDS = 2
@@ -34,6 +34,14 @@ class Coalition:
     """The name of the agent that did each part."""
     usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
     """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
+
+
+@dataclass(frozen=True)
+class FinishedPart:
+    key: str
+    result: Any
+    worker: str
+    """The name of the agent that did it."""
 
 
 async def collect_offers(connection: Connection, account: Account, text: str, seconds: float | None) -> list[Offer]:

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from weakref import WeakValueDictionary
 
 from websockets.exceptions import ConnectionClosed, WebSocketException
@@ -18,7 +18,10 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 from .keys import Key
 from .node import Node, home
 from .running import Workload
-from .wire import AmpError, Message, activity, as_text, log, new_id, remember
+from .wire import AmpError, Message, activity, as_text, log, new_id, now_ms, remember
+
+if TYPE_CHECKING:
+    from .reports import Reporter
 
 MESSAGE_BYTES_MAX = 256 * 1024
 RECONNECT_SECONDS = 300
@@ -56,6 +59,9 @@ class Connection:
         self._subscriptions: dict[str, tuple[str, Callable[[Message], object]]] = {}
         self._names: dict[str, str] = {}
         self.workload = Workload()
+        self.opened_at = now_ms()
+        self.reporter: Reporter
+        """Set together with the agent's calls."""
         self.listeners = Listeners()
         self._socket: Any = None
         # By id or request: the waiting future, and the text to resend if that is safe.

@@ -91,7 +91,11 @@ async def find_replicas(
         listed = next(iter(await list_agents(connection, [peer.did])), {})
         return [next((one for one in known if one.did == peer.did), Replica(peer.did, peer.name, {}, listed=listed))]
     if not (found := known or await _poll(lambda: list_known_replicas(connection, skill, True), bool)):
-        raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
+        what = f"No agent has the skill {skill.name}."
+        if any(one["capability"] == skill.name for one in connection.capabilities):
+            why = "an agent neither calls itself nor bids for its own parts"
+            what = f"No other agent has the skill {skill.name}. {connection.name} has it, but {why}."
+        raise await _not_found(connection, what, skill.description)
     return found
 
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from .account import Accounts
+from .accounts import Accounts
 from .auction_forms import BID_SKILL, TURN_SKILL
 from .bidding import Bidding
 from .connection import Connection
@@ -14,7 +14,7 @@ from .models import drop_nulls, json_schema
 from .moves import read_call_scope
 from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool
 from .tasks import Task
-from .thinking import THINKING_SKILL
+from .reports import THINKING_SKILL
 from .typed import read_label
 from .values import to_json
 from .wire import CALL_MARK, Message, activity, new_id, now_ms, suggest

@@ -199,6 +199,8 @@ async def call_replicas(
         if error and (silence := outgoing.machines.silence_of(replica.did)):
             error["machine"] = silence.machine
         kind = error and error["kind"]
+        if kind == "unknown" and request.on_lost is not None:
+            await request.on_lost(replica.name)
         may_repeat = kind in NOT_STARTED or (kind == "unknown" and attempt.is_idempotent)
         if error is None or not may_repeat or attempt.received > 0:
             value = await unpack(connection.node, reply, replica.did)

@@ -1,6 +1,7 @@
 """`on_record`. client/define/serve-followers.ts explains the turns and their times."""
 
 import asyncio
+import math
 import re
 import time
 from collections.abc import Awaitable, Callable, Mapping
@@ -149,6 +150,7 @@ class Followers:
         journal = running_journal.set(None)
         if context := read_context():
             context.is_reaction = True
+            context.is_unbounded = context.ends_at == math.inf
         try:
             await self._deliver_batches(key, quiet_seconds, deadline_at)
         except Exception:

@@ -16,7 +16,7 @@ from .instances import is_own_turn
 from .limiter import Context
 from .running import call
 from .skills import Broadcast, CallForBids, TimedBid
-from .thinking import handling
+from .run_handler import handling
 from .topic_gaps import TopicGap, TopicSubscription, warn_of_gap
 from .typed import In, Topic, misuse, parse, suggest
 from .votes import Ballot
@@ -225,5 +225,5 @@ class Handlers:
 
 async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
-    with handling(Context(math.inf, is_reaction=True)):
+    with handling(Context(math.inf, is_reaction=True, is_unbounded=True)):
         await call(function, event)

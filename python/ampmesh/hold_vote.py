@@ -12,7 +12,7 @@ from .directory import Peer, list_agents
 from .liveness import FEATURE
 from .lost_voters import Round, hold_rounds, replace_voters
 from .texts import without_none
-from .thinking import TOTAL_MS
+from .reports import TOTAL_MS
 from .timeline import LISTED_MAX, WorkReporter
 from .values import to_json
 from .vote_machines import judge_machines
@@ -106,6 +106,8 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
         _require_enough(reporter, names, unreached)
 
     result = await _read_result(connection, vote, names, decided, invited, {**refused, **unreached})
+    if result.silent_machines:
+        vote.account.unreported.update(set(result.missing) - {names[did] for did in result.absent if did in names})
     if result.reason in ("too-few-joined", "too-few-machines"):
         reporter.send("undecided", cause=result.reason)
     activity(connection.name, f"the vote ends: {result.outcome}")

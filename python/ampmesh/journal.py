@@ -34,6 +34,7 @@ class StepRequest:
     summarize: Callable[[Any], str] | None = None
     on_replay: Callable[[Any], Awaitable[object]] | None = None
     """Gets a recorded result before its turn."""
+    on_replay_error: Callable[[Exception], object] | None = None
 
 
 @dataclass(eq=False)
@@ -228,7 +229,9 @@ class Journal:
             value = await self.read(text, step.request.errors)
             if step.request.on_replay is not None:
                 await step.request.on_replay(value)
-        except Exception:
+        except Exception as error:
+            if step.request.on_replay_error is not None:
+                step.request.on_replay_error(error)
             await self._await_recorded_turn(step)
             raise
 
@@ -284,6 +287,7 @@ class Journal:
 
         if request.summarize is not None:
             step.note["summary"] = request.summarize(value)
+        step.note["endsInner"] = self.writer.end_inner(step.id) or None
         await self._save(step, text)
         return value
 

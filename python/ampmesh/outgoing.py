@@ -55,6 +55,8 @@ class Request:
     """Before the call, it waits for a worker that is offline."""
     move_scope: MoveScope | None = None
     """Lets a worker pass the call on to an idle replica while it waits."""
+    on_lost: Callable[[str], Awaitable[object]] | None = None
+    """Gets the name of each replica at which the call may have run without a reply."""
 
 
 @dataclass(eq=False)

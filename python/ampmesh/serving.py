@@ -20,10 +20,12 @@ from .limiter import Claim, Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .moves import VACANCY_GUARANTEE, MoveScope, digest_terms
 from .overflow import MovableWork
+from .reports import report_unknown
 from .running import call
 from .skill_overflow import SkillOverflow
 from .sources import OPERATION_TAGS, SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
+from .trace_context import outlive_account
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
@@ -151,7 +153,9 @@ class SkillHandler:
                 await self._await_approval(request, task.caller)
         overtime_ms = request.head.get("part", {}).get("overtimeMs", 0)
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) + overtime_ms - now_ms()) / 1000
-        context = Context(ends_at, task.traceparent, request.held, request.on_wait, task.tracestate, self.approvers)
+        outlives = task.key is not None and not request.head.get("keepsAccount")
+        tracestate = outlive_account(task.tracestate) if outlives else task.tracestate
+        context = Context(ends_at, task.traceparent, request.held, request.on_wait, tracestate, self.approvers)
         context.sender = task.sender
         held = request.take_place(request.head, self.limiter) if request.take_place else None
         # The next replica would ask the person again.
@@ -163,6 +167,8 @@ class SkillHandler:
             try:
                 return await self._produce(request, given)
             except Exception as error:
+                if context.open_count > 0:
+                    await report_unknown(request.connection, context)
                 raise self._report(error) from error
 
     async def _await_place(self, request: SkillRequest, ends_at: float, may_move: bool) -> Claim | None:

@@ -13,6 +13,8 @@ from .values import encode, to_json
 from .wire import AmpError, Message, log, mask_secrets, now_ms
 
 RECORDS_MAX = 20_000
+# Inner records, such as finished parts, count separately. The keepers delete them when their step has succeeded.
+INNER_RECORDS_MAX = 20_000
 NOTE_CHARS_MAX = 300
 # A message has 256 KiB.
 BATCH_CHARS_MAX = 128 * 1024
@@ -97,7 +99,11 @@ class RecordWriter:
         self._recorded = recorded
         self._skill = skill
         self._version = version
-        self._count = len(recorded.texts)
+        self._inner_counts = Counter(id.partition(":")[0] + ":" for id in recorded.texts if ":" in id)
+        """By the start of their ids: the inner records of the steps that have not succeeded."""
+        self._inner_total = self._inner_counts.total()
+        self._count = len(recorded.texts) - self._inner_total
+        self._warnings: set[str] = set()
         self._deferred: list[tuple[str, str]] = []
         self._lock = asyncio.Lock()
 
@@ -118,10 +124,27 @@ class RecordWriter:
             self._deferred.append((id, text))
         return order
 
+    def add_inner(self, id: str, text: str) -> None:
+        """Like `add`, for an inner record. These never take the room of steps."""
+        if self._inner_total >= INNER_RECORDS_MAX:
+            limit = f"keeps at most {INNER_RECORDS_MAX} parts of open or failed coalitions"
+            self.warn(f"{limit}, so further ones repeat after a crash")
+        elif self.is_durable:
+            self._inner_counts[id.partition(":")[0] + ":"] += 1
+            self._inner_total += 1
+            self._deferred.append((id, text))
+
+    def end_inner(self, step: str) -> bool:
+        """Call it when a step has succeeded. Returns whether it has inner records, which the keepers then delete."""
+        count = self._inner_counts.pop(start_of_inner_ids(step), 0)
+        self._inner_total -= count
+        return count > 0
+
     def warn(self, text: str) -> None:
         """Writes a line to the agent's log and the call's history, once for each call."""
         call = self._attempt.id
-        if (id := derive_id(call, "warning", text)) not in self._recorded.texts:
+        if (id := derive_id(call, "warning", text)) not in self._recorded.texts and id not in self._warnings:
+            self._warnings.add(id)
             key = self._attempt.claimed["key"]
             log.warning('The call of %s for "%s" %s. See "ampmesh why %s".', self._skill, key, text, call)
             self.add(id, note={"kind": "warning", "name": text})
@@ -156,6 +179,10 @@ class RecordWriter:
             batch.append({**self._attempt.fenced, "step": id, **await self._attempt.queue._pack(text)})
             length += len(json.dumps(batch[-1]))
         return batch
+
+
+def start_of_inner_ids(step: str) -> str:
+    return f"{step[-12:]}:"
 
 
 def shorten(given: str, length_max: int = NOTE_CHARS_MAX) -> str:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, overload
 
 from .connection import Connection
 from .journal import Journal, Step, StepRequest, read_journal, running_step
-from .limiter import freeing_place, read_context
+from .limiter import freeing_place, read_context, waiting_in_scope
 from .running import call
 from .step_errors import Classes, rebuild_error
 from .texts import from_text, to_text, without_none
@@ -136,7 +136,8 @@ class Steps:
             answer = await ask_durably(journal, asked, [question, listed, None])
         else:
             async with freeing_place():
-                answer = await ask_at_node(self._connection, asked)
+                with waiting_in_scope(is_costly=True):
+                    answer = await ask_at_node(self._connection, asked)
         return Approval(answer["verdict"] == "approve", answer.get("option"), answer.get("reason"))
 
 

@@ -1,11 +1,17 @@
 """Reads a caller's W3C Trace Context, as `protocol/calls/trace-context.ts` does."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 TRACESTATE_LENGTH_MAX = 512
 TRACESTATE_ENTRIES_MAX = 32
 ACCOUNT_ENTRY = re.compile(r"ampmesh=([^@]+)@(did:key:\w+)")
+# The terms have an entry of their own, which release 0.10.0 passes on unread.
+TERMS_START = "ampmesh-terms="
+# The terms name their account by the end of its id, because release 0.10.0 replaces only the account's entry.
+ID_END_LENGTH = 12
+# Ends the id of an account with a budget. A ballot and a broadcast carry nothing of their account but its id.
+LIMITED_ID_END = "0b0d6e70"
 TRACEPARENT = re.compile(r"(?!ff)([0-9a-f]{2})-((?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2})(-.*)?")
 
 
@@ -26,18 +32,59 @@ class AccountAddress:
 
     requester: str
     id: str
+    is_limited: bool = False
+    """It has a budget, or an outer account has."""
+    is_last_try: bool = False
+    """Too many runs have been wasted, so a nested part that raises is not repeated."""
+    heir: str | None = None
+    """The identity, or else the name, of the agents that answer for the account once its durable run has moved."""
+
+
+def to_limited_id(id: str) -> str:
+    """Marks a new UUID as the id of an account with a budget."""
+    return id[: -len(LIMITED_ID_END)] + LIMITED_ID_END
+
+
+def to_account_address(requester: str, id: str) -> AccountAddress:
+    """The account that a ballot or a broadcast names."""
+    return AccountAddress(requester, id, id.endswith(LIMITED_ID_END))
 
 
 def read_account(tracestate: object) -> AccountAddress | None:
-    entries = tracestate.split(",") if isinstance(tracestate, str) else []
-    found = next(filter(None, (ACCOUNT_ENTRY.fullmatch(one.strip()) for one in entries)), None)
-    return AccountAddress(found[2], found[1]) if found else None
+    entries = _list_entries(tracestate)
+    if (found := next(filter(None, map(ACCOUNT_ENTRY.fullmatch, entries)), None)) is None:
+        return None
+
+    start = _start_of_terms(found[1])
+    terms = next((one.removeprefix(start) for one in entries if one.startswith(start)), "")
+    flags, _, heir = terms.partition("/")
+    return AccountAddress(found[2], found[1], "b" in flags, "l" in flags, heir or None)
 
 
 def write_account(account: AccountAddress, tracestate: str | None = None) -> str:
     """Puts the account first, in the place of an outer one."""
-    others = [one.strip() for one in (tracestate or "").split(",") if one.strip() and not read_account(one)]
-    entries = [f"ampmesh={account.id}@{account.requester}", *others][:TRACESTATE_ENTRIES_MAX]
+    own = [f"ampmesh={account.id}@{account.requester}"]
+    if terms := "b" * account.is_limited + "l" * account.is_last_try + (f"/{account.heir}" if account.heir else ""):
+        own.append(_start_of_terms(account.id) + terms)
+    others = [one for one in _list_entries(tracestate) if not one.startswith(("ampmesh=", TERMS_START))]
+
+    entries = [*own, *others][:TRACESTATE_ENTRIES_MAX]
     while len(",".join(entries)) > TRACESTATE_LENGTH_MAX:
         entries.pop()
     return ",".join(entries)
+
+
+def outlive_account(tracestate: str | None) -> str | None:
+    """A call with a key may outlive its caller by days. It is billed while it can be, and never waits for that."""
+    account = read_account(tracestate)
+    if account is None or not account.is_limited:
+        return tracestate
+    return write_account(replace(account, is_limited=False), tracestate)
+
+
+def _list_entries(tracestate: object) -> list[str]:
+    return [one.strip() for one in tracestate.split(",") if one.strip()] if isinstance(tracestate, str) else []
+
+
+def _start_of_terms(id: str) -> str:
+    return f"{TERMS_START}{id[-ID_END_LENGTH:]}/"

@@ -12,10 +12,11 @@ from .incoming import describe_error
 from .limiter import Context
 from .outgoing import OutgoingCalls
 from .running import call
-from .thinking import TOTAL_MS, Unwanted, while_wanted
-from .trace_context import AccountAddress, write_account
+from .reports import TOTAL_MS
+from .run_handler import Unwanted, while_wanted
+from .trace_context import to_account_address, write_account
 from .vote_spaces import SERIES_MARK, TERMS_FEATURE
-from .wire import THINKING_MARK, AmpError, Message, activity, log, mask_secrets, now_ms, remember
+from .wire import THINKING_MARK, AmpError, Message, activity, log, mask_secrets, now_ms, remember, time_of_id
 
 Rule = Literal["majority", "two-thirds", "unanimity", "weighted", "approval", "ranked", "byzantine"]
 
@@ -83,7 +84,9 @@ class CastBallots:
         self, outgoing: OutgoingCalls, message: Message, function: Callable[[Ballot], Any]
     ) -> Callable[[Ballot], Any]:
         async def run(ballot: Ballot) -> Any:
-            return await while_wanted(outgoing, self._open_context(message, item), lambda: call(function, ballot))
+            context = self._open_context(message, item)
+            is_old = time_of_id(message["decision"]) < outgoing.connection.opened_at
+            return await while_wanted(outgoing, context, lambda: call(function, ballot), is_old)
 
         async def attempt(ballot: Ballot) -> Any:
             try:
@@ -111,7 +114,7 @@ class CastBallots:
         """With an account, the requester cancels the handler, so that can outlast the ballot's own deadline."""
         requester = message.get("asker") or message["from"]
         mark, _, id = item.partition(" ")
-        tracestate = write_account(AccountAddress(requester, id)) if mark == VOTE_MARK and id else None
+        tracestate = write_account(to_account_address(requester, id)) if mark == VOTE_MARK and id else None
 
         # A round with another replica can follow the deadline.
         round_count = 2 if message.get("space") in self._votes else 1

@@ -58,6 +58,14 @@ def new_id() -> str:
     return str(uuid.UUID(int=now_ms() << 80 | 7 << 76 | secrets.randbits(12) << 64 | 2 << 62 | secrets.randbits(62)))
 
 
+def time_of_id(id: str) -> float:
+    """The Unix time in ms at which the id was made, by its maker's clock. It is infinite for other texts."""
+    try:
+        return int(id[:8] + id[9:13], 16)
+    except ValueError:
+        return float("inf")
+
+
 def as_text(content: Any) -> str:
     return content if isinstance(content, str) else json.dumps(content, ensure_ascii=False, allow_nan=False)
 

@@ -1,0 +1,94 @@
+"""The finished parts of a coalition. A durable run records each, as in client/define/auction/part-records.ts."""
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass
+from itertools import count
+from typing import Any
+
+from .account import Account
+from .accounts import find_share
+from .auction_machine import OpenPart
+from .inner_records import InnerRecords
+from .texts import derive_id
+from .wire import Message, new_id
+
+# Gets a part's key, its worker and its result, before that is parsed.
+OnFinished = Callable[[str, str, Any], object]
+
+
+@dataclass(frozen=True)
+class KeyedAward:
+    """The award of a part with a key."""
+
+    number: int
+    """Counts the part's winners, from 1."""
+    winner: str
+    """The winner's identity, or else its DID."""
+    name: str
+
+
+class PartRecords:
+    def __init__(self, records: InnerRecords | None, account: Account, on_finished: OnFinished | None) -> None:
+        self.done: dict[str, Message] = {}
+        """By part: the worker's `name`, and the output as `value`."""
+        self.awards: dict[str, KeyedAward] = {}
+        """By part with a key: its latest award."""
+        self.is_resumed = False
+        """An earlier attempt has started parts."""
+        self.journal = records and records.journal
+        self.retry = records.retry if records else 0
+        """A `queue retry` keeps the finished parts, and gives the others new awards and the whole budget."""
+        self._records = records
+        self._account = account
+        self._on_finished = on_finished or (lambda *_: None)
+        self._has_begun = False
+
+    def id_of(self, key: str) -> str:
+        """In a durable run, it is the same in each attempt."""
+        return derive_id(self._records.step.id, "part", key) if self._records else new_id()
+
+    async def load(self, keys: Iterable[str], budget: Mapping[str, Any]) -> None:
+        """Reads what earlier attempts have recorded, and continues their bill."""
+        if (records := self._records) is None:
+            return
+        self.is_resumed = self._has_begun = await records.read("begun", self.retry) is not None
+        if self.is_resumed:
+            self._account.resume({}, find_share(budget))
+
+        for key in keys:
+            if result := await records.read("result", key):
+                if result["retry"] == self.retry:
+                    self._account.resume(result["spent"], find_share(budget))
+                self.done[key] = {"name": result["name"], "value": result["value"]}
+                self._on_finished(key, result["name"], result["value"])
+
+            for number in count(1):
+                if (award := await records.read("award", self.retry, key, number)) is None:
+                    break
+                self.awards[key] = KeyedAward(**award)
+
+    async def begin(self) -> None:
+        """Await it before a part starts."""
+        if self._records is None:
+            return
+        if self._has_begun:
+            return await self._records.journal.writer.flush()
+
+        self._has_begun = True
+        await self._records.write(True, "begun", self.retry)
+
+    async def award(self, part: OpenPart, award: KeyedAward) -> None:
+        self.awards[part.key] = award
+        if self._records is not None:
+            await self._records.write(asdict(award), "award", self.retry, part.key, award.number)
+
+    async def finish(self, part: OpenPart, name: str, value: Any, must_repeat: bool = False) -> None:
+        """A part that `must_repeat` is not recorded, so a later attempt runs it again."""
+        if part.key in self.done:
+            return
+        self.done[part.key] = {"name": name, "value": value}
+
+        if self._records is not None and not must_repeat:
+            record = {"name": name, "value": value, "spent": self._account.spent, "retry": self.retry}
+            await self._records.write(record, "result", part.key)
+        self._on_finished(part.key, name, value)
