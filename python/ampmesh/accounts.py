@@ -10,9 +10,9 @@ from typing import Any
 from .account import Account, AccountEnd
 from .directory import list_agents
 from .inner_records import InnerRecords
-from .limiter import read_context
 from .outgoing import OutgoingCalls
 from .reports import ENDED_MAX, Reporter, heir_of
+from .scope import read_scope
 from .texts import derive_id
 from .trace_context import write_account
 from .wire import THINKING_MARK, Message
@@ -34,12 +34,16 @@ class Accounts:
 
     @asynccontextmanager
     async def open(
-        self, budget: Mapping[str, Any] | None = None, records: InnerRecords | None = None, tracestate: str | None = None
+        self,
+        budget: Mapping[str, Any] | None = None,
+        records: InnerRecords | None = None,
+        tracestate: str | None = None,
     ) -> AsyncIterator[Account]:
         """With the `records` of a durable step, it continues the account of earlier attempts."""
-        context = read_context()
-        traceparent = context.traceparent if context else None
-        account = Account(self._connection, budget or {}, traceparent, tracestate or context and context.tracestate)
+        scope = read_scope()
+        traceparent = scope.traceparent if scope else None
+        outer = tracestate or (scope.tracestate if scope else None)
+        account = Account(self._connection, budget or {}, traceparent, outer)
         if records is not None:
             await _make_lasting(account, budget or {}, records)
 

@@ -298,7 +298,12 @@ class MailLink:
             None if self._running_count else order.award.winner.time_ms, may_think=self._may_think
         )
         facts = without_none(
-            {**auction.head_of(fencing), "checked": not part.is_described, "trace": auction.traceparent, "coalition": auction.id}
+            {
+                **auction.head_of(fencing),
+                "checked": not part.is_described,
+                "trace": auction.traceparent,
+                "coalition": auction.id,
+            }
         )
 
         label = part.skill.description if self.worker.takes_only_tasks else part.label

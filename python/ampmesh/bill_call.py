@@ -23,7 +23,7 @@ class CallBill:
     async def route(self, request: Request, has_key: bool, route: Callable[[Request], Awaitable[Message]]) -> Message:
         """Makes the call on the account. A durable run records the bill with the outcome."""
         journal = read_journal()
-        records = journal and open_inner_records(journal)
+        records = open_inner_records(journal) if journal else None
         account = None
 
         try:
@@ -33,7 +33,9 @@ class CallBill:
                     account.unreported.add(self._name)
                 tracestate = await self._accounts.lasting_tracestate(account) if has_key else account.tracestate
                 head = {**request.head, "tracestate": tracestate}
-                output = await route(replace(request, head=head, traceparent=request.traceparent or start_span(None)[0]))
+                output = await route(
+                    replace(request, head=head, traceparent=request.traceparent or start_span(None)[0])
+                )
         except AmpError as error:
             error.facts["usage"] = asdict(account and account.usage or Usage(0, 0, 0, []))
             raise

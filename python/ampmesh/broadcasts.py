@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 from .connection import Connection
 from .environment import is_own_environment
-from .limiter import Context
 from .liveness import Liveness, watch_after
+from .scope import Scope
 from .trace_context import to_account_address, write_account
 from .wire import THINKING_MARK, Message
 
@@ -71,10 +71,10 @@ async def decline(connection: Connection, asked: Message) -> None:
         await connection.send(type="progress", task=asked["id"], fencing=0, content={"judging": {"forMs": 0}}, **head)
 
 
-def open_context(asked: Message) -> Context:
+def open_scope(asked: Message) -> Scope:
     """A requester before 0.10.0 names no account and no deadline."""
-    context = Context(math.inf, asked.get("trace"), sender=asked["from"])
+    scope = Scope(math.inf, asked.get("trace"), sender=asked["from"])
     if isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
-        context.ends_at = time.monotonic() + wait_ms / 1000
-        context.tracestate = write_account(to_account_address(asked["from"], asked["id"]))
-    return context
+        scope.ends_at = time.monotonic() + wait_ms / 1000
+        scope.tracestate = write_account(to_account_address(asked["from"], asked["id"]))
+    return scope

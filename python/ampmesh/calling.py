@@ -19,16 +19,16 @@ from .failover import call_replicas, failure_of
 from .journal import Step, StepRequest, read_journal
 from .keyed import KeyedCall, KeyOptions, check_key
 from .lending import freeing_place_for
-from .limiter import read_context
 from .liveness import holding_deadline
 from .mail import from_content, request_any_instance, request_task, to_content
+from .meter import check_budget
 from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, parse
 from .moves import MoveScope
 from .outgoing import OutgoingCalls, Request
+from .reports import report_hired, report_lost, report_unknown
+from .scope import read_scope
 from .steps import OnItem, pull_items, record_items
 from .texts import without_none
-from .meter import check_budget
-from .reports import report_hired, report_lost, report_unknown
 from .trace_context import read_account, read_trace_context, write_account
 from .typed import Skill, misuse
 from .values import show
@@ -109,19 +109,19 @@ class SkillCaller:
         if options.is_submitted and (options.budget, options.on_usage) != (None, None):
             raise misuse("A submitted call outlives its caller, so it takes no `budget` or `on_usage`.")
         check_budget({} if options.budget is None else options.budget, Budget)
-        name, context = skill if isinstance(skill, str) else skill.name, read_context()
+        name, scope = skill if isinstance(skill, str) else skill.name, read_scope()
         seconds = options.default_timeout if options.timeout is None else options.timeout
         options = dataclasses.replace(options, may_wait=options.timeout is None)
-        if context and not context.is_unbounded and not options.is_submitted:
+        if scope and not scope.is_unbounded and not options.is_submitted:
             journal = read_journal()
             may_wait = options.may_wait and journal is not None and journal.may_wait
-            options = dataclasses.replace(options, held=context.keys, may_wait=may_wait)
-            seconds = min(seconds, (journal.idle if journal else context).ends_at - time.monotonic())
+            options = dataclasses.replace(options, held=scope.keys, may_wait=may_wait)
+            seconds = min(seconds, (journal.idle if journal else scope).ends_at - time.monotonic())
         if seconds <= 0:
             raise AmpError("AMP-1505", f"{name} was not called, because its time is up.", {"outcome": "not-started"})
-        parent = options if options.traceparent or not context else context
+        parent = options if options.traceparent or not scope else scope
         traceparent, tracestate = read_trace_context(parent.traceparent, options.tracestate or parent.tracestate)
-        if account := read_account(context and context.tracestate):
+        if account := read_account(scope and scope.tracestate):
             tracestate = write_account(account, tracestate)
         request = Request(name, input, seconds, {"chooser": options.chooser, "tracestate": tracestate}, traceparent)
         request.silence = options.silence
@@ -187,7 +187,9 @@ class SkillCaller:
         """Returns the worker's `name` and the output as `value`."""
         if options.bill is not None:
             unbilled = dataclasses.replace(options, bill=None)
-            return await options.bill.route(request, options.key is not None, lambda own: self._route(skill, own, unbilled))
+            return await options.bill.route(
+                request, options.key is not None, lambda own: self._route(skill, own, unbilled)
+            )
         if isinstance(skill, str):
             return {"name": "", "value": await self._by_meaning(request, options)}
 

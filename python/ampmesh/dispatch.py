@@ -12,9 +12,9 @@ from .limiter import Refusal, freeing_place
 from .mail import from_content, to_content
 from .models import drop_nulls, json_schema
 from .moves import read_call_scope
+from .reports import THINKING_SKILL
 from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool
 from .tasks import Task
-from .reports import THINKING_SKILL
 from .typed import read_label
 from .values import to_json
 from .wire import CALL_MARK, Message, activity, new_id, now_ms, suggest

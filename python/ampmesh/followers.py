@@ -11,10 +11,11 @@ from typing import Any
 from .connection import Connection
 from .instances import is_own_turn
 from .journal import running_journal
-from .limiter import Limiter, read_context
+from .limiter import Limiter
 from .liveness import FEATURE
 from .querying import Sources
 from .running import call
+from .scope import read_scope
 from .serving import SkillHandler
 from .tasks import Task
 from .texts import derive_id, without_none
@@ -148,9 +149,9 @@ class Followers:
     async def _run_turn(self, key: str, quiet_seconds: float, deadline_at: int | None) -> None:
         # Without a journal, the keepers store no records.
         journal = running_journal.set(None)
-        if context := read_context():
-            context.is_reaction = True
-            context.is_unbounded = context.ends_at == math.inf
+        if scope := read_scope():
+            scope.is_reaction = True
+            scope.is_unbounded = scope.ends_at == math.inf
         try:
             await self._deliver_batches(key, quiet_seconds, deadline_at)
         except Exception:

@@ -13,10 +13,10 @@ from .environment import qualify_topic
 from .followers import Follower, RecordBatch
 from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
 from .instances import is_own_turn
-from .limiter import Context
-from .running import call
-from .skills import Broadcast, CallForBids, TimedBid
 from .run_handler import handling
+from .running import call
+from .scope import Scope
+from .skills import Broadcast, CallForBids, TimedBid
 from .topic_gaps import TopicGap, TopicSubscription, warn_of_gap
 from .typed import In, Topic, misuse, parse, suggest
 from .votes import Ballot
@@ -225,5 +225,5 @@ class Handlers:
 
 async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
-    with handling(Context(math.inf, is_reaction=True, is_unbounded=True)):
+    with handling(Scope(math.inf, is_reaction=True, is_unbounded=True)):
         await call(function, event)

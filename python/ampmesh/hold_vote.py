@@ -11,8 +11,8 @@ from .connection import Connection
 from .directory import Peer, list_agents
 from .liveness import FEATURE
 from .lost_voters import Round, hold_rounds, replace_voters
-from .texts import without_none
 from .reports import TOTAL_MS
+from .texts import without_none
 from .timeline import LISTED_MAX, WorkReporter
 from .values import to_json
 from .vote_machines import judge_machines

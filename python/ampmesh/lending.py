@@ -4,18 +4,19 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 
-from .limiter import freeing_place, read_context
+from .limiter import freeing_place
 from .outgoing import Request
+from .scope import read_scope
 
 
 @asynccontextmanager
 async def lending_place(only_if_shared: bool = False) -> AsyncIterator[None]:
     """Like `freeing_place`, but only other skills get the place. So no more handlers of this skill begin."""
-    context = read_context()
-    if context is None or context.limiter is None or (only_if_shared and not context.limiter.is_shared):
+    scope = read_scope()
+    if scope is None or scope.limiter is None or (only_if_shared and not scope.limiter.is_shared):
         yield
         return
-    with context.limiter.lending(context):
+    with scope.limiter.lending(scope):
         async with freeing_place():
             yield
 

@@ -8,11 +8,11 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from .journal import StepRequest, read_journal
-from .limiter import Context, read_context
 from .meter import Bill, Meter
 from .outgoing import OutgoingCalls
 from .reply_form import ReplyForm
 from .running import call
+from .scope import Scope, read_scope
 from .shared_llm import LlmRequest, call_shared_llm
 from .texts import without_none
 from .thinking import Thought, thinking
@@ -45,21 +45,21 @@ class Llm:
         return form.read(text) if form else text
 
     async def think(self, function: Callable[[Bill], Any]) -> Any:
-        async def run(context: Context | None, thought: Thought) -> Any:
-            async with self.meter.charging(context, thought, "another library") as bill:
+        async def run(scope: Scope | None, thought: Thought) -> Any:
+            async with self.meter.charging(scope, thought, "another library") as bill:
                 return await call(function, bill)
 
         return await self._while_thinking(run)
 
-    async def _while_thinking(self, run: Callable[[Context | None, Thought], Awaitable[Any]]) -> Any:
+    async def _while_thinking(self, run: Callable[[Scope | None, Thought], Awaitable[Any]]) -> Any:
         loop = self.outgoing.connection.loop
         if loop is not asyncio.get_running_loop():
             # A regular handler runs in a thread.
             return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._while_thinking(run), loop))
 
-        context = read_context()
-        async with thinking(self.outgoing, read_account(context and context.tracestate)) as thought:
-            return await run(context, thought)
+        scope = read_scope()
+        async with thinking(self.outgoing, read_account(scope and scope.tracestate)) as thought:
+            return await run(scope, thought)
 
     async def _ask_until_answered(self, request: LlmRequest, form: ReplyForm | None) -> Any:
         """Repeats a call that has failed because the agent's node was lost."""
@@ -78,15 +78,15 @@ class Llm:
                     raise
 
     async def _ask(self, request: LlmRequest, form: ReplyForm | None) -> Any:
-        async def run(context: Context | None, thought: Thought) -> str:
+        async def run(scope: Scope | None, thought: Thought) -> str:
             if form is None:
-                return await self._complete(context, thought, request)
+                return await self._complete(scope, thought, request)
 
             # A model that ignores one correction rarely follows the next.
             correction = ""
             while True:
                 system = "\n".join(filter(None, [request.system, correction, form.instruction]))
-                text = await self._complete(context, thought, replace(request, system=system, schema=form.schema))
+                text = await self._complete(scope, thought, replace(request, system=system, schema=form.schema))
                 try:
                     form.read(text)
                     return text
@@ -98,13 +98,13 @@ class Llm:
 
         return await self._while_thinking(run)
 
-    async def _complete(self, context: Context | None, thought: Thought, given: LlmRequest) -> str:
-        request = replace(given, is_background=context is not None and context.is_reaction)
+    async def _complete(self, scope: Scope | None, thought: Thought, given: LlmRequest) -> str:
+        request = replace(given, is_background=scope is not None and scope.is_reaction)
         failed_at: list[float] = []
 
         while True:
             try:
-                async with self.meter.charging(context, thought, request.model or "default") as bill:
+                async with self.meter.charging(scope, thought, request.model or "default") as bill:
                     return await self._send(request, bill)
             except AmpError as error:
                 failed_at.append(time.monotonic())

@@ -11,7 +11,7 @@ from typing import Any, Literal
 from .asking import Budget
 from .auction_forms import FEATURE
 from .connection import Connection
-from .limiter import Context
+from .scope import Scope
 from .texts import warn_once, without_none
 from .thinking import KINDS, Thought
 from .timeline import WorkReporter
@@ -72,20 +72,20 @@ class Meter:
         self._warned_at = -math.inf
 
     @asynccontextmanager
-    async def charging(self, context: Context | None, thought: Thought, model: str) -> AsyncIterator[Bill]:
+    async def charging(self, scope: Scope | None, thought: Thought, model: str) -> AsyncIterator[Bill]:
         """Raises AMP-2102 if this agent's budget, or its requester's, is used up."""
-        trace = context.traceparent.split("-")[1] if context and context.traceparent else "own"
+        trace = scope.traceparent.split("-")[1] if scope and scope.traceparent else "own"
         work = thought.account.id if thought.account else trace
         if self._places and self._places.locked():
             await thought.report("alive")
 
         async with self._places or nullcontext():
             spent = await self._reserve(work, thought)
-            if context and context.is_reaction:
+            if scope and scope.is_reaction:
                 self._count_reaction()
 
             bill = Bill(model)
-            head: Message = {"at": now_ms(), "work": work, "asker": context and context.sender or self._connection.did}
+            head: Message = {"at": now_ms(), "work": work, "asker": scope and scope.sender or self._connection.did}
             outcome = "cancelled"
             try:
                 yield bill

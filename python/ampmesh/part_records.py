@@ -35,7 +35,7 @@ class PartRecords:
         """By part with a key: its latest award."""
         self.is_resumed = False
         """An earlier attempt has started parts."""
-        self.journal = records and records.journal
+        self.journal = records.journal if records else None
         self.retry = records.retry if records else 0
         """A `queue retry` keeps the finished parts, and gives the others new awards and the whole budget."""
         self._records = records

@@ -8,8 +8,8 @@ from contextlib import suppress
 from .connection import Connection
 from .directory import Replica, list_agents
 from .failover import call_replicas, failure_of
-from .limiter import Context, read_context
 from .outgoing import OutgoingCalls, Request
+from .scope import Scope, read_scope
 from .trace_context import AccountAddress, read_account
 from .wire import THINKING_MARK, AmpError, Message, new_id, remember
 
@@ -140,12 +140,12 @@ def heir_of(listed: Message) -> str:
     return str(listed.get("identity") or hashlib.sha256(listed["name"].encode()).hexdigest()[:24])
 
 
-async def report_unknown(connection: Connection, context: Context | None = None) -> None:
+async def report_unknown(connection: Connection, scope: Scope | None = None) -> None:
     """Lists the running handler's agent as one whose spending is unknown. Any thread can call it."""
-    context = context or read_context()
-    if context is not None and not context.is_usage_unknown:
-        context.is_usage_unknown = True
-        await report_lost(connection, context.tracestate, connection.name)
+    scope = scope or read_scope()
+    if scope is not None and not scope.is_usage_unknown:
+        scope.is_usage_unknown = True
+        await report_lost(connection, scope.tracestate, connection.name)
 
 
 async def report_lost(connection: Connection, tracestate: str | None, name: str) -> None:

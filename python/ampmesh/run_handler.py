@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from .connection import Connection
-from .limiter import Context, running_call
 from .outgoing import OutgoingCalls, start_span
 from .reports import REPORT_SECONDS, TOTAL_MS, report_unknown
+from .scope import Scope, running_scope
 from .trace_context import AccountAddress, read_account, read_trace_context, write_account
 
 Value = TypeVar("Value")
@@ -29,18 +29,18 @@ class Unwanted(Exception):
 
 
 @contextmanager
-def handling(context: Context) -> Iterator[None]:
-    """Makes `context` the scope of a handler that holds no place."""
-    context.traceparent = read_trace_context(context.traceparent, None)[0] or start_span(None)[0]
-    token = running_call.set(context)
+def handling(scope: Scope) -> Iterator[None]:
+    """Makes `scope` the scope of a handler that holds no place."""
+    scope.traceparent = read_trace_context(scope.traceparent, None)[0] or start_span(None)[0]
+    token = running_scope.set(scope)
     try:
         yield
     except Exception:
-        context.has_failed = True
+        scope.has_failed = True
         raise
     finally:
-        context.end()
-        running_call.reset(token)
+        scope.end()
+        running_scope.reset(token)
 
 
 class Reply(Generic[Value]):
@@ -51,15 +51,15 @@ class Reply(Generic[Value]):
     `await`, so the handler has a task of its own.
     """
 
-    def __init__(self, connection: Connection, context: Context, run: Callable[[], Awaitable[Value]]) -> None:
+    def __init__(self, connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> None:
         self._connection = connection
-        self._context = context
-        self._account = read_account(context.tracestate)
+        self._context = scope
+        self._account = read_account(scope.tracestate)
         self._costs: set[object] = set()
 
-        context.ends_at = math.inf
-        context.is_unbounded = True
-        context.on_cost = self._note_cost
+        scope.ends_at = math.inf
+        scope.is_unbounded = True
+        scope.on_cost = self._note_cost
         self.task = asyncio.ensure_future(self._run(run))
 
     def drop(self, has_requester_left: bool = False) -> None:
@@ -76,21 +76,21 @@ class Reply(Generic[Value]):
             self._connection.spawn(self._linger()).add_done_callback(lambda _: self._cancel())
 
     async def _run(self, run: Callable[[], Awaitable[Value]]) -> Value:
-        connection, context = self._connection, self._context
+        connection, scope = self._connection, self._context
         stop_relay = None
         if self._account is not None:
             stop_relay = connection.reporter.relays.add(self._account, self._note_cost)
             relay = replace(self._account, requester=connection.did, heir=None)
-            context.tracestate = write_account(relay, context.tracestate)
+            scope.tracestate = write_account(relay, scope.tracestate)
 
         try:
-            with handling(context):
+            with handling(scope):
                 return await run()
         finally:
             if stop_relay is not None:
                 stop_relay()
-            if context.leaves_branch:
-                await report_unknown(connection, context)
+            if scope.leaves_branch:
+                await report_unknown(connection, scope)
 
     def _note_cost(self, wait: object, is_open: bool) -> bool:
         """Returns whether the reply is cancelled. Any thread can call it."""
@@ -113,9 +113,9 @@ class Reply(Generic[Value]):
         await asyncio.wait([self.task], timeout=ends_at - time.monotonic())
 
 
-async def run_reply(connection: Connection, context: Context, run: Callable[[], Awaitable[Value]]) -> Value:
+async def run_reply(connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> Value:
     """For a request that came as a call. Cancelling this means that the requester no longer waits."""
-    reply = Reply(connection, context, run)
+    reply = Reply(connection, scope, run)
     try:
         return await asyncio.shield(reply.task)
     except asyncio.CancelledError:
@@ -124,21 +124,21 @@ async def run_reply(connection: Connection, context: Context, run: Callable[[], 
 
 
 async def while_wanted(
-    outgoing: OutgoingCalls, context: Context, run: Callable[[], Awaitable[Value]], is_old: bool = False
+    outgoing: OutgoingCalls, scope: Scope, run: Callable[[], Awaitable[Value]], is_old: bool = False
 ) -> Value:
     """For a request that is no call. Raises `Unwanted` if the handler fails when its requester no longer waits.
 
     A request that `is_old` has waited for this agent's start, so its requester may have gone on.
     """
     connection = outgoing.connection
-    account = read_account(context.tracestate)
+    account = read_account(scope.tracestate)
     if is_old and account is not None and not await _is_still_wanted(connection, account):
         raise Unwanted
 
-    seconds = context.ends_at - time.monotonic()
-    reply = Reply(connection, context, run)
+    seconds = scope.ends_at - time.monotonic()
+    reply = Reply(connection, scope, run)
     watching = connection.spawn(_until_closed(connection, account))
-    watching.add_done_callback(lambda ended: ended.cancelled() or reply.drop(ended.result() == "lost"))
+    watching.add_done_callback(lambda ended: None if ended.cancelled() else reply.drop(ended.result() == "lost"))
     timer = connection.loop.call_later(seconds, reply.drop) if seconds < math.inf else None
     connection.reporter.replies[reply.drop] = account.id if account else ""
 
@@ -153,7 +153,7 @@ async def while_wanted(
         if timer is not None:
             timer.cancel()
 
-    if reply.task.cancelled() or (context.is_unwanted and reply.task.exception()):
+    if reply.task.cancelled() or (scope.is_unwanted and reply.task.exception()):
         raise Unwanted
     return reply.task.result()
 

@@ -16,12 +16,14 @@ from .environment import skill_tag
 from .idle import APPROVALS_CHARS_MAX
 from .incoming import Emit, Reported, SetQueued, describe_error
 from .journal import read_journal
-from .limiter import Claim, Context, Limiter, Refusal, waiting
+from .limiter import Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .moves import VACANCY_GUARANTEE, MoveScope, digest_terms
 from .overflow import MovableWork
+from .place_claim import Claim
 from .reports import report_unknown
 from .running import call
+from .scope import Scope
 from .skill_overflow import SkillOverflow
 from .sources import OPERATION_TAGS, SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
@@ -63,7 +65,7 @@ class SkillRequest:
     emit: Emit | None = None
     on_waiting: Emit | None = None
     held: tuple[str, ...] = ()
-    """For a call with a key: `keys` of its `Context`."""
+    """For a call with a key: `keys` of its `Scope`."""
     on_wait: Callable[[int], object] | None = None
     on_item: Callable[[Any], None] | None = None
     """Gets each item of a live stream."""
@@ -155,20 +157,20 @@ class SkillHandler:
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) + overtime_ms - now_ms()) / 1000
         outlives = task.key is not None and not request.head.get("keepsAccount")
         tracestate = outlive_account(task.tracestate) if outlives else task.tracestate
-        context = Context(ends_at, task.traceparent, request.held, request.on_wait, tracestate, self.approvers)
-        context.sender = task.sender
+        scope = Scope(ends_at, task.traceparent, request.held, request.on_wait, tracestate, self.approvers)
+        scope.sender = task.sender
         held = request.take_place(request.head, self.limiter) if request.take_place else None
         # The next replica would ask the person again.
         held = held or await self._await_place(request, ends_at, may_move=not (is_llm and self.llm == "approve"))
-        async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT), held):
+        async with self.limiter.run(scope, self.options.get("queue", QUEUE_DEFAULT), held):
             if task.key is not None and (journal := read_journal()):
                 journal.began.set_result(None)
                 journal.idle.on_deadline = lambda at: setattr(task, "deadline_at", at)
             try:
                 return await self._produce(request, given)
             except Exception as error:
-                if context.open_count > 0:
-                    await report_unknown(request.connection, context)
+                if scope.open_count > 0:
+                    await report_unknown(request.connection, scope)
                 raise self._report(error) from error
 
     async def _await_place(self, request: SkillRequest, ends_at: float, may_move: bool) -> Claim | None:

@@ -9,11 +9,12 @@ from typing import Any
 from .connection import Connection
 from .directory import list_known_replicas
 from .instances import is_retiring, list_other_instances
-from .limiter import Claim, Limiter, Refusal
+from .limiter import Limiter, Refusal
 from .models import find_mismatch, json_schema
 from .moves import TASKS_NAME, VACANCY_GUARANTEE
 from .outgoing import OutgoingCalls
 from .overflow import MovableWork, Overflow, OverflowInit
+from .place_claim import Claim
 from .typed import Skill
 
 # A stopping worker starts work only if it has this many times the usual duration left.

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, overload
 
 from .connection import Connection
 from .journal import Journal, Step, StepRequest, read_journal, running_step
-from .limiter import freeing_place, read_context, waiting_in_scope
+from .limiter import freeing_place
 from .running import call
+from .scope import read_scope, waiting_in_scope
 from .step_errors import Classes, rebuild_error
 from .texts import from_text, to_text, without_none
 from .typed import check_options, misuse
@@ -129,8 +130,8 @@ class Steps:
 
         timeout_ms = timeout and math.ceil(1000 * timeout)
         asked = without_none({"question": question, "options": listed, "timeoutMs": timeout_ms})
-        if context := read_context():
-            asked = with_approvers(asked, context.approvers)
+        if scope := read_scope():
+            asked = with_approvers(asked, scope.approvers)
         if journal := read_journal():
             journal.idle.expects_replay = True
             answer = await ask_durably(journal, asked, [question, listed, None])

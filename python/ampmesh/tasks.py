@@ -13,10 +13,11 @@ from typing import Any
 
 from .connection import Connection
 from .incoming import Reported
-from .limiter import Context, Limiter, Refusal
+from .limiter import Limiter, Refusal
 from .moves import MOVABLE_MARK, REFUSAL_MARK, read_move_scope
 from .node import files_of
 from .overflow import MovableWork
+from .scope import Scope
 from .skill_overflow import SkillOverflow
 from .texts import without_none
 from .values import show
@@ -221,11 +222,11 @@ class Tasks:
 
     async def _perform_on_place(self, award: Message, task: Task) -> None:
         ends_at = time.monotonic() + (award.get("deadlineAt", math.inf) - now_ms()) / 1000
-        context = Context(ends_at, task.traceparent, tracestate=task.tracestate)
+        scope = Scope(ends_at, task.traceparent, tracestate=task.tracestate)
         work = MovableWork(task.sender, task._move_scope) if task._move_scope else None
 
         claim = await self._overflow.await_place(work, ends_at, math.inf)
-        async with self._limiter.run(context, held=claim):
+        async with self._limiter.run(scope, held=claim):
             await self._perform(award, task)
 
     async def _perform(self, award: Message, task: Task) -> None:

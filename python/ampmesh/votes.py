@@ -9,11 +9,11 @@ from typing import Any, Literal
 from .account import Usage
 from .connection import Connection
 from .incoming import describe_error
-from .limiter import Context
 from .outgoing import OutgoingCalls
-from .running import call
 from .reports import TOTAL_MS
 from .run_handler import Unwanted, while_wanted
+from .running import call
+from .scope import Scope
 from .trace_context import to_account_address, write_account
 from .vote_spaces import SERIES_MARK, TERMS_FEATURE
 from .wire import THINKING_MARK, AmpError, Message, activity, log, mask_secrets, now_ms, remember, time_of_id
@@ -84,9 +84,9 @@ class CastBallots:
         self, outgoing: OutgoingCalls, message: Message, function: Callable[[Ballot], Any]
     ) -> Callable[[Ballot], Any]:
         async def run(ballot: Ballot) -> Any:
-            context = self._open_context(message, item)
+            scope = self._open_scope(message, item)
             is_old = time_of_id(message["decision"]) < outgoing.connection.opened_at
-            return await while_wanted(outgoing, context, lambda: call(function, ballot), is_old)
+            return await while_wanted(outgoing, scope, lambda: call(function, ballot), is_old)
 
         async def attempt(ballot: Ballot) -> Any:
             try:
@@ -110,7 +110,7 @@ class CastBallots:
         vote = item if item.startswith(VOTE_MARK) else self._votes.get(message.get("space", ""))
         return choose if vote else run
 
-    def _open_context(self, message: Message, item: str) -> Context:
+    def _open_scope(self, message: Message, item: str) -> Scope:
         """With an account, the requester cancels the handler, so that can outlast the ballot's own deadline."""
         requester = message.get("asker") or message["from"]
         mark, _, id = item.partition(" ")
@@ -119,7 +119,7 @@ class CastBallots:
         # A round with another replica can follow the deadline.
         round_count = 2 if message.get("space") in self._votes else 1
         ms = max(round_count * (message["deadlineAt"] - now_ms()), TOTAL_MS if tracestate else 0)
-        return Context(time.monotonic() + ms / 1000, message.get("trace"), tracestate=tracestate, sender=requester)
+        return Scope(time.monotonic() + ms / 1000, message.get("trace"), tracestate=tracestate, sender=requester)
 
 
 def summarize_vote(decision: Decision) -> str:

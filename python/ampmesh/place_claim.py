@@ -1,0 +1,25 @@
+"""What a limiter knows about one piece of work."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .limiter import Refusal
+
+
+@dataclass(eq=False)
+class Claim:
+    """What is known about work that queues or runs."""
+
+    share: float = 1
+    """The chance that it will run here."""
+    time_ms: int | None = None
+    """The time that its bid has promised."""
+    is_used: bool = False
+    skill: str | None = None
+    """Skills that share their places keep their own durations."""
+    on_queued: Callable[[Callable[["Refusal"], None]], Callable[[], None]] | None = None
+    """If it has to wait, this gets a function that refuses it. Its result is called when it leaves the queue."""
+    is_lender: bool = False
+    """It resumes on the place that it has lent."""
