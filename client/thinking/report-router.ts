@@ -106,6 +106,11 @@ export class ReportRouter {
   }
 }
 
+/** Call it when the agent joins. Otherwise it would refuse reports to an account of its earlier life, which admits them. */
+export function answerReports(agent: Agent): void {
+  ReportRouter.of(agent);
+}
+
 /**
  * Passes on the reports of a reply's nested work, so that the reply knows when that work thinks. The account keeps its
  * id, because a budget with `per: 'job'` counts by that. Returns a function that removes the listener.

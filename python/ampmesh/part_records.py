@@ -43,6 +43,10 @@ class PartRecords:
         self._on_finished = on_finished or (lambda *_: None)
         self._has_begun = False
 
+        # The steps that `on_part` takes depend on this one.
+        if records is not None and on_finished is not None:
+            records.journal.add_start(records.step)
+
     def id_of(self, key: str) -> str:
         """In a durable run, it is the same in each attempt."""
         return derive_id(self._records.step.id, "part", key) if self._records else new_id()

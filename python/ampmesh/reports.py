@@ -98,7 +98,7 @@ class Reporter:
             if deliveries[-1] not in ("closed", "unreachable", "refused"):
                 return str(deliveries[-1])
         # Between two attempts of the run, nobody holds the account.
-        return "refused" if "refused" in deliveries else "unreachable"
+        return "refused" if set(deliveries) == {"refused"} else "unreachable"
 
     async def _deliver(self, account: AccountAddress, report: Message) -> str:
         value = {**report, "account": account.id}

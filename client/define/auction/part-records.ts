@@ -60,6 +60,8 @@ export class PartRecords {
   async load(parts: readonly OpenPart[]): Promise<void> {
     const records = this.#records;
     if (records === undefined) return;
+    // The steps that `onPart` takes depend on this one.
+    if (this.#onFinished) this.#within!.journal.addStart(this.#within!.step);
     this.isResumed = (await records.read('begun', this.retry)) !== undefined;
 
     for (const { key, stateKey } of parts) {

@@ -1,7 +1,6 @@
 /** Plays one row with the TypeScript client. `player.py` is its twin. */
 import { AmpError, defineAgent, defineSkill, type Self, type SkillWork, type Usage } from 'ampmesh/client';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
-import { vi } from 'vitest';
 import { sleep } from '../../../client/connection/index.ts';
 import type { Row } from './rows.ts';
 import type { AgentRow, Played, SkillName, Step } from './steps.ts';
@@ -194,7 +193,8 @@ class Player {
 
 export async function playRow(row: Row): Promise<Played> {
   const player = new Player(row);
-  const warn = vi.spyOn(console, 'warn').mockImplementation((text) => void player.played.warnings.push(text));
+  const { warn } = console;
+  console.warn = (text) => void player.played.warnings.push(text);
   let played: Played | undefined;
 
   try {
@@ -207,7 +207,7 @@ export async function playRow(row: Row): Promise<Played> {
   } catch (error) {
     if (played === undefined) throw error;
   } finally {
-    warn.mockRestore();
+    console.warn = warn;
   }
   return played!;
 }

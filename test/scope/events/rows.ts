@@ -278,24 +278,32 @@ function keyedBudget(name: string, calls: number, move: Step, request: Step): Ro
 
 const keyedPart = (calls: number) => hire(['draft'], { ...long, key: 'd', ...budget(calls) });
 
+function tenParts(name: string, move: Step, check: Row['check']): Row {
+  return {
+    name,
+    agents: [
+      { name: 'shop', on: 0, skills: { take: think(1, 5), audit: sleep(100) } },
+      lead(hire([...times(9, (): SkillName => 'take'), 'audit'], { ...long, logsParts: true })),
+    ],
+    script: whileRunning(20, move),
+    check(played) {
+      expect([countOf(played, 'take begins'), countOf(played, 'is done')]).toEqual([9, 10]);
+      expect(new Set(played.ids).size).toBe(10);
+      check(played);
+    },
+  };
+}
+
 const runMoves: readonly Row[] = [
-  ...Object.entries(moves).map(
-    ([name, move]): Row => ({
-      name: `after a ${name}, only the open part repeats, under its id`,
-      agents: [
-        { name: 'shop', on: 0, skills: { take: think(1, 5), audit: sleep(100) } },
-        lead(hire([...times(9, (): SkillName => 'take'), 'audit'], { ...long, logsParts: true })),
-      ],
-      script: whileRunning(20, move),
-      check(played) {
-        expect([countOf(played, 'take begins'), countOf(played, 'audit begins')]).toEqual([9, 2]);
-        expect(new Set(played.ids).size).toBe(10);
-        expect(countOf(played, 'is done')).toBe(10);
-        expect(played.logs).toContain('boss: hired shop; billed 9; unknown boss');
-        expect(played.warnings).toEqual(warningOf('may run twice'));
-      },
-    }),
-  ),
+  tenParts('after a crash, only the open part repeats, under its id', moves.crash, (played) => {
+    expect(countOf(played, 'audit begins')).toBe(2);
+    expect(played.logs).toContain('boss: hired shop; billed 9; unknown boss');
+    expect(played.warnings).toEqual(warningOf('may run twice'));
+  }),
+  tenParts('an upgrade repeats no part', moves.upgrade, (played) => {
+    expect(countOf(played, 'audit begins')).toBe(1);
+    expect(played.logs).toContain('boss: hired shop; billed 9');
+  }),
   {
     name: 'a run that is replayed gets its parts again, and repeats none of their steps',
     agents: [

@@ -1,0 +1,109 @@
+/** Checks a run against the promises of docs/reference/scopes.md. Each exception here is one of that page. */
+import { type Action, chainOf, type History, pathOf } from './history.ts';
+
+/** The time for a cancellation, a reply or an error to travel through all levels. */
+const slackMs = 3_000;
+
+export function checkHistory(history: History): void {
+  checkRepeats(history);
+  for (const action of history.actions) {
+    checkDeadline(history, action);
+    checkOrphan(history, action);
+    checkBudget(history, action);
+    checkBill(history, action);
+  }
+  checkAgentBudgets(history);
+}
+
+/** Work with side effects runs at most once, or its requester learns otherwise. */
+function checkRepeats(history: History): void {
+  const { orders, warnings, hardFault } = history;
+
+  for (const [id, { action, runs }] of orders) {
+    if (runs.filter(({ kind }) => kind === 'act' || kind === 'flow').length < 2) continue;
+
+    const isWarned = warnings.some((text) => text.includes(`"${action.id}"`));
+    // The step that a durable run has in flight repeats after a crash.
+    const isResumed = hardFault !== undefined && chainOf(action).some(({ frame }) => frame.kind === 'keep');
+    const isReported = action.step.op === 'team' && (isWarned || action.error !== undefined || !action.endedAt);
+    if (!isReported && !isResumed) history.breach(`runs twice: ${action.step.op}`, `${pathOf(action)} ${id}`);
+  }
+}
+
+function checkDeadline(history: History, action: Action): void {
+  const { step, startedAt, endedAt, limitMs = Infinity, frame } = action;
+  if (action.wasStopped ?? frame.self.signal.aborted) return;
+
+  const frozenMs = history.hardFault?.kind === 'freeze' ? history.hardFault.forMs : 0;
+  const lateMs = (endedAt ?? Date.now()) - startedAt - limitMs;
+  // A suspended attempt never continues.
+  if (endedAt === undefined && frame.kind === 'keep') return;
+  if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));
+  else if (lateMs > slackMs + frozenMs) history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
+}
+
+/** Work ends with the request that has caused it. */
+function checkOrphan(history: History, action: Action): void {
+  const { idleAt = 0, step } = action;
+  const { hardFault } = history;
+  const chain = chainOf(action);
+  const at = chain.findIndex((one) => one.step.of && one.endedAt! + slackMs + (hardFault?.forMs ?? 0) < idleAt);
+  if (at < 0) return;
+
+  const isBesideFailure = chain.some((one) => one.step.op === 'par' && one.error !== undefined);
+  const isUnwantedReply = chain.some(({ frame }) => ['bid', 'ballot', 'offer'].includes(frame.kind));
+  const hasLostRequester = hardFault && chain.some((one) => one.wasStopped || one.frame.kind === 'keep');
+  if (isBesideFailure || hasLostRequester || (isUnwantedReply && step.op !== 'llm')) return;
+
+  const left = chain[at]!;
+  history.breach(`orphan: ${left.step.op}`, `${pathOf(action)} for ${idleAt - left.endedAt!} ms`);
+}
+
+/** The LLM calls below the action, in all attempts of a durable run. */
+function listSpenders({ actions }: History, { id }: Action): Action[] {
+  return actions.filter((one) => one.calls > 0 && chainOf(one.parent).some((outer) => outer.id === id));
+}
+
+const sumOf = (actions: readonly Action[], kind: 'calls' | 'tokens') => actions.reduce((sum, one) => sum + one[kind], 0);
+
+function checkBudget(history: History, action: Action): void {
+  const { budget } = action.step;
+  if (budget === undefined) return;
+
+  // A call with a key never waits for an account. Once that has closed or is lost, only its agent's budget limits it.
+  function mayOutlive(spender: Action): boolean {
+    const chain = chainOf(spender);
+    const below = chain.slice(0, chain.findIndex(({ id }) => id === action.id));
+    const isOrphan = history.hardFault !== undefined || action.endedAt! < spender.idleAt!;
+    return isOrphan && below.some(({ step }) => step.op === 'keyed');
+  }
+  // A replacement of a lost winner starts afresh, and so has a budget of its own.
+  const isOwn = (one: Action) => chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
+
+  const calls = sumOf(listSpenders(history, action).filter((one) => isOwn(one) && !mayOutlive(one)), 'calls');
+  if (calls > budget) history.breach(`over budget: ${action.step.op}`, `${pathOf(action)}: ${calls} of ${budget}`);
+}
+
+/** A bill equals the provider's, unless it names an agent. */
+function checkBill(history: History, action: Action): void {
+  const { usage } = action;
+  if (usage === undefined || usage.unknown.length > 0 || action.wasStopped) return;
+
+  const spenders = listSpenders(history, action).filter((one) =>
+    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id),
+  );
+  if (spenders.some((one) => chainOf(one).some(({ frame }) => frame.hasUnseenBranch) && one.idleAt! > action.endedAt!))
+    return;
+
+  const calls = sumOf(spenders, 'calls');
+  const tokens = sumOf(spenders, 'tokens');
+  if (usage.calls !== calls || usage.tokens !== tokens)
+    history.breach(`bill: ${action.step.op}`, `${pathOf(action)}: ${JSON.stringify(usage)}, but ${calls} calls`);
+}
+
+function checkAgentBudgets(history: History): void {
+  for (const [self, own] of Map.groupBy(history.actions, ({ frame }) => frame.self)) {
+    const budget = history.program.agents[Number(self.name.slice(1))]?.budget ?? Infinity;
+    if (sumOf(own, 'calls') > budget) history.breach('over the budget of an agent', self.name);
+  }
+}

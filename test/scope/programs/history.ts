@@ -1,0 +1,80 @@
+/** What happened in one run of a drawn program. */
+import type { Self, SkillWork, Usage } from 'ampmesh/client';
+import type { Fault, Program, Step } from './draw-program.ts';
+
+/** One run of a handler, or of a job of the test's user. */
+export interface Frame {
+  readonly id: string;
+  readonly kind: 'job' | 'act' | 'read' | 'flow' | 'keep' | 'bid' | 'ballot' | 'offer';
+  readonly self: Self;
+  /** The action that has requested it. */
+  readonly cause?: Action | undefined;
+  readonly work?: SkillWork | undefined;
+  /** Its actions that wait for other agents. */
+  readonly waits: Set<Action>;
+  /** It has thrown while no other branch waited for a method of `self`, so the library cannot know of those. */
+  hasUnseenBranch?: boolean;
+}
+
+/** One run of a step. In a durable run, its id is the same in each attempt. */
+export interface Action {
+  readonly id: string;
+  readonly step: Step;
+  readonly frame: Frame;
+  /** The step around it, or else the cause of its frame. */
+  readonly parent: Action | undefined;
+  readonly startedAt: number;
+  endedAt?: number;
+  error?: unknown;
+  /** The first action that has failed below it. */
+  culprit?: Action | undefined;
+  /** Its agent had stopped at its end. */
+  wasStopped?: boolean;
+  /** Its deadline. */
+  limitMs?: number;
+  key?: string;
+  /** When it last held its agent's resource, or an LLM. */
+  idleAt?: number;
+  /** The provider's bill for it. */
+  calls: number;
+  tokens: number;
+  /** The bill that it got for the work below it. */
+  usage?: Usage;
+}
+
+/** A request for a handler, which travels as its id. */
+export interface Order {
+  readonly action: Action;
+  readonly body: Step | undefined;
+  readonly runs: Frame[];
+}
+
+export class History {
+  readonly program: Program;
+  readonly actions: Action[] = [];
+  readonly orders = new Map<string, Order>();
+  readonly warnings: string[] = [];
+  readonly messages = new Set<string>();
+  /** By kind: the first example. */
+  readonly breaches = new Map<string, string>();
+  /** The fault that is no upgrade, if there is one. */
+  readonly hardFault: Fault | undefined;
+  gapCount = 0;
+
+  constructor(program: Program) {
+    this.program = program;
+    this.hardFault = program.faults.find(({ kind }) => kind !== 'upgrade');
+  }
+
+  breach(kind: string, detail: unknown): void {
+    if (!this.breaches.has(kind)) this.breaches.set(kind, String(detail));
+  }
+}
+
+/** The action and all that have caused it, the innermost first. */
+export const chainOf = (action: Action | undefined): Action[] => (action ? [action, ...chainOf(action.parent)] : []);
+
+export function pathOf(action: Action): string {
+  const steps = chainOf(action).map(({ step }) => step.op);
+  return `${steps.reverse().join('>')} ${action.id}`;
+}

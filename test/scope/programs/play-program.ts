@@ -1,0 +1,126 @@
+/** Runs one drawn program on five simulated nodes, and returns the promises that it breaks. */
+import { defineAgent } from 'ampmesh/client';
+import { type TestMesh, testMesh } from 'ampmesh/testing';
+import { sleep, within } from '../../../client/connection/index.ts';
+import { checkHistory } from './check-history.ts';
+import { evaluate, type Fault, type Program, type Step } from './draw-program.ts';
+import { type Action, History, pathOf } from './history.ts';
+import { Interpreter, news, skills } from './interpreter.ts';
+
+type Deployment = Awaited<ReturnType<TestMesh['deploy']>>;
+type Running = Deployment | Awaited<ReturnType<TestMesh['start']>>;
+
+const jobsMsMax = 1_300_000;
+/** Longer than an unwanted reply may go on, or a thinker may wait for a lost budget. */
+const leftoverMsMax = 320_000;
+/** No work fails for a stall that is shorter than the time after which a machine counts as lost. */
+const shortStallMs = 15_000;
+
+export async function playProgram(program: Program): Promise<History> {
+  const history = new History(program);
+  const interpreter = new Interpreter(history);
+  const init = { nodes: 5, seed: program.seed, timeLimitMs: 1e8, llm: interpreter.answer.bind(interpreter) };
+  const over = new Error('the program is over');
+  const { warn } = console;
+  console.warn = (text) => void history.warnings.push(text);
+
+  // The test ends by throwing, because `testMesh` would report the errors that the program has planned.
+  await testMesh(init, async (mesh) => {
+    const running = await startAgents(mesh, history, interpreter);
+    const jobs = program.jobs.map(({ atMs, body }) => sleep(atMs).then(() => runJob(mesh, history, interpreter, body)));
+    const faults = program.faults.map((fault) => inject(mesh, interpreter, running, fault));
+    await within(Promise.all([...jobs, ...faults]), jobsMsMax);
+
+    await sleep(history.hardFault ? 40_000 : 3_000);
+    const isOpen = ({ endedAt, frame }: Action) => !endedAt && !frame.self.signal.aborted;
+    for (const endsAt = Date.now() + leftoverMsMax; history.actions.some(isOpen) && Date.now() < endsAt; )
+      await sleep(3_000);
+
+    checkHistory(history);
+    await checkPlaces(mesh, history, running);
+    await checkEffects(mesh, history);
+    throw over;
+  }).catch((error: unknown) => error === over || history.breach('the test ends', Object(error).stack));
+
+  console.warn = warn;
+  return history;
+}
+
+async function startAgents(mesh: TestMesh, history: History, interpreter: Interpreter): Promise<Running[]> {
+  const listener = news.handle(
+    (id) => history.messages.add(id),
+    ({ count }) => Object.assign(history, { gapCount: history.gapCount + count }),
+  );
+  const [, ...running] = await Promise.all([
+    mesh.startOn(0, defineAgent({ name: 'bystander', topics: [listener] })),
+    ...history.program.agents.map(({ nodes }, at) =>
+      typeof nodes === 'number'
+        ? mesh.startOn(nodes + 1, interpreter.define(at))
+        : mesh.deploy(interpreter.define(at), { replicas: nodes.map((node) => node + 1) }),
+    ),
+  ]);
+  return running;
+}
+
+async function runJob(mesh: TestMesh, history: History, interpreter: Interpreter, body: Step): Promise<void> {
+  try {
+    const value = await interpreter.runJob(mesh.user, body);
+    if (value !== evaluate(body)) history.breach('wrong value', `${value} for ${evaluate(body)}`);
+  } catch (error) {
+    const culprit: Action = Object(error).culprit;
+    const { kind, forMs = 0 } = history.hardFault ?? {};
+    // A broadcast is best effort.
+    const isShortStall = (kind === 'freeze' || kind === 'cut') && forMs <= shortStallMs && culprit.step.op !== 'cast';
+    if (kind === undefined || isShortStall)
+      history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${Object(culprit.error).message}`);
+  }
+}
+
+async function inject(mesh: TestMesh, interpreter: Interpreter, running: readonly Running[], fault: Fault) {
+  const { kind, target, atMs, forMs } = fault;
+  await sleep(atMs);
+  if (kind === 'upgrade') return (running[target] as Deployment).upgrade(interpreter.define(target));
+
+  const node = target + 1;
+  const others = [0, 1, 2, 3, 4].filter((one) => one !== node);
+  await Promise.all([kind === 'cut' ? mesh.cut([node], others) : mesh[kind](node), sleep(forMs)]);
+  if (kind === 'cut') return mesh.heal();
+  return kind === 'freeze' ? mesh.thaw(node) : mesh.restart(node);
+}
+
+/** At the end, every place is free. */
+async function checkPlaces({ user }: TestMesh, history: History, running: readonly Running[]): Promise<void> {
+  const probes = running.flatMap((one, at) =>
+    ('replicas' in one ? one.replicas : one).flatMap(({ did }) =>
+      Array.from({ length: history.program.agents[at]!.concurrency }, () =>
+        user.call(skills.act, '', { to: did, timeoutMs: 950 }),
+      ),
+    ),
+  );
+  await Promise.all(probes).catch((error: unknown) => history.breach('a place stays taken', error));
+}
+
+/** Whatever was confirmed has taken effect, and nothing twice. */
+async function checkEffects({ user }: TestMesh, history: History): Promise<void> {
+  const all = (op: Step['op']) => history.actions.filter(({ step }) => step.op === op);
+  const done = (op: Step['op']) => new Set(all(op).flatMap(({ id, endedAt, error }) => (endedAt && !error ? id : [])));
+
+  for (const [key, calls] of Map.groupBy(all('keyed'), (one) => one.key!)) {
+    const ids = (await user.call(skills.keep, '', { key })).split(',');
+    for (const { id } of calls) {
+      const count = ids.filter((one) => one === id).length;
+      if (count > 1 || (count === 0 && done('keyed').has(id))) history.breach('state', `${id}: ${count} times`);
+    }
+  }
+
+  const texts = (await user.graph.query({ limit: 1_000 })).map(({ text }) => text);
+  for (const id of done('claim')) if (!texts.includes(`Claim ${id}`)) history.breach('a claim is lost', id);
+
+  const sum = Math.round((await user.traces.sense('spot'))[0]?.amount ?? 0);
+  if (sum < done('trace').size || sum > all('trace').length) history.breach('the sum of a trace', sum);
+
+  const lostCount = [...done('publish')].filter((id) => !history.messages.has(id)).length;
+  const hasCrashed = history.hardFault?.kind === 'crash' || history.hardFault?.kind === 'kill';
+  if (lostCount > history.gapCount && !hasCrashed) history.breach('a silent gap', lostCount);
+  if (history.gapCount > 0 && !history.hardFault) history.breach('a false gap', history.gapCount);
+}
