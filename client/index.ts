@@ -294,6 +294,7 @@ export {
   defineSkill,
   defineSource,
   defineTopic,
+  type FinishedPart,
   type GraphClaim,
   type KeyedWork,
   type RecordBatch,

@@ -4,24 +4,16 @@
  */
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
 import { expectFirstAnswers } from './first-answer.ts';
+import { installPacked } from './install-packed.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
 import { expectReadmeWorks } from './readme.ts';
 import { expectUpgradeInPlace } from './upgrade-in-place.ts';
@@ -46,27 +38,7 @@ function run(command: string, args: readonly string[], cwd = home): Promise<stri
   });
 }
 
-beforeAll(async () => {
-  const copy = join(folder, 'copy');
-  const isOurs = (path: string) =>
-    !/^(node_modules|dist|coverage|\.git|\.scratch|\.ampmesh|ampmesh-out)$/.test(basename(path));
-  cpSync(root, copy, { recursive: true, filter: isOurs });
-  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
-  await run('npm', ['pack', '--offline', '--pack-destination', folder], copy);
-  mkdirSync(join(modules, 'ampmesh'), { recursive: true });
-  const { version, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    version: string;
-    dependencies: Readonly<Record<string, string>>;
-  };
-  writeFileSync(join(home, 'package.json'), '{"type":"module"}');
-  const packed = join(folder, `ampmesh-${version}.tgz`);
-  await run('tar', ['-xzf', packed, '-C', join(modules, 'ampmesh'), '--strip-components=1']);
-  // What npm puts beside it, from what is installed here: no development dependency can help out.
-  for (const name of [...Object.keys(dependencies), 'onnxruntime-node', 'node-datachannel', '@types/node']) {
-    mkdirSync(dirname(join(modules, name)), { recursive: true });
-    symlinkSync(join(root, 'node_modules', name), join(modules, name));
-  }
-}, 900_000);
+beforeAll(() => installPacked(folder).then(() => undefined), 900_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 

@@ -1,12 +1,15 @@
-/** `node measure-votes.ts ROOT FOLDER`: prints the CPU ms of a vote in that release, on four nodes. It needs Linux. */
+/**
+ * `node measure-votes.ts ROOT FOLDER`: prints the CPU ms of a vote in that release, on four nodes. With a third word, it
+ * measures a call and a coalition of one part instead. It needs Linux.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunningAgent } from '../../client/index.ts';
 import { killSpawnedNodes, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 
-const [root, folder] = process.argv.slice(2) as [string, string];
-const counts = { warmUp: 20, measured: 64 };
+const [root, folder, measuresWork] = process.argv.slice(2) as [string, string, string?];
+const counts = measuresWork ? { warmUp: 300, measured: 600 } : { warmUp: 20, measured: 64 };
 /** Receipts, digests and repetitions follow a vote. */
 const settleMs = 5_000;
 const client: typeof import('../../client/index.ts') = await import(join(root, 'client/index.ts'));
@@ -69,10 +72,17 @@ try {
   for (const name of ['grower', 'drone', 'rover', 'mast']) await start(name);
   await sleep(settleMs);
 
-  const calls = await measure(decideByCalls);
-  const majority = await measure(() => decide('majority'));
-  const byzantine = await measure(() => decide('byzantine'));
-  console.log(JSON.stringify({ calls, majority, byzantine }));
+  const part = { goal: 'Water', parts: { one: reply.with('Water?') } };
+  const kinds = measuresWork
+    ? {
+        call: () => voters[0]!.call(reply, 'Water?'),
+        coalition: async () => (await voters[0]!.formCoalition(part)).results.one,
+      }
+    : { calls: decideByCalls, majority: () => decide('majority'), byzantine: () => decide('byzantine') };
+
+  const costs: Record<string, number> = {};
+  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run);
+  console.log(JSON.stringify(costs));
 } finally {
   await killSpawnedNodes();
 }

@@ -25,7 +25,8 @@ function checkRepeats(history: History): void {
     const isWarned = warnings.some((text) => text.includes(`"${action.id}"`));
     // The step that a durable run has in flight repeats after a crash.
     const isResumed = hardFault !== undefined && chainOf(action).some(({ frame }) => frame.kind === 'keep');
-    const isReported = action.step.op === 'team' && (isWarned || action.error !== undefined || !action.endedAt);
+    const isReported =
+      action.step.op === 'team' && (isWarned || action.error !== undefined || !action.endedAt);
     if (!isReported && !isResumed) history.breach(`runs twice: ${action.step.op}`, `${pathOf(action)} ${id}`);
   }
 }
@@ -39,7 +40,8 @@ function checkDeadline(history: History, action: Action): void {
   // A suspended attempt never continues.
   if (endedAt === undefined && frame.kind === 'keep') return;
   if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));
-  else if (lateMs > slackMs + frozenMs) history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
+  else if (lateMs > slackMs + frozenMs)
+    history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
 }
 
 /** Work ends with the request that has caused it. */
@@ -47,7 +49,9 @@ function checkOrphan(history: History, action: Action): void {
   const { idleAt = 0, step } = action;
   const { hardFault } = history;
   const chain = chainOf(action);
-  const at = chain.findIndex((one) => one.step.of && one.endedAt! + slackMs + (hardFault?.forMs ?? 0) < idleAt);
+  const at = chain.findIndex(
+    (one) => one.step.of && one.endedAt! + slackMs + (hardFault?.forMs ?? 0) < idleAt,
+  );
   if (at < 0) return;
 
   const isBesideFailure = chain.some((one) => one.step.op === 'par' && one.error !== undefined);
@@ -64,7 +68,8 @@ function listSpenders({ actions }: History, { id }: Action): Action[] {
   return actions.filter((one) => one.calls > 0 && chainOf(one.parent).some((outer) => outer.id === id));
 }
 
-const sumOf = (actions: readonly Action[], kind: 'calls' | 'tokens') => actions.reduce((sum, one) => sum + one[kind], 0);
+const sumOf = (actions: readonly Action[], kind: 'calls' | 'tokens') =>
+  actions.reduce((sum, one) => sum + one[kind], 0);
 
 function checkBudget(history: History, action: Action): void {
   const { budget } = action.step;
@@ -73,15 +78,23 @@ function checkBudget(history: History, action: Action): void {
   // A call with a key never waits for an account. Once that has closed or is lost, only its agent's budget limits it.
   function mayOutlive(spender: Action): boolean {
     const chain = chainOf(spender);
-    const below = chain.slice(0, chain.findIndex(({ id }) => id === action.id));
+    const below = chain.slice(
+      0,
+      chain.findIndex(({ id }) => id === action.id),
+    );
     const isOrphan = history.hardFault !== undefined || action.endedAt! < spender.idleAt!;
     return isOrphan && below.some(({ step }) => step.op === 'keyed');
   }
   // A replacement of a lost winner starts afresh, and so has a budget of its own.
-  const isOwn = (one: Action) => chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
+  const isOwn = (one: Action) =>
+    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
 
-  const calls = sumOf(listSpenders(history, action).filter((one) => isOwn(one) && !mayOutlive(one)), 'calls');
-  if (calls > budget) history.breach(`over budget: ${action.step.op}`, `${pathOf(action)}: ${calls} of ${budget}`);
+  const calls = sumOf(
+    listSpenders(history, action).filter((one) => isOwn(one) && !mayOutlive(one)),
+    'calls',
+  );
+  if (calls > budget)
+    history.breach(`over budget: ${action.step.op}`, `${pathOf(action)}: ${calls} of ${budget}`);
 }
 
 /** A bill equals the provider's, unless it names an agent. */
@@ -92,13 +105,20 @@ function checkBill(history: History, action: Action): void {
   const spenders = listSpenders(history, action).filter((one) =>
     chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id),
   );
-  if (spenders.some((one) => chainOf(one).some(({ frame }) => frame.hasUnseenBranch) && one.idleAt! > action.endedAt!))
+  if (
+    spenders.some(
+      (one) => chainOf(one).some(({ frame }) => frame.hasUnseenBranch) && one.idleAt! > action.endedAt!,
+    )
+  )
     return;
 
   const calls = sumOf(spenders, 'calls');
   const tokens = sumOf(spenders, 'tokens');
   if (usage.calls !== calls || usage.tokens !== tokens)
-    history.breach(`bill: ${action.step.op}`, `${pathOf(action)}: ${JSON.stringify(usage)}, but ${calls} calls`);
+    history.breach(
+      `bill: ${action.step.op}`,
+      `${pathOf(action)}: ${JSON.stringify(usage)}, but ${calls} calls`,
+    );
 }
 
 function checkAgentBudgets(history: History): void {

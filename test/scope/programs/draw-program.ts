@@ -3,13 +3,41 @@
 export const profiles = ['healthy', 'tight', 'slow', 'upgrade', 'slow-upgrade', 'faults'] as const;
 export type Profile = (typeof profiles)[number];
 
-const nestings = ['call', 'mail', 'stream', 'keyed', 'team', 'vote', 'bft', 'cast', 'cancel', 'fail', 'par'] as const;
+const nestings = [
+  'call',
+  'mail',
+  'stream',
+  'keyed',
+  'team',
+  'vote',
+  'bft',
+  'cast',
+  'cancel',
+  'fail',
+  'par',
+] as const;
 const effects = ['claim', 'trace', 'publish'] as const;
-const traits = ['loop', 'bid', 'budget', 'mailBidder', 'keyedPart', 'long', 'agentBudget', ...effects] as const;
+const traits = [
+  'loop',
+  'bid',
+  'budget',
+  'mailBidder',
+  'keyedPart',
+  'long',
+  'agentBudget',
+  ...effects,
+] as const;
 type Feature = (typeof nestings)[number] | (typeof traits)[number];
 
 export interface Step {
-  readonly op: (typeof nestings)[number] | (typeof effects)[number] | 'seq' | 'nop' | 'throw' | 'work' | 'llm';
+  readonly op:
+    | (typeof nestings)[number]
+    | (typeof effects)[number]
+    | 'seq'
+    | 'nop'
+    | 'throw'
+    | 'work'
+    | 'llm';
   readonly of?: readonly Step[];
   readonly ms?: number;
   /** The items of a stream, or the LLM calls of `llm`. */
@@ -57,7 +85,8 @@ export interface Program {
 export const agentCount = 4;
 const depthMax = 3;
 
-const times = <Item>(length: number, make: (at: number) => Item) => Array.from({ length }, (_, at) => make(at));
+const times = <Item>(length: number, make: (at: number) => Item) =>
+  Array.from({ length }, (_, at) => make(at));
 
 class Draw {
   #state: number;
@@ -119,14 +148,25 @@ class Draw {
       case 'mail':
         return { op, skill, to, budget, of: [inner()] };
       case 'stream':
-        return { op, to, count: this.pick([2, 2, 24]), of: [inner(), this.uses('loop', 1) ? inner() : { op: 'nop' }] };
+        return {
+          op,
+          to,
+          count: this.pick([2, 2, 24]),
+          of: [inner(), this.uses('loop', 1) ? inner() : { op: 'nop' }],
+        };
       case 'keyed':
         return { op, key: isKeyed ? undefined : this.below(2), of: [this.step(depth - 1, true)] };
       case 'team':
         return this.#team(depth, isKeyed, { op, skill, budget });
       case 'vote':
       case 'bft': {
-        const voters = op === 'bft' ? [0, 1, 2, 3] : this.pick([[0, 1, 2], [1, 2, 3]]);
+        const voters =
+          op === 'bft'
+            ? [0, 1, 2, 3]
+            : this.pick([
+                [0, 1, 2],
+                [1, 2, 3],
+              ]);
         return { op, voters, budget, by: this.pick(voters), dissenter: this.pick(voters), of: [inner()] };
       }
       case 'cast':
@@ -138,13 +178,22 @@ class Draw {
 
   #team(depth: number, isKeyed: boolean, head: Step): Step {
     const hasKeys = this.uses('keyedPart', 0.5);
-    const bidMs = this.uses('bid', 0.5) ? this.pick([100, this.#profile.includes('slow') ? 9000 : 1500]) : undefined;
+    const bidMs = this.uses('bid', 0.5)
+      ? this.pick([100, this.#profile.includes('slow') ? 9000 : 1500])
+      : undefined;
     const of = times(1 + this.below(3), () => this.step(depth - 1, isKeyed || hasKeys));
     return { ...head, ...(hasKeys && { skill: 'keep' }), bidMs, of };
   }
 
   #leaf(): Step {
-    const op = this.pick(['work', 'work', 'llm', 'llm', 'llm', ...effects.filter((one) => this.#features.includes(one))]);
+    const op = this.pick([
+      'work',
+      'work',
+      'llm',
+      'llm',
+      'llm',
+      ...effects.filter((one) => this.#features.includes(one)),
+    ]);
     if (op === 'work') return { op, ms: this.pick([50, 400, 1200]) };
     if (op !== 'llm') return { op };
     if (this.uses('long', 0.2)) return { op, count: 12, ms: 500 };
@@ -158,7 +207,10 @@ export function drawProgram(seed: number, profile: Profile): Program {
   const draw = new Draw(seed, profile);
   const agents = times(agentCount, (at) => draw.agent(at));
   const jobCount = profile === 'tight' ? 6 : profile === 'slow' ? 2 : 4;
-  const jobs = times(jobCount, () => ({ atMs: 2500 + draw.below(4) * 700, body: draw.step(depthMax, false) }));
+  const jobs = times(jobCount, () => ({
+    atMs: 2500 + draw.below(4) * 700,
+    body: draw.step(depthMax, false),
+  }));
 
   const isUpgrade = profile.includes('upgrade');
   const first = draw.below(agentCount);

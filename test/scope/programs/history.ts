@@ -72,7 +72,8 @@ export class History {
 }
 
 /** The action and all that have caused it, the innermost first. */
-export const chainOf = (action: Action | undefined): Action[] => (action ? [action, ...chainOf(action.parent)] : []);
+export const chainOf = (action: Action | undefined): Action[] =>
+  action ? [action, ...chainOf(action.parent)] : [];
 
 export function pathOf(action: Action): string {
   const steps = chainOf(action).map(({ step }) => step.op);

@@ -1,6 +1,13 @@
 /** Defines agents that run the steps of a drawn program, and notes what they do. */
 import {
-  type AgentDefinition, AmpError, defineAgent, defineSkill, defineTopic, type Self, type SkillWork, type Usage,
+  type AgentDefinition,
+  AmpError,
+  defineAgent,
+  defineSkill,
+  defineTopic,
+  type Self,
+  type SkillWork,
+  type Usage,
 } from 'ampmesh/client';
 import { sleep } from '../../../client/connection/index.ts';
 import { agentCount, evaluate, type Step } from './draw-program.ts';
@@ -18,7 +25,8 @@ export const news = defineTopic('news');
 const nameOf = (at: number) => `w${at % agentCount}`;
 const otherThan = (self: Self, at: number) => nameOf(nameOf(at) === self.name ? at + 1 : at);
 const choiceOf = ({ dissenter }: Step, name: string) => (name === nameOf(dissenter!) ? 'no' : 'yes');
-const onlyThinks = ({ op, of = [] }: Step): boolean => ['llm', 'seq', 'par', 'nop'].includes(op) && of.every(onlyThinks);
+const onlyThinks = ({ op, of = [] }: Step): boolean =>
+  ['llm', 'seq', 'par', 'nop'].includes(op) && of.every(onlyThinks);
 const budgetOf = ({ budget }: Step) => (budget === undefined ? {} : { budget: { calls: budget } });
 const noUsage: Usage = { calls: 0, tokens: 0, cost: 0, unknown: [] };
 
@@ -56,7 +64,9 @@ export class Interpreter {
       concurrency,
       ...(budget && { budget: { calls: budget, per: 'ever' } }),
       skills: [
-        skills.act.handle((id, self, work) => (id === '' ? sleep(500).then(() => '') : handle(id, self, 'act', work))),
+        skills.act.handle((id, self, work) =>
+          id === '' ? sleep(500).then(() => '') : handle(id, self, 'act', work),
+        ),
         skills.read.handle((id, self, work) => handle(id, self, 'read', work)),
         skills.flow.handle(async function* (id, self, work) {
           yield await handle(id, self, 'flow', work);
@@ -65,12 +75,20 @@ export class Interpreter {
         ...(hasState ? [keep] : []),
       ],
       onBid: ({ goal }, self) =>
-        orders.get(goal)!.body ? handle(goal, self, 'bid').then(() => 0.6, () => undefined) : 0.6,
+        orders.get(goal)!.body
+          ? handle(goal, self, 'bid').then(
+              () => 0.6,
+              () => undefined,
+            )
+          : 0.6,
       onBallot: ({ question }, self) => this.#vote(question, self),
       async onBroadcast({ text }, self) {
         const { frame, step } = orders.get(text)!.action;
         if (otherThan(frame.self, step.by!) !== self.name) return undefined;
-        return handle(text, self, 'offer').then((offer) => ({ offer, confidence: 0.5 }), () => undefined);
+        return handle(text, self, 'offer').then(
+          (offer) => ({ offer, confidence: 0.5 }),
+          () => undefined,
+        );
       },
       ...(hasOnMessage && { onMessage: () => undefined }),
     });
@@ -136,7 +154,8 @@ export class Interpreter {
       action.error = error;
       // Whatever fails below a budget may have failed for it. The totals are checked instead.
       const isOwnFailure = error instanceof AmpError && ['AMP-1407', 'AMP-1857'].includes(error.code);
-      if (step.budget !== undefined && isOwnFailure && (action.usage?.calls ?? 0) >= step.budget) return step.op;
+      if (step.budget !== undefined && isOwnFailure && (action.usage?.calls ?? 0) >= step.budget)
+        return step.op;
 
       const culprit = Object(error).culprit ?? action.culprit ?? action;
       throw Object.defineProperty(new Error(Object(error).message), 'culprit', { value: culprit });
@@ -204,7 +223,8 @@ export class Interpreter {
   /** Uses the agent's scarce resource. */
   async #occupy(action: Action, wait: (ms: number) => Promise<void>): Promise<void> {
     const { frame, step } = action;
-    const isDoomed = step.count !== 12 && chainOf(action).some((one) => ['cancel', 'fail'].includes(one.step.op));
+    const isDoomed =
+      step.count !== 12 && chainOf(action).some((one) => ['cancel', 'fail'].includes(one.step.op));
 
     if (frame.work) {
       this.#busy.add(action);
@@ -251,7 +271,11 @@ export class Interpreter {
     const items: string[] = [];
     let looped: string | undefined;
 
-    for await (const item of frame.self.stream(skills.flow, this.#order(action, step.of![0]), this.#route(action))) {
+    for await (const item of frame.self.stream(
+      skills.flow,
+      this.#order(action, step.of![0]),
+      this.#route(action),
+    )) {
       items.push(item);
       looped ??= await loopBody();
     }
@@ -271,11 +295,16 @@ export class Interpreter {
 
     try {
       const keyed = Object.fromEntries(parts.map((part, at) => [`p${at}`, part]));
-      const { results, usage = noUsage } = await frame.self.formCoalition({ goal, parts: keyed, ...budgetOf(step) });
+      const { results, usage = noUsage } = await frame.self.formCoalition({
+        goal,
+        parts: keyed,
+        ...budgetOf(step),
+      });
       action.usage = usage;
       return `team(${Object.values(results)})`;
     } catch (error) {
-      if (error instanceof AmpError && error.facts.missing) action.usage = (error.facts.usage as Usage) ?? noUsage;
+      if (error instanceof AmpError && error.facts.missing)
+        action.usage = (error.facts.usage as Usage) ?? noUsage;
       throw error;
     }
   }
@@ -284,7 +313,13 @@ export class Interpreter {
     const { step, frame } = action;
     action.limitMs = 315_000;
 
-    const { outcome, reason, ballots, missing, usage = noUsage } = await frame.self.decide({
+    const {
+      outcome,
+      reason,
+      ballots,
+      missing,
+      usage = noUsage,
+    } = await frame.self.decide({
       question: this.#order(action, step.of![0]),
       options: ['yes', 'no'],
       voters: step.voters!.map(nameOf),

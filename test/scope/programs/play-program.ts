@@ -27,7 +27,9 @@ export async function playProgram(program: Program): Promise<History> {
   // The test ends by throwing, because `testMesh` would report the errors that the program has planned.
   await testMesh(init, async (mesh) => {
     const running = await startAgents(mesh, history, interpreter);
-    const jobs = program.jobs.map(({ atMs, body }) => sleep(atMs).then(() => runJob(mesh, history, interpreter, body)));
+    const jobs = program.jobs.map(({ atMs, body }) =>
+      sleep(atMs).then(() => runJob(mesh, history, interpreter, body)),
+    );
     const faults = program.faults.map((fault) => inject(mesh, interpreter, running, fault));
     await within(Promise.all([...jobs, ...faults]), jobsMsMax);
 
@@ -70,7 +72,8 @@ async function runJob(mesh: TestMesh, history: History, interpreter: Interpreter
     const culprit: Action = Object(error).culprit;
     const { kind, forMs = 0 } = history.hardFault ?? {};
     // A broadcast is best effort.
-    const isShortStall = (kind === 'freeze' || kind === 'cut') && forMs <= shortStallMs && culprit.step.op !== 'cast';
+    const isShortStall =
+      (kind === 'freeze' || kind === 'cut') && forMs <= shortStallMs && culprit.step.op !== 'cast';
     if (kind === undefined || isShortStall)
       history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${Object(culprit.error).message}`);
   }
@@ -103,13 +106,15 @@ async function checkPlaces({ user }: TestMesh, history: History, running: readon
 /** Whatever was confirmed has taken effect, and nothing twice. */
 async function checkEffects({ user }: TestMesh, history: History): Promise<void> {
   const all = (op: Step['op']) => history.actions.filter(({ step }) => step.op === op);
-  const done = (op: Step['op']) => new Set(all(op).flatMap(({ id, endedAt, error }) => (endedAt && !error ? id : [])));
+  const done = (op: Step['op']) =>
+    new Set(all(op).flatMap(({ id, endedAt, error }) => (endedAt && !error ? id : [])));
 
   for (const [key, calls] of Map.groupBy(all('keyed'), (one) => one.key!)) {
     const ids = (await user.call(skills.keep, '', { key })).split(',');
     for (const { id } of calls) {
       const count = ids.filter((one) => one === id).length;
-      if (count > 1 || (count === 0 && done('keyed').has(id))) history.breach('state', `${id}: ${count} times`);
+      if (count > 1 || (count === 0 && done('keyed').has(id)))
+        history.breach('state', `${id}: ${count} times`);
     }
   }
 

@@ -1,0 +1,45 @@
+/** The programs of docs/teams.md are those of examples/teams/, and print what the page shows. */
+import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
+import { openSharedVenv } from '../python/venv.ts';
+import { makeFolder } from '../sources/local-share.ts';
+
+const guide = readFileSync(fromRoot('docs/teams.md'), 'utf8');
+const outputs = [...guide.matchAll(/```text\n([\s\S]*?)```/g)].map(([, text]) => text!.trim().split('\n'));
+const squeeze = (line: string) => line.replace(/\s+/g, ' ').trim();
+
+describe.each(['handoff', 'chat', 'research'].map((name, at) => [name, outputs[at]!] as const))(
+  '%s',
+  (name, lines) => {
+    test.each(['ts', 'py'])('%s', async (extension) => {
+      const file = fromRoot(`examples/teams/${name}.${extension}`);
+      expect(guide).toContain(readFileSync(file, 'utf8'));
+
+      const home = makeFolder();
+      const env = {
+        ...process.env,
+        HOME: home,
+        AMPMESH_HOME: home,
+        VIRTUAL_ENV: (await openSharedVenv()).folder,
+      };
+      const child = spawn(ampmesh[0]!, [...ampmesh.slice(1), 'agent', 'dev', file], { cwd: home, env });
+      onTestFinished(() => void child.kill('SIGINT'));
+
+      const missing = lines.map(squeeze).filter((line) => line !== '…');
+      const printed: string[] = [];
+      child.stderr.on('data', (text) => printed.push(String(text)));
+      for await (const line of createInterface({
+        input: child.stdout,
+        signal: AbortSignal.timeout(200_000),
+      })) {
+        printed.push(line);
+        if (squeeze(line).includes(missing[0]!)) missing.shift();
+        if (missing.length === 0) break;
+      }
+      expect(missing, printed.join('\n')).toEqual([]);
+    });
+  },
+);

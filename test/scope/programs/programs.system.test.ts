@@ -1,0 +1,20 @@
+/**
+ * A nested program returns what it would on paper, and its bill equals the provider's. The profiles take turns. The long
+ * tier, or `AMPMESH_TEST_SEEDS=500`, plays that many seeds.
+ */
+import { expect, test } from 'vitest';
+import { isLong, readFirstSeed } from '../../tiers.ts';
+import { drawProgram, profiles } from './draw-program.ts';
+import { playProgram } from './play-program.ts';
+
+const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 500 : 30));
+const seeds = Array.from({ length }, (_, at) => readFirstSeed(1) + at);
+
+test.each(seeds.map((seed) => [seed, profiles[seed % profiles.length]!] as const))(
+  'seed %i, %s',
+  async (seed, profile) => {
+    const { breaches, actions } = await playProgram(drawProgram(seed, profile));
+    expect(Object.fromEntries(breaches)).toEqual({});
+    expect(actions.length).toBeGreaterThan(1);
+  },
+);
