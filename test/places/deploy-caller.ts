@@ -1,0 +1,23 @@
+/** The caller of `deploy.system.test.ts`. Each line on stdin lists skills. It calls all at once, and prints how they end. */
+import { createInterface } from 'node:readline';
+import { defineAgent, defineSkill } from '../../client/define/index.ts';
+import { startAgents } from '../../client/define/start-agents.ts';
+
+export interface CallEnd {
+  readonly skill: string;
+  readonly answer?: string;
+  readonly error?: string;
+}
+
+const [self] = await startAgents([defineAgent({ name: 'caller' })], { onWarning: console.error });
+
+function call(skill: string): Promise<CallEnd> {
+  return self!.call(defineSkill({ name: skill, description: skill }), '', { timeoutMs: 3_600_000 }).then(
+    (answer) => ({ skill, answer }),
+    (error) => ({ skill, error: String(error) }),
+  );
+}
+
+for await (const line of createInterface({ input: process.stdin }))
+  console.log(JSON.stringify(await Promise.all((JSON.parse(line) as string[]).map(call))));
+process.exit();
