@@ -77,7 +77,7 @@ async function duringBacklog(action: () => Promise<unknown>) {
 beforeAll(async () => {
   machine.env.PATH = [dirname((await openSharedVenv()).python), machine.env.PATH].join(delimiter);
   await machine.run('up', '--name', 'host', ...(await ownPortFlags()));
-  await machine.run('deploy', 'allow', (await machine.run('deploy', 'invite')).trim());
+  await machine.run('deploy', 'allow');
   writeProject();
   await machine.run('deploy', 'shop');
 
@@ -101,7 +101,7 @@ test('an upgrade fails none of the waiting calls, and the new version runs most 
 
 test('an added replica takes waiting calls within five seconds', async () => {
   async function scale(): Promise<void> {
-    await machine.run('deploy', 'scale', 'shop', '2');
+    await machine.run('deploy', 'shop', '--replicas', '2');
     await new Promise((resolve) => setTimeout(resolve, 5_000));
   }
 
@@ -114,7 +114,7 @@ test('an added replica takes waiting calls within five seconds', async () => {
 });
 
 test('a version that always fails passes a trial without calls, and is rolled back after its first calls', async () => {
-  await machine.run('deploy', 'scale', 'shop', '1');
+  await machine.run('deploy', 'shop', '--replicas', '1');
   writeProject({ isBroken: true });
   expect(await machine.run('deploy', 'shop', '--trial', '2s')).toContain('Version 3 of shop runs');
   expect((await survey(machine)).deployments).toMatchObject([{ version: 3, isOnProbation: true }]);
