@@ -21,6 +21,7 @@ import type { ConsensusService } from './consensus-service.ts';
 import type { OpenedDecision } from './decision-opening.ts';
 import { ballotsCloseAtOf, type KnownDecision, listValidBallots } from './decision-store.ts';
 import type { VoteEnd } from './describe-outcome.ts';
+import { fitsProposal } from './vote-size.ts';
 
 export interface CountAgreementComponents {
   readonly core: PeerCore;
@@ -42,21 +43,27 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
 
   const hasEnough = ballots.size >= opened.ballotsMin;
   const overtimeMs = hasEnough ? consensusMs : listenMs;
+  const deadlineAtMs = opened.hasTerms ? ballotsCloseAtOf(known) + overtimeMs : decision.closesAt;
+
+  const count = hasEnough
+    ? closeDecision(core.keys, { decision, ballots: [...ballots.values()].flat() })
+    : undefined;
+  // The others have nearly the same ballots, so waiting for the deadline would not help.
+  const isTooLarge = count !== undefined && !fitsProposal(count);
+
   consensus.open({
     roster,
     attachments: opening.attachments.filter((one) =>
       roster.record.members.some((member) => member.did === one.agent),
     ),
     self: self.did as Did,
-    candidate: hasEnough
-      ? closeDecision(core.keys, { decision, ballots: [...ballots.values()].flat() })
-      : undefined,
+    candidate: isTooLarge ? undefined : count,
     isValid: (value) => checkCount(core.keys, opened, value).ok,
     isUnwanted: (value) => omitsDecisiveBallot(known, value),
     openedAtMs: opening.openedAt,
-    deadlineAtMs: opened.hasTerms ? ballotsCloseAtOf(known) + overtimeMs : decision.closesAt,
+    deadlineAtMs: isTooLarge ? Math.min(deadlineAtMs, core.clock.nowMs() + listenMs) : deadlineAtMs,
     onDecision: (agreed, file) => onEnd(known, { file, count: agreed.proposed.value as BallotCertificate }),
-    onUndecided: (level, file) => onEnd(known, { file, level }),
+    onUndecided: (level, file) => onEnd(known, { file, level, isTooLarge }),
     onEvidence: (culprit, evidence, file) => onLie(known, culprit, evidence, file),
     onFinish: () => core.countIgnored('consensus', 'finished'),
   });

@@ -6,3 +6,4 @@ export { saveManifest, takeManifest } from './manifest.ts';
 export type { SpaceService, SpaceServiceComponents } from './space-service.ts';
 export { readContext, summarize } from './space-summary.ts';
 export { SpacesModule } from './spaces-module.ts';
+export { isAheadOfMembers } from './vote-members.ts';
