@@ -88,6 +88,8 @@ export const indexMessageSchema = z.discriminatedUnion('kind', [
     similarityMin: z.number().min(-1).max(1),
     have: z.array(shortId).max(500),
     filter: filterSchema.optional(),
+    /** The reply should have `refusedNodes`. */
+    wantsAll: z.boolean().optional(),
   }),
   z.strictObject({
     kind: z.literal('ranked'),
@@ -95,6 +97,8 @@ export const indexMessageSchema = z.discriminatedUnion('kind', [
     records: z.array(entry).max(100),
     /** The holder rejected records for this bucket, so more may be stored at the next-closest nodes. */
     isFull: z.boolean(),
+    /** In the bucket of a skill's name: the nodes whose records the holder has rejected. */
+    refusedNodes: z.array(f.did).max(discoveryLimits.censusNodesMax).optional(),
   }),
   z.strictObject({ kind: z.literal('probe'), request, agents: z.array(f.did).max(100) }),
   /** Which of the probed agents are attached here now, and how busy they are. */

@@ -36,6 +36,8 @@ export const discoveryLimits = {
   pullNodesMax: 64,
   /** Hits that one query may ask for. */
   hitsMax: 1_000,
+  /** Nodes that a holder lists because it had no room for their workers of one skill. */
+  censusNodesMax: 1_000,
   /** Skills in one query. */
   skillsMax: 32,
 } as const;

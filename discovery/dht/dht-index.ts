@@ -24,7 +24,7 @@ import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
 import { QueryRunner } from './query-runner.ts';
 import type { QueryRunnerComponents } from './query-runner-types.ts';
-import type { DhtFound } from './query-state.ts';
+import type { BucketFacts, DhtFound } from './query-state.ts';
 import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';
@@ -313,8 +313,14 @@ export class DhtIndex
     const records = ranked.map(({ entry }) =>
       packEntry(entry.capability, hasModel ? entry.annex : undefined),
     );
-    const isFull = this.#holder.overflows(bucket!);
-    const answer = { kind: 'ranked' as const, request: message.request, records, isFull };
+    const { isFull, refusedNodes } = this.describeBucket(bucket!, atMs);
+    const answer = {
+      kind: 'ranked' as const,
+      request: message.request,
+      records,
+      isFull,
+      ...(message.wantsAll && { refusedNodes }),
+    };
     return [{ type: 'send-index-message', to: from, message: answer }];
   }
 
@@ -371,8 +377,8 @@ export class DhtIndex
       : undefined;
   }
 
-  isFullHere(bucket: string): boolean {
-    return this.#holder.overflows(bucket);
+  describeBucket(bucket: string, nowMs: number): BucketFacts {
+    return { isFull: this.#holder.overflows(bucket), refusedNodes: this.#holder.listRefused(bucket, nowMs) };
   }
 
   ownLoad(agent: string, node: string): number | undefined | 'foreign' {
@@ -383,7 +389,8 @@ export class DhtIndex
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[] {
     const wanted = { vector, limit: 100, similarityMin: 0, have: new Set<string>(), filter: query.filter };
     const kept = this.#holder.query({ ...wanted, bucket: this.#scopeOf(bucket, vector) }, nowMs);
-    const own = this.#own.query({ ...wanted, bucket: ownBucket, among: this.#attached }, nowMs);
+    const limit = Math.max(wanted.limit, query.limit ?? 0);
+    const own = this.#own.query({ ...wanted, limit, bucket: ownBucket, among: this.#attached }, nowMs);
     return [...kept, ...own].map(({ entry }) => entry);
   }
 

@@ -2,7 +2,7 @@
 import { builtinDimensions } from '../embed/index.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { DhtSettings } from './dht-settings.ts';
-import { type DhtQuery, poolSize, type Skill } from './query-state.ts';
+import { type DhtQuery, poolMax, poolSize, type Skill } from './query-state.ts';
 
 /** Typical encoded sizes of a record with its attachment record, and of an annex with the embedding model's vector. */
 const usualBytes = { record: 1_600, annex: 1_200 } as const;
@@ -26,6 +26,11 @@ export function estimateCost(ask: DhtQuery, ring: number, ringSize: number, open
   };
 }
 
+/** Returns how many more messages the query may cause. */
+export function countMessagesLeft(ask: DhtQuery, { messagesMax }: DhtSettings): number {
+  return ask.census === undefined ? messagesMax - ask.messageCount : Number.POSITIVE_INFINITY;
+}
+
 /** Returns how many candidates the skill needs, and how many records to request from each of these holders. */
 export function planHolderRequests(
   ask: DhtQuery,
@@ -33,6 +38,8 @@ export function planHolderRequests(
   holderCount: number,
   { settings, vectors }: { readonly settings: DhtSettings; readonly vectors: VectorSource },
 ) {
+  if (ask.census !== undefined) return { enoughCount: ask.limit, wantedCount: poolMax };
+
   const { ringSize, bytesMax } = settings;
   const hasModel = skill.vector.length > vectors.dimensions;
   // The embedding model's vector doubles a record's size, so fetch only one spare.

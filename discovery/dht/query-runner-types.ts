@@ -8,7 +8,7 @@ import type { FindClosest } from './announcer.ts';
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 import type { OwnLoads } from './live-candidates.ts';
-import type { DhtFound } from './query-state.ts';
+import type { BucketFacts, DhtFound } from './query-state.ts';
 
 export interface QueryRunnerComponents extends OwnLoads {
   readonly settings: DhtSettings;
@@ -25,8 +25,8 @@ export interface QueryRunnerComponents extends OwnLoads {
   readonly isSparse: boolean;
   /** In a mesh small enough to query every node: all other nodes, and the bucket of their own records. */
   everybody(skillCount: number): { readonly bucket: string; readonly nodes: readonly NodeId[] } | undefined;
-  /** Whether this node is rejecting new records for the bucket because it is full. */
-  isFullHere(bucket: string): boolean;
+  /** What this node would reply as a holder of the bucket, apart from its records. */
+  describeBucket(bucket: string, nowMs: number): BucketFacts;
 }
 
 export type QueryRunnerEffect = FindClosest | SendIndexMessage | DhtFound;

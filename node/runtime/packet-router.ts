@@ -11,7 +11,7 @@ import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts
 import { isCallPacket, judgeBundle } from './core/index.ts';
 import type { Modules } from './modules.ts';
 import { type MachineName, ruleOfPacket, ServerBoundary } from './servers/index.ts';
-import { mayHandOver } from './spaces/index.ts';
+import { isAheadOfMembers, mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {
   readonly #modules: Modules;
@@ -91,6 +91,8 @@ export class PacketRouter {
         return this.#modules.spaces.handover.onPacket(from, body);
       case 'attachments':
         return this.#modules.presence.attachments.sync?.onPacket(from, body);
+      case 'names':
+        return this.#modules.presence.names.admitReply(from, body);
       case 'beacon':
         return void this.#modules.capabilities.admitBeacon(body);
       case 'roster':
@@ -127,6 +129,10 @@ export class PacketRouter {
 
   #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope, text } = message;
+    // Without a receipt, it is sent again.
+    if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, this.#core.clock.nowMs()))
+      return this.#core.countIgnored('mail', 'voters-not-known-yet');
+
     for (const receiver of receivers) {
       // If the receiver has moved, tell the sender its new node. Messages for unknown agents are not stored.
       if (this.#modules.presence.local.get(receiver) === undefined) {
@@ -191,6 +197,8 @@ export class PacketRouter {
         return this.#modules.roster.judgePublished(body);
       case 'topic-heads':
         return this.#modules.messaging.subscriptions.admitHeads(origin, body);
+      case 'names':
+        return this.#modules.presence.names.answer(origin, body);
       case 'play':
         return this.#modules.experience.learning.judgePublished(body);
       case 'beacon':

@@ -77,7 +77,7 @@ export class BriefSearch {
         ({ hits }) => hits.flatMap((hit) => hit.instances ?? [hit]).length <= limit,
       );
       const complete = fitsLimit && !provenance.reasons.includes(cutReason);
-      done({ items, complete, explain: { via: provenance.via } });
+      done({ items, complete, explain: { via: provenance.via, reportsCuts: true } });
     }
 
     const isLocal = named?.every((did) => this.#parts.presence.local.get(did as Did) !== undefined);

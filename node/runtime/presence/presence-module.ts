@@ -6,6 +6,7 @@ import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import type { RosterLocations } from './attachment-lookup.ts';
 import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
+import { NameLookup } from './name-lookup.ts';
 import { type LivenessListener, NodeLiveness } from './node-liveness.ts';
 import { NodeStatusLog } from './node-status-log.ts';
 
@@ -35,9 +36,12 @@ export class PresenceModule {
   readonly roll: NodeStatusLog;
   readonly envelopes: EnvelopeService;
   readonly attachments: AttachmentService;
+  readonly #core: PeerCore;
+  #names: NameLookup | undefined;
 
   constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
+    this.#core = core;
     this.local = new LocalAgents(core, registry, init);
     this.liveness = new NodeLiveness(core, listener);
     this.roll = new NodeStatusLog(core);
@@ -46,5 +50,11 @@ export class PresenceModule {
       { core, registry, local: this.local, directory, listener },
       init,
     );
+  }
+
+  /** Created at first use, because only a large mesh needs it. */
+  get names(): NameLookup {
+    this.#names ??= new NameLookup({ core: this.#core, local: this.local, attachments: this.attachments });
+    return this.#names;
   }
 }

@@ -31,6 +31,7 @@ export const machineRules = {
   handover: 'work',
   memory: 'work',
   moderation: 'work',
+  names: 'work',
   outcome: 'work',
   play: 'work',
   'topic-heads': 'work',
