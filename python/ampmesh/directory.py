@@ -17,12 +17,15 @@ Value = TypeVar("Value")
 WAIT_SECONDS, POLL_SECONDS = 5, 0.1
 # How long the replicas of a skill are remembered, if the node reports changes and if it does not.
 WATCHED_SECONDS, UNWATCHED_SECONDS = 30, 1
+# A long list costs a packet for each of its nodes, and one newcomer changes little.
+SECONDS_PER_REPLICA, LONG_LIST_SECONDS_MAX = 0.05, 10
 SIMILARITY_MIN = 0.25
 BEST_SHARE = 2 / 3
 # The limits of one reply, as in protocol/crowds.ts. Replicas beyond the whole records come without their schemas.
 PAGE_ITEMS_MAX = 1000
 WHOLE_RECORDS_MAX = 100
 TAG_LENGTH_MAX = 64
+NAME_LENGTH_MAX = 64
 
 
 class HasDid(Protocol):
@@ -113,7 +116,7 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
             )
             if hits := [hit for item in found["items"] for hit in item["hits"]]:
                 break
-        if len(hits) == WHOLE_RECORDS_MAX:
+        if len(hits) == WHOLE_RECORDS_MAX or "cut" in found.get("explain", {}).get("reasons", []):
             best = {hit["agent"] for hit in hits}
             [others] = await discover_all(connection, {**asked, "text": text})
             hits += [hit for hit in others if hit["agent"] not in best]
@@ -121,7 +124,8 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
         listed.update((one["did"], one) for one in hits and await list_agents(connection, list(listed)))
         health = await _read_health(connection, skill.name) if len(hits) > 1 else {}
         is_watched = can_watch and found.get("explain", {}).get("via") == "gossip"
-        return WATCHED_SECONDS if is_watched else UNWATCHED_SECONDS, [
+        unwatched_seconds = max(UNWATCHED_SECONDS, min(LONG_LIST_SECONDS_MAX, len(hits) * SECONDS_PER_REPLICA))
+        return WATCHED_SECONDS if is_watched else unwatched_seconds, [
             Replica(
                 did,
                 listed[did]["name"],
@@ -159,13 +163,31 @@ async def list_agents(connection: Connection, dids: list[str] | None = None) -> 
         first = await list_agents(connection, dids[:PAGE_ITEMS_MAX])
         return first + await list_agents(connection, dids[PAGE_ITEMS_MAX:])
 
+    agents, _ = await _read_pages(connection, {"agents": dids} if dids else {})
+    return agents
+
+
+async def _list_agents_with(connection: Connection, name: str) -> list[Message]:
+    """All known agents. In a large mesh the node knows only some, so it asks the other nodes for this one."""
+    known, knows_all = await _read_pages(connection, {})
+    is_known = any(one["isOnline"] and is_addressed(one, name) for one in known)
+    if is_known or knows_all or not 0 < len(name) <= NAME_LENGTH_MAX:
+        return known
+
+    # A node up to 0.10.0 ignores `name`, and lists nobody.
+    found, _ = await _read_pages(connection, {"agents": [], "name": name})
+    dids = {one["did"] for one in found}
+    return found + [one for one in known if one["did"] not in dids]
+
+
+async def _read_pages(connection: Connection, wanted: Message) -> tuple[list[Message], bool]:
+    """The agents that match, and whether the node knows all agents of the mesh."""
     agents: list[Message] = []
-    wanted: Message = {"agents": dids} if dids else {}
     while True:
         found = await connection.request(type="query", what="agents", limit=PAGE_ITEMS_MAX, filter=wanted)
         agents += found["items"]
         if "next" not in found.get("explain", {}):
-            return agents
+            return agents, found.get("explain", {}).get("knowsAll", True)
         wanted["after"] = found["explain"]["next"]
 
 
@@ -208,7 +230,9 @@ async def resolve(connection: Connection, ref: AgentRef) -> Peer:
         )
         own = [one for one in list_serving(listed) if one["did"] == wanted]
         return next(map(_to_peer, own or one_per_agent(listed)), Peer(wanted, wanted))
-    known = await _poll(lambda: list_agents(connection), lambda some: any(is_addressed(one, wanted) for one in some))
+    known = await _poll(
+        lambda: _list_agents_with(connection, wanted), lambda some: any(is_addressed(one, wanted) for one in some)
+    )
     named = one_per_agent(list_by_name(known, wanted))
     online = [one for one in named if one["isOnline"]]
     if len(online) > 1:
