@@ -14,11 +14,11 @@ export interface ProgramContext<Settings = BehaviourSettings>
   /**
    * Returns one of the scenario's LLMs in the form that `createModelExpert` takes. Responses are cached and replayed.
    */
-  model(
-    name: string,
-  ): (request: {
+  model(name: string): (request: {
     readonly prompt: string;
     readonly system?: string;
+    /** The JSON Schema of the reply. */
+    readonly schema?: Readonly<Record<string, unknown>> | undefined;
     readonly signal?: AbortSignal;
   }) => Promise<{ readonly text: string; readonly tokenCount: number }>;
 }

@@ -3,14 +3,15 @@ import { setImmediate as yieldToPromises } from 'node:timers/promises';
 import { listFeatures } from '../node/gateway/features.ts';
 import { LockStep, mainReceiver, Pipe, type TestAction, type TestFault } from '../sim/python/index.ts';
 import { answerOldest } from './test-approvals.ts';
-import { createTestWorld } from './virtual-world.ts';
+import { createTestWorld, isAboutToSwitch, testIndexes } from './virtual-world.ts';
 
 type Terms = [input: number, output: number, nodes: number, seed: number, timeLimitMs: number];
 
 /** Resolves when the test has closed the pipe, or at the time limit. */
 export async function servePythonTest(words: readonly string[]): Promise<void> {
   const [input, output, nodes, seed, timeLimitMs] = words.map(Number) as Terms;
-  const world = createTestWorld({ nodes, seed, timeLimitMs });
+  const index = testIndexes.find((one) => one === words[5]);
+  const world = createTestWorld({ nodes, seed, timeLimitMs, index });
   const machines = world.machines!;
   const cutEndings: (() => void)[] = [];
   let openApprovals = 0;
@@ -55,8 +56,9 @@ export async function servePythonTest(words: readonly string[]): Promise<void> {
     },
   });
 
-  for (const { index } of world.places) world.boot(index);
+  for (const place of world.places) world.boot(place.index);
   const untilMs = world.nowMs + timeLimitMs;
+  while (isAboutToSwitch(world, index) && world.nowMs < untilMs) world.run(1_000);
   steps.send(mainReceiver, { seed, nodeCount: nodes });
   while (!isOver && world.kernel.step(untilMs)) if (openApprovals > 0) await yieldToPromises();
 }

@@ -22,7 +22,13 @@ import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import type { TestFaults } from './test-faults.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
-import { runVirtually, type VirtualWorld } from './virtual-world.ts';
+import {
+  isAboutToSwitch,
+  runVirtually,
+  type TestIndex,
+  testIndexes,
+  type VirtualWorld,
+} from './virtual-world.ts';
 
 export interface TestMeshInit {
   /** The number of nodes. @default 3 */
@@ -31,6 +37,8 @@ export interface TestMeshInit {
   readonly seed?: number;
   /** The round trip between any two nodes, in ms. @default 2 to 40 */
   readonly roundTripMs?: number;
+  /** How nodes find agents. With `auto`, as on real nodes, a mesh of 64 or more switches to the DHT before the test begins. @default 'gossip' */
+  readonly index?: TestIndex;
   /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. */
   readonly llm?: StartAgentsInit['llm'];
   /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
@@ -93,6 +101,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     sources: z.record(z.string(), aFunction).optional(),
     timeLimitMs: count,
     roundTripMs: count,
+    index: z.enum(testIndexes).optional(),
   });
   const {
     nodes = 3,
@@ -100,13 +109,15 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     timeLimitMs = 600_000,
     llm = () => fail('Give testMesh the option `llm` to answer `self.llm`.'),
   } = init;
-  const { roundTripMs } = init;
+  const { roundTripMs, index } = init;
   const link =
     roundTripMs === undefined ? undefined : ({ latency: { kind: 'constant', ms: roundTripMs / 2 } } as const);
-  return runVirtually({ nodes, seed, timeLimitMs, link }, async (virtual) => {
+  return runVirtually({ nodes, seed, timeLimitMs, link, index }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
-    const value = await test(await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls));
+    const mesh = await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls);
+    while (isAboutToSwitch(virtual.world, index)) await sleep(settleMs);
+    const value = await test(mesh);
     for (const { index } of virtual.world.places) virtual.machines.thaw(index);
     await calls.finish();
     // The last claims and traces reach their handlers, which may fail.

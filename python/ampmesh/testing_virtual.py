@@ -25,18 +25,31 @@ SETTLE_SECONDS = 3
 TEST_SECONDS = 600
 # The simulator ends this much later than the test should, in case the test blocks its own event loop.
 CLEANUP_SECONDS = 3600
+INDEXES = ("gossip", "dht", "auto")
 
 
 class VirtualMesh(Mesh):
     _world: World
 
-    def __init__(self, command: list[str], folder: Path, nodes: int = 1, *, seed: int, timeout: float = TEST_SECONDS):
+    def __init__(
+        self,
+        command: list[str],
+        folder: Path,
+        nodes: int = 1,
+        *,
+        seed: int,
+        timeout: float = TEST_SECONDS,
+        index: str = "gossip",
+    ) -> None:
         if type(seed) is not int or seed < 0:
             raise misuse("`seed` takes a whole number of 0 or more.")
+        if index not in INDEXES:
+            raise misuse(f"`index` takes one of {', '.join(INDEXES)}.")
 
         super().__init__(command, folder, nodes, timeout=timeout)
         self.user = Agent(self.user.name, failover=True)
         self._seed = seed
+        self._index = index
         self._down: set[int] = set()
         self._frozen: set[int] = set()
         self._living: dict[Agent, Process] = {}
@@ -160,7 +173,7 @@ class VirtualMesh(Mesh):
         events, their_events = os.pipe()
         their_actions, actions = os.pipe()
         theirs = (their_actions, their_events)
-        terms = (*theirs, self._count, self._seed, 1000 * (self._seconds + CLEANUP_SECONDS))
+        terms = (*theirs, self._count, self._seed, 1000 * (self._seconds + CLEANUP_SECONDS), self._index)
 
         reader = open(events, "rb")
         writer = open(actions, "wb")

@@ -4,6 +4,7 @@ import { type BehaviourSettings, fitSettings } from '../../protocol/behaviour.ts
 import { AmpError } from '../../protocol/errors.ts';
 import { agentMark, listExportedAgents } from '../../protocol/study.ts';
 import { CallFailure } from '../llm/index.ts';
+import { settingsHook } from './declared-settings.ts';
 import { type Exports, ModuleContext } from './module-context.ts';
 import { createNodeModules } from './node-modules.ts';
 import type { OutsideReader } from './outside.ts';
@@ -25,6 +26,8 @@ export class FreshModule {
   readonly #outside: OutsideReader;
   readonly #kind: ModuleKind;
   #exports: Exports = {};
+  /** Whether the module exports defined agents instead of a function. */
+  exportsAgents = false;
   /** The first forbidden call. It fails the run even if the module catches the error. */
   #refused: AmpError | undefined;
 
@@ -44,7 +47,6 @@ export class FreshModule {
     this.#places = new PlaceFinder(program);
     this.#context = ModuleContext.open(program.code, (call) => this.refuse(call), isReusable);
     this.global = this.#context.global;
-    this.global.ampmeshModule = this.#places.ownAddress;
   }
 
   /** Call after the run, to let the next one reuse the compiled code. */
@@ -60,13 +62,30 @@ export class FreshModule {
   /**
    * Evaluates the module, whose default export must be a function, unless it exports defined agents.
    * @param replaced simulated replacements for exports of Node.js modules, by module name
+   * @param given the scenario's settings. Exported agents have no context, so they read these from the module's `settings`.
    * @throws AmpError AMP-1506 if the module exports no function; AMP-1905 or AMP-1907 if it cannot run
    */
-  load(replaced: Readonly<Record<string, object>> = {}): Exports {
+  load(replaced: Readonly<Record<string, object>> = {}, given: BehaviourSettings = {}): Exports {
     const { path } = this.#program;
-    this.#exports = this.evaluate(replaced);
+    const hasFunction = () => typeof this.#exports.default === 'function';
+    const listMissed = () =>
+      Object.keys(given).filter((name) => Object(this.#exports.settings)[name] !== given[name]);
+
+    // Only afterwards is it known whether a default export is a function, which gets its settings from its context.
+    this.#exports = this.evaluate(replaced, (own, exports) => 'default' in exports || override(own, given));
+    if ('default' in this.#exports && !hasFunction() && listMissed().length > 0)
+      this.#exports = this.evaluate(replaced, (own) => override(own, given));
+
     const agents = listExportedAgents(this.#exports);
-    if (agents.length > 0 && typeof this.#exports.default !== 'function') {
+    this.exportsAgents = agents.length > 0 && !hasFunction();
+    if (this.exportsAgents) {
+      this.fit(given);
+      const [missed] = listMissed();
+      if (missed !== undefined) {
+        const advice = 'write `export const settings = { name: value }`, and do not freeze it';
+        throw badBehaviour(`${path} cannot take the setting \`${missed}\`; ${advice}`, 'settings');
+      }
+
       const simulate = Reflect.get(agents[0]!, agentMark);
       this.#exports = { ...this.#exports, default: (context: unknown) => simulate(agents, context) };
     }
@@ -76,11 +95,20 @@ export class FreshModule {
     return this.#exports;
   }
 
-  /** Like {@link load}, for a module with any exports. */
-  evaluate(replaced: Readonly<Record<string, object>> = {}): Exports {
+  /**
+   * Like {@link load}, for a module with any exports.
+   * @param onSettings gets the module's `settings` before any code reads them
+   */
+  evaluate(
+    replaced: Readonly<Record<string, object>> = {},
+    onSettings?: (own: unknown, exports: object) => void,
+  ): Exports {
     const nodeModules = createNodeModules(this.#outside, (call) => this.refuse(call), replaced);
     this.global.process = nodeModules('process');
     const module = { exports: {} };
+    this.global.ampmeshModule = Object.create(this.#places.ownAddress, {
+      [settingsHook]: { set: (own: unknown) => onSettings?.(own, module.exports) },
+    });
     const load = this.#context.compile();
     this.perform(noAgent, () => load(module, nodeModules));
     return module.exports;
@@ -138,6 +166,14 @@ export class FreshModule {
     const what = `The ${this.#kind} of ${who} threw: ${message ?? String(error)} (${place}).`;
     return new AmpError('AMP-1907', what, { agent: who, place }, error);
   }
+}
+
+/** Sets the values that have a default of the same type. `fit` reports the others. */
+function override(own: unknown, given: BehaviourSettings): void {
+  const defaults = Object(own);
+  for (const [name, value] of Object.entries(given))
+    if (Object.hasOwn(defaults, name) && typeof defaults[name] === typeof value)
+      Reflect.set(defaults, name, value);
 }
 
 /** `problem` is a sentence without a full stop. `key` is the scenario key that caused it, or `code` if none did. */

@@ -17,12 +17,13 @@ import { teamProgram } from '../teams/team-keys.ts';
 import { teamMetrics } from '../teams/team-metrics.ts';
 import type { AgentFigures } from './agent-figures.ts';
 import { helpfulAgent } from './helpful-agent.ts';
+import { chooseIndex, noteIndex } from './index-choice.ts';
 import { MailLedger } from './ledger.ts';
 import { costMetrics, meterCost } from './network-cost.ts';
 import { type OnStep, OwnCode } from './own-code.ts';
 import { PeerLog } from './peer-log.ts';
 import { PeerWorld, type PeerWorldInit } from './peer-world.ts';
-import { checkPeers, chooseIndex, derivePeers, type PeersScenario, peersKeys } from './peers-scenario.ts';
+import { checkPeers, derivePeers, type PeersScenario, peersKeys } from './peers-scenario.ts';
 import { runPhases, scheduleChurn } from './phases.ts';
 import { runLight } from './run-light.ts';
 import { runStepped } from './run-stepped.ts';
@@ -319,9 +320,6 @@ function repeat(world: PeerWorld, perSecond: number, run: RunPhase, action: () =
   next(world.nowMs + 1_000 / perSecond);
 }
 
-const directoryNote =
-  'Runs of more than 1,000 peers used the DHT (`index: dht`). With the DHT, finding an agent takes longer. If many agents have nearly the same capability, semantic search finds only about 500 of them. Set `index:` to use the same index at all sizes.';
-
 function summarise(
   world: PeerWorld,
   ledger: MailLedger,
@@ -338,6 +336,7 @@ function summarise(
   );
   const { accepted, handed } = ledger.totals();
   const { counters } = world.gossip.network;
+  const indexNote = noteIndex(scenario);
   return {
     metrics: {
       // Digests cover this name, so `deliveredShare` is stored under its released name.
@@ -364,7 +363,7 @@ function summarise(
       pathsMissing: coverage.missing(scenario.mustHappen ?? []).length,
       eventsPerSecond: per(world.kernel.eventCount * 1000, virtualMs),
     },
-    ...(scenario.index === undefined && chooseIndex(scenario) === 'dht' ? { notes: [directoryNote] } : {}),
+    ...(indexNote !== undefined && { notes: [indexNote] }),
     digest: String(world.kernel.digest),
     eventCount: world.kernel.eventCount,
   };

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { RandomStream } from '../clock/random.ts';
 import { parseLocated } from '../scenario/located.ts';
 import { checkShape } from '../scenario/shape.ts';
-import { chooseIndex } from './peers-scenario.ts';
+import { chooseIndex } from './index-choice.ts';
 import { drawSettings } from './population.ts';
 import { topologyField } from './topology.ts';
 

@@ -61,7 +61,7 @@ export type PeersScenario = TeamScenario &
       | { readonly metric: string; readonly atLeast?: number; readonly atMost?: number };
     readonly network: LinkSettings;
     readonly connections?: ConnectionSettings;
-    /** The discovery index. By default {@link chooseIndex} selects it by the number of peers. */
+    /** The discovery index. By default `chooseIndex` selects it by the number of peers. */
     readonly index?: IndexChoice;
     readonly behaviour?: string;
     readonly program?: string;
@@ -131,8 +131,8 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     note: 'models and reports what libp2p costs: handshakes, keep-alive traffic, relays for a share of hidden nodes, a limit on connections, and with `greetings` what nodes exchange on each connection',
   },
   index: {
-    ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),
-    note: 'how agents are announced: to every node (`gossip`), to the DHT and to neighbouring nodes (`dht`, the default above 1,000 peers), or in both ways (`both`)',
+    ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both', 'auto'] }),
+    note: 'how agents are announced: to every node (`gossip`), to the DHT and to neighbouring nodes (`dht`, the default above 1,000 peers), in both ways (`both`), or as real nodes do, which switch to the DHT from 64 nodes on (`auto`)',
   },
   behaviour: {
     ...optional(text),
@@ -440,16 +440,6 @@ function loadAlone(program: BehaviourProgram): FreshModule {
     new PeerWorld({ seed: 0, peerCount: 1, link: { latency: { kind: 'constant', ms: 1 } } }),
   );
   return module;
-}
-
-/**
- * Largest mesh that uses the gossip index by default. Its memory is quadratic: 1,000 peers were measured at 1.9 GB,
- * half of a thread's limit.
- */
-const gossipPeersMax = 1_000;
-
-export function chooseIndex({ index, peers }: Pick<PeersScenario, 'index' | 'peers'>): IndexChoice {
-  return index ?? (peers > gossipPeersMax ? 'dht' : 'gossip');
 }
 
 /** The settings of each agent, by index. @param outside records the population file that is read */

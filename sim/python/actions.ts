@@ -10,7 +10,7 @@ export type NetworkAction =
   | { type: 'close'; id: number }
   /** `data` is base64 for an upload, and `null` for a download. */
   | { type: 'blob'; id: number; node: number; path: string; data: string | null }
-  | { type: 'llm'; id: number; model: string; prompt: string; system: string };
+  | { type: 'llm'; id: number; model: string; prompt: string; system: string; schema?: object };
 
 export type ProgramAction =
   | { type: 'loaded'; settings: BehaviourSettings }

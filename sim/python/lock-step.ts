@@ -80,8 +80,7 @@ export class LockStep<Other> {
       case 'blob':
         return this.#reply(id, transferMs, () => this.#transfer(action));
       case 'llm': {
-        const { model, prompt, system } = action;
-        const thought = this.#init.world.thinker.ask(this.#loop.current, model, prompt, system);
+        const thought = this.#init.world.thinker.askInForm(this.#loop.current, action.model, action);
         return this.#reply(id, thought.answerMs, thought.finish);
       }
       default:

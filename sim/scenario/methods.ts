@@ -103,11 +103,10 @@ export function describeMethods(
       : `We used ${software}, with its built-in model “${about.model.name}”. This model simulates one mechanism, without full nodes or an LLM.`,
     design,
     ...listModes(runs).map((mode) => modeWords[mode]),
-    ...describeSetup(
-      about,
-      settings,
-      runs.flatMap(({ result }) => result.cases?.length ?? []),
-    ),
+    ...describeSetup(about, settings, {
+      questions: runs.flatMap(({ result }) => result.cases?.length ?? []),
+      agents: runs.flatMap(({ result }) => result.agentCount ?? []),
+    }),
     ...describeLlms(runs),
     describeIntervals(about, summary, runs),
     ...(isTested

@@ -1,6 +1,9 @@
 /** Describes the setup of an experiment in plain sentences: agents, graph, network, faults, duration and LLMs. */
+
 import { basename } from 'node:path';
+import { gossipNodesMax } from '../../node/runtime/discovery/index.ts';
 import type { Latency } from '../network/link-model.ts';
+import { chooseIndex } from '../peers/index-choice.ts';
 import type { PeersScenario } from '../peers/peers-scenario.ts';
 import { meanDegreeOf } from '../peers/topology.ts';
 import { defaultStepMs } from '../steps/index.ts';
@@ -26,16 +29,19 @@ const percent = (share: unknown) => `${Number((100 * Number(share ?? 0)).toPreci
 const seconds = (ms: unknown) => `${Number(ms) / 1_000} s`;
 const fileName = (path: string | undefined) => path && basename(path);
 
-/** @param questionCounts the number of questions in each run of a team */
-export function describeSetup(
-  about: ScenarioAbout,
-  all: Settings,
-  questionCounts: readonly number[],
-): readonly string[] {
+interface RunCounts {
+  /** In each run of a team. */
+  readonly questions: readonly number[];
+  /** In each run of a program. */
+  readonly agents: readonly number[];
+}
+
+export function describeSetup(about: ScenarioAbout, all: Settings, counts: RunCounts): readonly string[] {
   const sentences =
     about.model.name === 'peers'
       ? [
-          ...describeAgents(all, questionCounts),
+          ...describeAgents(all, counts),
+          describeIndex(all.filter(({ mode = 'full' }) => mode === 'full')),
           describeGraph(all),
           ...describeSpace(all),
           ...describeNetwork(all.filter(({ mode }) => mode !== 'stepped')),
@@ -65,8 +71,25 @@ function describeFixed(subject: string, all: readonly object[]): string | false 
   return fixed.length > 0 && `${subject} were ${joinWords(fixed)}.`;
 }
 
-function describeAgents(all: Settings, questionCounts: readonly number[]): readonly (string | false)[] {
-  if (all[0]?.agents !== undefined) return describeTeam(all, questionCounts);
+const indexWords = {
+  gossip: 'gossip',
+  dht: 'a Kademlia DHT',
+  both: 'gossip and a Kademlia DHT together',
+  auto: `gossip until the mesh had ${gossipNodesMax} nodes and then a Kademlia DHT, as real nodes do`,
+};
+
+function describeIndex(all: Settings): string | false {
+  const used = either(all, (one) => indexWords[chooseIndex({ peers: 0, ...one })]);
+  return used !== '' && `To find agents, the nodes used ${used}.`;
+}
+
+function describeAgents(all: Settings, counts: RunCounts): readonly (string | false)[] {
+  if (all[0]?.agents !== undefined) return describeTeam(all, counts.questions);
+  const peers = either(all, (one) => one.peers);
+  const agents =
+    counts.agents.length === 0
+      ? `${peers} agents`
+      : `${peers} nodes and ${joinWords(counts.agents, 'or')} agents`;
   const code = either(all, ({ behaviour, program }) => fileName(behaviour ?? program));
   const populations = either(all, ({ population }) =>
     typeof population === 'object'
@@ -79,7 +102,7 @@ function describeAgents(all: Settings, questionCounts: readonly number[]): reado
       : population && `read from ${fileName(population)}`,
   );
   return [
-    `Each run had ${either(all, ({ peers }) => peers)} agents, which ${code ? `ran the code in ${code}` : 'performed a synthetic workload'}.`,
+    `Each run had ${agents}, which ${code ? `ran the code in ${code}` : 'performed a synthetic workload'}.`,
     describeFixed(
       'The agents’ fixed parameters',
       all.map(({ settings = {} }) => settings),

@@ -12,7 +12,7 @@ import {
 import { createMeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { Transport } from '../../protocol/ports.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
-import { runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
+import { isAboutToSwitch, runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
 import { pause } from '../liveness/scene.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 
@@ -89,7 +89,7 @@ async function openLargeMesh(virtual: VirtualWorld, traffic: Traffic) {
 
   /** With `index: auto`, 64 nodes switch after their first heartbeats. */
   async function awaitDht(): Promise<void> {
-    while (!peers.every(({ capabilities }) => capabilities.mode === 'dht')) await pause(1_000);
+    while (isAboutToSwitch(virtual.world, 'auto')) await pause(1_000);
   }
 
   /** Includes the receipts and repetitions of the next seconds. */

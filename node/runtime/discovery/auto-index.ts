@@ -11,7 +11,7 @@ import { type Beacon, beaconIntervalMs, leaseIntervals } from '../../../discover
  * The gossip index is exact and lists every agent, but costs each node ten heartbeats per second instead of one. It is
  * kept below this number of nodes. A node follows its neighbours from half of that, and returns below a quarter.
  */
-const gossipNodesMax = 64;
+export const gossipNodesMax = 64;
 /** Beyond this, a node that depends on gossip no longer brings the mesh back to it. */
 const beyondGossipNodes = 5_000;
 /** Nodes count toward the size for this long. Their leases would not do: those lapse when gossip overloads the mesh. */

@@ -1,5 +1,6 @@
 /** Discovery on a node: announces and stores capability records, and searches them semantically. */
 
+export { gossipNodesMax } from './auto-index.ts';
 export type { IndexChoice } from './capability-search.ts';
 export { CapabilityService, type CapabilityServiceComponents } from './capability-service.ts';
 export type { DenseEmbedder, DenseService } from './dense-service.ts';

@@ -96,7 +96,10 @@ class VirtualNode(Node):
             if not isinstance(answer["text"], str):
                 raise misuse(f"The function of `script_llm` must return a text, not {answer['text']!r}.")
         else:
-            answer = self.world.request("llm", model=request["model"], prompt=prompt, system=texts.get("system", ""))
+            asked = {"model": request["model"], "prompt": prompt, "system": texts.get("system", "")}
+            if "response_format" in request:
+                asked["schema"] = request["response_format"]["json_schema"]["schema"]
+            answer = self.world.request("llm", **asked)
 
         reason = "length" if answer.get("isCutOff") else "stop"
         choice = {"message": {"content": answer["text"]}, "finish_reason": reason}
