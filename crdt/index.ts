@@ -49,6 +49,7 @@ export {
   createGraph,
   defaultPolicy,
   EntityVectorIndex,
+  entityTextLengths,
   findPath,
   type Graph,
   type GraphAnswer,

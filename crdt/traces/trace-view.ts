@@ -5,10 +5,12 @@
  *
  * @see Grassé, "La reconstruction du nid", 1959; Dorigo and Gambardella, "Ant Colony System", 1997 (evaporation)
  */
+
 import type { Did } from '../../protocol/brand.ts';
-import { compareText } from '../../protocol/bytes.ts';
+import { compareText, utf8 } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
+import { keyBytesMax } from '../frames/update-parser.ts';
 import type { Edit } from '../frames/update-writer.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 
@@ -197,6 +199,13 @@ export class TraceView {
   deposit(author: Did, deposit: Deposit, nowMs: number): Checked<Edit> {
     const { location, kind, amount, halfLifeMs } = deposit;
     const key = traceKey(location, kind);
+    const overBytes = utf8(key).length - keyBytesMax;
+    if (overBytes > 0) {
+      const { length } = utf8(location);
+      const what = `The text has ${length} bytes in UTF-8; with this kind, the limit is ${length - overBytes}.`;
+      return refuse('AMP-1702', what, 'location');
+    }
+
     const own = this.byAuthor.get(author);
     const old = own?.get(key)?.body;
     const isFull = old === undefined && (own?.size ?? 0) >= tracesPerAuthorMax;
