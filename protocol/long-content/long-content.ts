@@ -84,7 +84,8 @@ export async function packLong(
   const [path] = Object.keys(parts);
   if (path === undefined) return message;
   const checked = checkJson(parts, longJsonSizes);
-  if (!checked.ok) throw new AmpError(checked.refusal.code, checked.refusal.message, { path });
+  if (!checked.ok)
+    throw new AmpError(checked.refusal.code, `\`${path}\`: ${checked.refusal.message}`, { path });
   const bytes = utf8(JSON.stringify(parts));
   if (bytes.length > bytesMax) {
     const what = `A message carries at most ${bytesMax} bytes of content, not ${bytes.length}.`;

@@ -12,6 +12,7 @@ from .auction_links import Auction, CallLink, MailLink, pause, read_clock
 from .auction_machine import AuctionMachine, OpenPart
 from .directory import PAGE_ITEMS_MAX, Replica
 from .texts import without_none
+from .well_formed import cut_text
 from .wire import AUDIENCE_TAG, CALLS_TAG, AmpError
 
 # The same bidder may well answer a moment later.
@@ -168,7 +169,7 @@ async def read_standings(auction: Auction, skill: str, workers: Sequence[Replica
         return {}
 
     dids = [one.did for one in workers]
-    bidders = {"goal": auction.goal, "skill": skill, "agents": dids[:PAGE_ITEMS_MAX]}
+    bidders = {"goal": cut_text(auction.goal, 1000), "skill": skill, "agents": dids[:PAGE_ITEMS_MAX]}
     found = await connection.request(
         type="query", what="health", filter={"kinds": [f"[skill:{skill}]"], "bidders": bidders}
     )
@@ -186,7 +187,8 @@ async def read_standings(auction: Auction, skill: str, workers: Sequence[Replica
 async def read_pairs(auction: Auction) -> list[Pair]:
     """A pair that has merely finished its work together has no lead: a good record counts only if both were rated."""
     wanted = {"agents": list(auction.names)[:PAIRED_MAX]}
-    found = await auction.connection.request(type="query", what="experience", text=auction.goal, filter=wanted)
+    topic = cut_text(auction.goal, 1000)
+    found = await auction.connection.request(type="query", what="experience", text=topic, filter=wanted)
     rated = {one["agent"] for one in found["items"] if one.get("quality", {}).get("proof")}
 
     pairs = [Pair(one["a"], one["b"], one["synergy"]) for one in found.get("explain", {}).get("pairs", [])]

@@ -1,6 +1,5 @@
 """Tells the requester's node how an auction goes: for the timeline, health, ratings and the signed record."""
 
-import json
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
@@ -11,6 +10,7 @@ from .auction_links import Auction, read_clock
 from .auction_machine import CloseBidding, OpenPart, StartPart
 from .texts import without_none
 from .timeline import LISTED_MAX, WorkReporter
+from .well_formed import cut_text, write_frame
 from .wire import Message
 
 MEMBERS_MAX = 31
@@ -108,7 +108,8 @@ class AuctionReport:
             own = {one.skill.name for one in self._parts if one.key in self.done and self.done[one.key][0] == worker}
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
-        team = {"goal": self._auction.goal, "members": members, "score": len(self.done) / len(self._parts)}
+        goal = cut_text(self._auction.goal, 1000)
+        team = {"goal": goal, "members": members, "score": len(self.done) / len(self._parts)}
         self._send("end", cause=cause, team=team if FEATURE in self._auction.connection.features else None)
 
     def _rate(self, order: StartPart, score: int) -> None:
@@ -121,7 +122,7 @@ class AuctionReport:
         self._timeline.send(step, text, **without_none(facts))
 
     def _post(self, **message: Any) -> None:
-        self._auction.connection.post(json.dumps(without_none(message)))
+        self._auction.connection.post(write_frame(without_none(message)))
 
 
 def _describe_bid(bid: Bid) -> Message:

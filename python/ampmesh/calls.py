@@ -10,6 +10,7 @@ from .connection import Connection
 from .directory import discover_all
 from .replies import SMALL_GROUP_MAX, identify_sender, read_replies
 from .thinking import TOTAL_MS
+from .well_formed import cut_text
 from .wire import THINKING_MARK, AmpError, as_text, log
 
 OFFER_SECONDS = 2
@@ -65,7 +66,7 @@ async def collect_offers(connection: Connection, account: Account, text: str, se
 async def _find_crowd(connection: Connection, text: str) -> set[str]:
     """The agents that fit a request, if they are a crowd."""
     try:
-        found = await discover_all(connection, {"text": text[:1000], "filter": {"without": [connection.did]}})
+        found = await discover_all(connection, {"text": cut_text(text, 1000), "filter": {"without": [connection.did]}})
     except AmpError as error:
         log.warning("It is unknown whether offers are missing: %s", error)
         return set()

@@ -18,6 +18,7 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 from .keys import Key
 from .node import Node, home
 from .running import Workload
+from .well_formed import write_frame
 from .wire import AmpError, Message, activity, as_text, log, new_id, remember
 
 MESSAGE_BYTES_MAX = 256 * 1024
@@ -26,6 +27,7 @@ JOIN_CAPABILITIES_MAX = 32
 # Messages in one WebSocket frame, and their characters before the last one.
 BATCH_MAX, BATCH_CHARS_MAX = 64, 8192
 WARNINGS = ("AMP-1203", "AMP-1403")
+NODE_FAILED = "AMP-1306"
 TAKEN_OVER = "AMP-1209"
 
 
@@ -161,7 +163,7 @@ class Connection:
     async def announce(self, capability: Message) -> None:
         self.capabilities[:] = [one for one in self.capabilities if one["capability"] != capability["capability"]]
         self.capabilities.append(capability)
-        await self._write(json.dumps({"type": "announce", "capability": capability}))
+        await self._write(write_frame({"type": "announce", "capability": capability}))
 
     async def withdraw(self, name: str) -> None:
         self.capabilities[:] = [one for one in self.capabilities if one["capability"] != name]
@@ -170,7 +172,7 @@ class Connection:
     async def subscribe(self, filter: Message, listener: Callable[[Message], object]) -> Callable[[], None]:
         """The subscription survives a reconnect. Returns a function that ends it."""
         key = new_id()
-        self._subscriptions[key] = (json.dumps({"type": "subscribe", "subscription": key, "filter": filter}), listener)
+        self._subscriptions[key] = (write_frame({"type": "subscribe", "subscription": key, "filter": filter}), listener)
         await self._write(self._subscriptions[key][0])
 
         def stop() -> None:
@@ -222,9 +224,11 @@ class Connection:
         if self.reading.done():
             raise AmpError("AMP-1211", "The agent has left the mesh.")
         fields = {name: value for name, value in message.items() if value is not None}
-        text = json.dumps(fields, ensure_ascii=False, allow_nan=False)
+        text = write_frame(fields)
         if len(text.encode()) > MESSAGE_BYTES_MAX:
-            raise AmpError("AMP-1002", f"A message can have at most {MESSAGE_BYTES_MAX} bytes. Send more as a file.")
+            largest = max(fields, key=lambda name: len(json.dumps(fields[name])))
+            what = f"A message can have at most {MESSAGE_BYTES_MAX} bytes, and `{largest}` is too large."
+            raise AmpError("AMP-1002", f"{what} Send more as a file.")
         answer: asyncio.Future[Message] = self.loop.create_future()
         self._waiting[key] = (answer, text if is_repeatable else None)
         try:
@@ -274,7 +278,7 @@ class Connection:
                 "features": ["calls", f"instance/{self.instance}"],
                 "capabilities": self.capabilities[:JOIN_CAPABILITIES_MAX],
             }
-            await socket.send(json.dumps({**self._join, **identity, **terms}))
+            await socket.send(write_frame({**self._join, **identity, **terms}))
             while (welcome := json.loads(await asyncio.wait_for(socket.recv(), 30)))["type"] == "sign_request":
                 await socket.send(json.dumps(self._key and self._key.answer(welcome)))
         except (OSError, asyncio.TimeoutError, WebSocketException) as error:
@@ -291,7 +295,7 @@ class Connection:
         self.is_draining = False
         self.directory.clear()
         for capability in self.capabilities[JOIN_CAPABILITIES_MAX:]:
-            await self._write(json.dumps({"type": "announce", "capability": capability}))
+            await self._write(write_frame({"type": "announce", "capability": capability}))
         log.info("%s joined %s as %s", self._join["name"], node.origin, self.did)
 
     async def _read(self) -> None:
@@ -353,8 +357,11 @@ class Connection:
             case "error":
                 error = AmpError(message["code"], message["message"])
                 keys = [f"{prefix}{message.get('about')}" for prefix in ("", "vote ", "decide ")]
-                if error.code == TAKEN_OVER:
+                # The same join or subscription would end the next node too.
+                if error.code == TAKEN_OVER or (error.code == NODE_FAILED and message.get("about") == "join"):
                     raise error
+                if error.code == NODE_FAILED:
+                    self._subscriptions.pop(str(message.get("about")), None)
                 if error.code in WARNINGS:
                     log.debug("%s", error)
                 elif waiting := [key for key in keys if key in self._waiting]:

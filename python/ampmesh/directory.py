@@ -168,16 +168,15 @@ async def list_agents(connection: Connection, dids: list[str] | None = None) -> 
 
 
 async def _list_agents_with(connection: Connection, name: str) -> list[Message]:
-    """All known agents. In a large mesh the node knows only some, so it asks the other nodes for this one."""
+    """At least the agents of this name. In a large mesh the node knows only some, so it asks the other nodes."""
     known, knows_all = await _read_pages(connection, {})
-    is_known = any(one["isOnline"] and is_addressed(one, name) for one in known)
+    is_known = any(one["isOnline"] and one.get("isHere") and is_addressed(one, name) for one in known)
     if is_known or knows_all or not 0 < len(name) <= NAME_LENGTH_MAX:
         return known
 
     # A node up to 0.10.0 ignores `name`, and lists nobody.
     found, _ = await _read_pages(connection, {"agents": [], "name": name})
-    dids = {one["did"] for one in found}
-    return found + [one for one in known if one["did"] not in dids]
+    return found or known
 
 
 async def _read_pages(connection: Connection, wanted: Message) -> tuple[list[Message], bool]:

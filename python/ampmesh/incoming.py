@@ -10,6 +10,7 @@ from typing import Any
 from .connection import Connection
 from .limiter import Refusal
 from .values import encode, pack, to_json, unpack
+from .well_formed import cut_text
 from .wire import AmpError, Message
 
 Emit = Callable[[Any], Awaitable[None]]
@@ -29,7 +30,7 @@ class Reported(Exception):
 
 
 def describe_error(error: BaseException) -> Message:
-    message = str(error).encode(errors="replace").decode().rstrip(".")[:1000]
+    message = cut_text(str(error).rstrip("."), 1000)
     if isinstance(error, Refusal):
         return {"kind": error.kind, "message": message}
     name = error.name if isinstance(error, Reported) else type(error).__name__

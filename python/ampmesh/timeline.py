@@ -1,9 +1,9 @@
 """Reports the steps of a coalition to the requester's node, for the timeline."""
 
-import json
 from typing import Any
 
 from .connection import Connection
+from .well_formed import cut_text, write_frame
 from .wire import new_id
 
 LISTED_MAX = 8
@@ -19,6 +19,5 @@ class WorkReporter:
         if "timeline" not in self._connection.features:
             return
         if text is not None:
-            # The node counts UTF-16 units.
-            facts["text"] = text.encode("utf-16-le", "replace")[: 2 * TEXT_UNITS_MAX].decode("utf-16-le", "ignore")
-        self._connection.post(json.dumps({"type": "report_work", "task": self._task, "step": step, **facts}))
+            facts["text"] = cut_text(text, TEXT_UNITS_MAX)
+        self._connection.post(write_frame({"type": "report_work", "task": self._task, "step": step, **facts}))

@@ -1,0 +1,31 @@
+"""Cuts and mends texts, as protocol/cut-text.ts and protocol/mend-texts.ts do. Half a surrogate pair cannot be signed."""
+
+import json
+from typing import Any
+
+from .wire import AmpError, Message
+
+
+def mend_text(text: str) -> str:
+    """Replaces each half of a surrogate pair with U+FFFD. Python makes those from file names that are not UTF-8."""
+    return text if text.isascii() else text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
+
+
+def cut_text(text: str, length_max: int) -> str:
+    """The start of a text, in whole code points. A node's limits count UTF-16 code units, and an emoji has two."""
+    units = mend_text(text[: length_max + 1]).encode("utf-16-le")
+    return units[: 2 * length_max].decode("utf-16-le", "ignore")
+
+
+def write_frame(fields: Message) -> str:
+    """The JSON of a message that a node reads, with every text and key well-formed."""
+    text = json.dumps(fields, ensure_ascii=False, allow_nan=False)
+    mended = mend_text(text)
+    if mended != text:
+        json.loads(mended, object_pairs_hook=_refuse_equal_keys)
+    return mended
+
+
+def _refuse_equal_keys(pairs: list[tuple[str, Any]]) -> None:
+    if len({key for key, _ in pairs}) < len(pairs):
+        raise AmpError("AMP-1001", "Two keys differ only in half a surrogate pair.")
