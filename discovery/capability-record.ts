@@ -35,7 +35,7 @@ export const capabilitySchema = z.strictObject({
   /** True in a record that withdraws the capability. Such a record needs no other content. */
   withdrawn: z.literal(true).optional(),
   /** What the agent can do, in its own words. */
-  text: z.string().max(2_000),
+  text: z.string().max(discoveryLimits.textLengthMax),
   /** BCP 47, for example `en`. */
   lang: z.string().min(2).max(16).optional(),
   tags: labels(32).optional(),

@@ -4,6 +4,8 @@
 export const discoveryLimits = {
   /** The size limit of a capability record as canonical JSON. kad-dht limits its own records to the same size. */
   capabilityBytesMax: 4 * 1024,
+  /** The text of a capability or a query, in characters. */
+  textLengthMax: 2_000,
   /** Example requests of one capability. */
   examplesMax: 16,
   /** Maximum lifetime of a record, which bounds how long an older version can stay valid. */

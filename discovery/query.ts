@@ -30,7 +30,7 @@ export type QueryFilter = z.infer<typeof filterSchema>;
 
 export const querySchema = z.strictObject({
   /** Free text. */
-  text: z.string().min(1).max(2_000).optional(),
+  text: z.string().min(1).max(discoveryLimits.textLengthMax).optional(),
   /** Several skills at once: each is searched alone and each gets its own part of the answer. */
   skills: z.array(z.string().min(1).max(1_000)).min(1).max(discoveryLimits.skillsMax).optional(),
   filter: filterSchema.optional(),

@@ -6,8 +6,8 @@ import { utf8 } from './bytes.ts';
 import { isCallType } from './calls/index.ts';
 import { type SignatureDomain, signingBytes } from './canonical.ts';
 import { cutText } from './cut-text.ts';
-import { accept, type Checked, refuse } from './errors.ts';
-import { checkJson, type JsonObject, parseJsonObject } from './json.ts';
+import { accept, type Checked, type Refusal, refuse } from './errors.ts';
+import { checkJson, describeLength, type JsonObject, parseJsonObject } from './json.ts';
 import { limits } from './limits.ts';
 import {
   type Draft,
@@ -35,7 +35,16 @@ export function readAgentMessage(text: string): Checked<AgentMessage> {
   const parsed = parseJsonObject(text);
   // A node forwards a call's text and never reads its value, so the value may have any keys and depth.
   const json = parsed.ok && !isCallType(parsed.value.type) ? checkJson(parsed.value) : parsed;
-  return json.ok ? readAgentObject(json.value) : json;
+  if (json.ok) return readAgentObject(json.value);
+  return parsed.ok && json.refusal.code === 'AMP-1002' ? withOwnLimit(parsed.value, json.refusal) : json;
+}
+
+/** A text is too long for any field. The limit of its own field is the one that the sender needs to know. */
+function withOwnLimit(object: JsonObject, refusal: Refusal): Checked<never> {
+  const { code, path } = refusal;
+  const read = readAgentObject(object);
+  const isSameField = !read.ok && read.refusal.path === path.replaceAll(/\[(\d+)\]/g, '.$1');
+  return refuse(code, isSameField ? read.refusal.message : refusal.message, path);
 }
 
 export function readAgentObject(object: JsonObject): Checked<AgentMessage> {
@@ -107,7 +116,7 @@ export function compileIfHot<T>(schema: z.ZodType<T>): z.ZodType<T> {
 /** Validates local input strictly, rejecting unknown keys. The error names the first invalid path. */
 export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
   const result = compileIfHot(schema).safeParse(value);
-  return result.success ? accept(result.data) : refuseFor(result.error.issues);
+  return result.success ? accept(result.data) : refuseFor(result.error.issues, value);
 }
 
 /**
@@ -118,7 +127,7 @@ export function matchReceived<T>(schema: z.ZodType<T>, value: unknown): Checked<
   const result = compileIfHot(schema).safeParse(value);
   if (result.success) return accept(result.data);
   const wrong = result.error.issues.filter((issue) => !isOnlyUnknown(issue));
-  return isKnownPart<T>(wrong, value) ? accept(value) : refuseFor(wrong);
+  return isKnownPart<T>(wrong, value) ? accept(value) : refuseFor(wrong, value);
 }
 
 /** Type guard: if the only issues were unknown keys, the value matches the schema. */
@@ -134,7 +143,7 @@ function isOnlyUnknown(issue: Issue): boolean {
   );
 }
 
-function refuseFor(issues: readonly Issue[]): Checked<never> {
+function refuseFor(issues: readonly Issue[], value: unknown): Checked<never> {
   const issue = deepestIssue(issues);
   const path = issue.path.map(String).join('.');
   if (issue.code === 'unrecognized_keys') {
@@ -145,7 +154,19 @@ function refuseFor(issues: readonly Issue[]): Checked<never> {
       path === '' ? key : `${path}.${key}`,
     );
   }
-  return refuse('AMP-1005', `${issue.message}.`, path);
+  return refuse('AMP-1005', describeSize(issue, issues, value) ?? `${issue.message}.`, path);
+}
+
+/** Describes a text or a list that is too long. Of several limits on one field, the lowest counts. */
+function describeSize(issue: Issue, all: readonly Issue[], whole: unknown): string | undefined {
+  if (issue.code !== 'too_big') return undefined;
+  const isAlike = (other: Issue): other is typeof issue =>
+    other.code === 'too_big' && `${other.path}` === `${issue.path}`;
+  const limit = Math.min(...[issue, ...all.filter(isAlike)].map(({ maximum }) => Number(maximum)));
+
+  const value = issue.path.reduce((part, key) => Object(part)[key], whole);
+  if (typeof value === 'string') return describeLength(value, limit);
+  return Array.isArray(value) ? `The list has ${value.length} items; the limit is ${limit}.` : undefined;
 }
 
 type Issue = z.core.$ZodIssue;

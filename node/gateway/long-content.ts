@@ -6,7 +6,13 @@
 import type { WebSocket } from 'ws';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import { AmpError, type Refusal } from '../../protocol/errors.ts';
-import { type JsonObject, longJsonSizes, readJsonObject } from '../../protocol/json.ts';
+import {
+  findLargestField,
+  type JsonObject,
+  longJsonSizes,
+  parseJsonObject,
+  readJsonObject,
+} from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import {
   type BlobPort,
@@ -63,7 +69,7 @@ export function createLongContentRelay(
   let lastWhole: Promise<unknown> = Promise.resolve();
 
   async function pack(text: string): Promise<void> {
-    if (Buffer.byteLength(text) > limits.messageBytesMax) return init.onRefused(tooLong, text);
+    if (Buffer.byteLength(text) > limits.messageBytesMax) return init.onRefused(refuseTooLong(text), text);
     const read = fitsMessage(text) ? undefined : readLong(text);
     const checked = read === undefined ? undefined : readAgentMessage(JSON.stringify(beginningsOf(read)));
     // Validate before encrypting and storing the content, so that an invalid message costs little.
@@ -115,6 +121,11 @@ export function createLongContentRelay(
       isStopped = true;
     },
   };
+}
+
+function refuseTooLong(text: string): Refusal {
+  const read = parseJsonObject(text, socketBytesMax);
+  return read.ok ? { ...tooLong, path: findLargestField(read.value) } : tooLong;
 }
 
 /** Parses an unsigned agent-to-agent message. Signed messages cannot be rewritten and yield `undefined`. */

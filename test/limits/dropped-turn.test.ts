@@ -1,6 +1,9 @@
 /** What a peer does with an exception, and with a packet that is too large. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { discoveryLimits } from '../../discovery/limits.ts';
 import { PeerCore } from '../../node/runtime/core/index.ts';
+import { batchMax, EvidencePublisher } from '../../node/runtime/reputation/evidence-publisher.ts';
 import { createSimMesh } from '../mesh/sim-mesh.ts';
 import { plantExceptions } from './plant-exception.ts';
 
@@ -120,4 +123,20 @@ test('half a surrogate pair in a row does not fail the commit', () => {
   mesh.run(10);
 
   expect([core.store.get('node', 'k\ufffd'), fatal]).toEqual(['v\ufffd', []]);
+});
+
+test('twenty team records of the greatest size are split among publications', () => {
+  const { mesh, core } = openCore();
+  const publisher = new EvidencePublisher(core);
+  const publish = vi.spyOn(core.transport, 'publish');
+
+  for (let count = 0; count < batchMax; count++) {
+    publisher.addOutcome(new Uint8Array(discoveryLimits.outcomeBytesMax), true);
+  }
+  for (let count = 0; count < batchMax; count++)
+    publisher.addRecord(new Uint8Array(discoveryLimits.playBytesMax), true);
+  mesh.run(10_000);
+
+  const packets = publish.mock.calls.map(([, bytes]) => JSON.parse(Buffer.from(bytes).toString()));
+  expect(packets.flatMap(({ body }) => body.plays)).toHaveLength(batchMax);
 });

@@ -1,13 +1,29 @@
 /** Serializes an `error` message for an agent, including the advice for its error code. */
-import { errorTable, type Refusal } from '../../../protocol/errors.ts';
+import { cutText } from '../../../protocol/cut-text.ts';
+import { type ErrorCode, errorTable, type Refusal } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
+
+/** The errors about the form or size of one field. */
+const fieldCodes = new Set<ErrorCode>([
+  'AMP-1001',
+  'AMP-1002',
+  'AMP-1003',
+  'AMP-1005',
+  'AMP-1008',
+  'AMP-1702',
+  'AMP-1705',
+]);
 
 export function renderError(
   refusal: Refusal,
   about: string | undefined,
   facts?: Readonly<Record<string, unknown>>,
 ): string {
-  const message = `${refusal.message} ${errorTable[refusal.code].todo}`;
+  const { code, path } = refusal;
+  // Clients show only the message, so it must name the field too.
+  const lacksField = fieldCodes.has(code) && path !== '' && !refusal.message.includes(`\`${path}\``);
+  const field = lacksField ? `\`${cutText(path, limits.keyLengthMax)}\`: ` : '';
+  const message = `${field}${refusal.message} ${errorTable[code].todo}`;
   return JSON.stringify({
     type: 'error',
     code: refusal.code,
