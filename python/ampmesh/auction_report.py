@@ -1,6 +1,5 @@
 """Tells the requester's node how an auction goes: for the timeline, health, ratings and the signed record."""
 
-import json
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
@@ -12,6 +11,7 @@ from .auction_machine import CloseBidding, OpenPart, StartPart
 from .part_records import PartRecords
 from .texts import without_none
 from .timeline import LISTED_MAX, WorkReporter
+from .well_formed import cut_text, write_frame
 from .wire import Message
 
 MEMBERS_MAX = 31
@@ -140,7 +140,8 @@ class AuctionReport:
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
         done_count = sum(one.key in self._records.done for one in self._parts)
-        team = {"goal": self._auction.goal, "members": members, "score": done_count / len(self._parts)}
+        goal = cut_text(self._auction.goal, 1000)
+        team = {"goal": goal, "members": members, "score": done_count / len(self._parts)}
         has_record = FEATURE in self._auction.connection.features and (members or not self.winners)
         self._send("end", cause=cause, team=team if has_record else None)
 
@@ -159,7 +160,7 @@ class AuctionReport:
         self._timeline.send(step, text, **without_none(facts))
 
     def _post(self, **message: Any) -> None:
-        self._auction.connection.post(json.dumps(without_none(message)))
+        self._auction.connection.post(write_frame(without_none(message)))
 
 
 def _describe_bid(bid: Bid) -> Message:
