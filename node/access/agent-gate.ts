@@ -7,7 +7,7 @@ import { isSourceSkill } from '../../protocol/sources/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
 import type { RequestLog } from './request-log.ts';
-import { type Incoming, isRequest, nameWork, writeRefusal } from './requests.ts';
+import { findSeparateVote, type Incoming, isRequest, nameWork, writeRefusal } from './requests.ts';
 import type { Senders } from './senders.ts';
 import { findJobRequester } from './source-caller.ts';
 
@@ -36,14 +36,23 @@ export function gateAgent(
     load: () => JSON.parse(String(store.get(bucket, key) ?? 'null')) ?? undefined,
     save: (usage) => store.commit([{ bucket, key, value: JSON.stringify(usage) }]),
   });
-  /** Work that is paid for. A repeated message costs nothing, and neither does a further one in the same space. */
-  const charged = new Set<string>();
+  /**
+   * Work that is paid for, each with the latest vote that was paid for. A repeated message costs nothing, and neither does
+   * a further one in the same space, except that each vote after the first is charged.
+   */
+  const charged = new Map<string, string | undefined>();
   /** The messages of each sender or space keep their order, and a slow node delays nobody else's. */
   const lines = new Map<string, Promise<void>>();
 
   /** A team works for the owner of its space. */
-  function findRequester({ from, space }: Incoming): { readonly requester: Did; readonly team?: string } {
+  function findRequester({ type, from, space }: Incoming): {
+    readonly requester: Did;
+    readonly team?: string;
+  } {
     const { machine } = peer.spaces;
+    // This node learns a space's members only after one of its agents has joined.
+    if (type === 'invite' && space !== undefined && machine.members(space) === undefined)
+      return { requester: from, team: space };
     if (space === undefined || !machine.isMember(space, from)) return { requester: from };
     return { requester: (machine.members(space)?.owners[0] ?? from) as Did, team: space };
   }
@@ -65,12 +74,15 @@ export function gateAgent(
     const who =
       (source && findJobRequester(peer, agent, source, message)) ?? (await senders.identify(requester));
     const work = `${requester} ${team ?? message.id}`;
-    if (charged.has(work) || link === undefined || agent.link !== link) return decide(who, 'use', resource);
+    const vote = findSeparateVote(message);
+    const isPaid = charged.has(work) && (vote === undefined || (charged.get(work) ?? vote) === vote);
+    if (isPaid && vote !== undefined) charged.set(work, vote);
+    if (isPaid || link === undefined || agent.link !== link) return decide(who, 'use', resource);
 
     const count = nameWork(message) === undefined ? 0 : 1;
     const decision = gate.pass(who, resource, peer.nowMs(), count);
-    if (decision.isAllowed && count > 0) charged.add(work);
-    if (charged.size > chargedMax) charged.delete(charged.values().next().value!);
+    if (decision.isAllowed && count > 0) charged.set(work, vote);
+    if (charged.size > chargedMax) charged.delete(charged.keys().next().value!);
     return decision;
   }
 

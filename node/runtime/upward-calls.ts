@@ -11,7 +11,7 @@ import { mendTexts } from '../../protocol/mend-texts.ts';
 import type { Draft } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
-import type { ApprovalAnswer, HeldListener } from './decisions/index.ts';
+import { type ApprovalAnswer, describeDenial, type HeldListener } from './decisions/index.ts';
 import type { DeliveryComponents } from './delivery/index.ts';
 import { type CapabilityServiceComponents, isRosterOnly } from './discovery/index.ts';
 import type { Modules } from './modules.ts';
@@ -145,10 +145,8 @@ export class UpwardCalls
     return this.#modules.memory.claimCountOf(space);
   }
 
-  onHeldAnswered(agent: LocalAgent, message: SealedEnvelope, { verdict, reason }: ApprovalAnswer): void {
-    const { agents } = this.#modules.messaging;
-    if (verdict === 'approve') return agents.release(agent, message, undefined);
-    const what = `A person denied it: ${reason ?? 'no reason given'}.`;
-    agents.release(agent, message, { code: 'AMP-1860', message: what, path: 'type' });
+  onHeldAnswered(agent: LocalAgent, message: SealedEnvelope, answer: ApprovalAnswer): void {
+    const refusal = answer.verdict === 'approve' ? undefined : describeDenial(answer);
+    this.#modules.messaging.agents.release(agent, message, refusal);
   }
 }

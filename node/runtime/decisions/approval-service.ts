@@ -13,16 +13,16 @@ import {
   type Escalation,
   withdrawnPrefix,
 } from '../../../protocol/decisions/index.ts';
-import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { accept, type Checked, type Refusal, refuse } from '../../../protocol/errors.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
-import type { Draft, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
+import type { Draft, EdgeMessageOf, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { answeredMark } from '../../../protocol/own-marks.ts';
 import type { Identity } from '../../../protocol/privacy/index.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import { type LocalAgent, type LocalAgents, type Speaker, sendError } from '../presence/index.ts';
-import { findGate } from './gates.ts';
+import { findGate, type ListEntries, skipsInvitations } from './gates.ts';
 
 export const approvalBucket = 'approvals';
 /** Maximum number of pending and answered approvals. Heuristic: more than a person will read. */
@@ -33,6 +33,8 @@ const waitingPerAgentMax = 100;
 /** Earlier releases stored this reason for every withdrawal, even if the action was approved elsewhere and ran. */
 const legacyReason = 'withdrawn: the work that asked has ended, and nothing was done';
 const reportedSchema = z.object({ verdict: z.enum(['approve', 'deny']), by: z.string().max(100).optional() });
+
+type Vote = EdgeMessageOf<'vote'>;
 
 /** One request for human approval. */
 export interface PendingApproval {
@@ -57,6 +59,8 @@ export interface PendingApproval {
   readonly decisionHash?: string;
   /** For a message held at a gate: the signed message text. */
   readonly held?: string;
+  /** For a vote held at a gate. The node signs its ballot after the approval. */
+  readonly heldVote?: Vote;
   readonly answer?: ApprovalAnswer;
 }
 
@@ -71,6 +75,8 @@ export interface ApprovalServiceComponents {
   readonly speaker: Speaker;
   readonly heldListener: HeldListener;
   readonly findOperator: () => LocalAgent;
+  readonly listEntries: ListEntries;
+  readonly onVoteApproved: (voter: LocalAgent, vote: Vote) => void;
 }
 
 export interface ApprovalServiceInit {
@@ -83,6 +89,8 @@ export interface ApprovalService {
   admit(agent: Did, envelope: Envelope): Checked<undefined>;
   /** Holds a message that matches a gate. Returns false if the message may be sent now. */
   hold(agent: LocalAgent, message: SealedEnvelope): boolean;
+  /** Holds a vote for which the gate `accept` has had no acceptance to hold. Returns false if it may be cast now. */
+  holdVote(voter: LocalAgent, vote: Vote, opening: Envelope): Checked<boolean>;
   /** Queues a question that a local agent escalated. */
   queue(envelope: Envelope): void;
   /** Queues a decision that a local agent opened and that ended without a result. */
@@ -102,12 +110,22 @@ export interface ApprovalService {
 }
 
 export function createApprovalService(
-  { core, local, speaker, heldListener, findOperator }: ApprovalServiceComponents,
+  {
+    core,
+    local,
+    speaker,
+    heldListener,
+    findOperator,
+    listEntries,
+    onVoteApproved,
+  }: ApprovalServiceComponents,
   init: ApprovalServiceInit = {},
 ): ApprovalService {
   const waiting = new Map<string, PendingApproval>();
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
     waiting.set(row.key, readApproval(row.value as string));
+
+  const gateOf = (envelope: Envelope) => findGate(new Set(init.gates), envelope, listEntries);
 
   function tokenOf(agent: Did): string | undefined {
     const access = local.get(agent)?.link?.access;
@@ -139,8 +157,7 @@ export function createApprovalService(
 
   function admit(agent: Did, envelope: Envelope): Checked<undefined> {
     const isQuestion = envelope.type === 'escalate' && envelope.to === undefined;
-    if (waiting.has(envelope.id) || !(isQuestion || findGate(new Set(init.gates), envelope) !== undefined))
-      return accept(undefined);
+    if (waiting.has(envelope.id) || !(isQuestion || gateOf(envelope) !== undefined)) return accept(undefined);
     return findCapacity(agent);
   }
 
@@ -171,15 +188,17 @@ export function createApprovalService(
     const at = core.clock.nowMs();
     const reported = reportedSchema.safeParse(ext?.[answeredMark]).data;
     // A held message or a decision can only be answered at this node.
-    if (reported === undefined || (one.held ?? one.decisionHash) !== undefined)
+    if (reported === undefined || (one.held ?? one.heldVote ?? one.decisionHash) !== undefined)
       return keep({ ...one, answer: withdrawalAt(at, reason) });
     const { verdict, by } = reported;
     keep({ ...one, answer: { verdict, ...(by && { by }), ...(reason && { reason }), at, isReported: true } });
   }
 
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
-    const gate = findGate(new Set(init.gates), envelope);
+    const gate = gateOf(envelope);
     if (gate === undefined) return false;
+    // A requester repeats its vote after a reconnection.
+    if (envelope.type === 'ballot' && isOpeningHeld(agent, envelope.decision)) return true;
     const { id, context, space } = envelope;
     keep({
       id,
@@ -189,6 +208,7 @@ export function createApprovalService(
         action: gate,
         ...withoutGaps(describeMessage(envelope)),
         ...(context === undefined ? {} : { context }),
+        ...(envelope.type === 'ballot' && { decision: envelope.decision, question: envelope.question }),
       },
       why: 'a gate of this node',
       from: agent.did,
@@ -199,6 +219,43 @@ export function createApprovalService(
     });
     core.note({ kind: 'message-held', id, from: agent.did, gate });
     return true;
+  }
+
+  function isOpeningHeld(asker: LocalAgent, decision: string): boolean {
+    return [...waiting.values()].some(
+      ({ from, answer, opinions }) => from === asker.did && !answer && Object(opinions).decision === decision,
+    );
+  }
+
+  function holdVote(voter: LocalAgent, vote: Vote, opening: Envelope): Checked<boolean> {
+    const gate = 'accept';
+    if (opening.type !== 'ballot' || opening.from === voter.did) return accept(false);
+    if (!init.gates?.includes(gate) || !skipsInvitations(opening, listEntries)) return accept(false);
+
+    // A voter repeats its vote after a reconnection.
+    const isKnown = [...waiting.values()].some(
+      ({ from, heldVote }) => from === voter.did && heldVote?.decision === vote.decision,
+    );
+    if (isKnown) return accept(true);
+    const capacity = findCapacity(voter.did);
+    if (!capacity.ok) return capacity;
+
+    const at = core.clock.nowMs();
+    const id = createMessageId(at, core.rng);
+    keep({
+      id,
+      question: `May ${voter.name} do "${gate}"?`,
+      options: [],
+      opinions: { action: gate, type: 'vote', question: opening.question, choice: vote.choice },
+      why: 'a gate of this node',
+      from: voter.did,
+      fromName: voter.name,
+      space: opening.space!,
+      at,
+      heldVote: vote,
+    });
+    core.note({ kind: 'message-held', id, from: voter.did, gate });
+    return accept(true);
   }
 
   function queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void {
@@ -263,12 +320,25 @@ export function createApprovalService(
       ...(approval === undefined ? {} : { context: { approval: approval as Record<string, unknown> } }),
     } as Draft);
     core.note({ kind: 'approval-given', id, verdict, option, reason, by: given.by, approver });
-    const asker = local.get(one.from);
-    if (one.held !== undefined && asker !== undefined) {
-      const envelope = JSON.parse(one.held) as SealedEnvelope['envelope'];
-      heldListener.onHeldAnswered(asker, { envelope, text: one.held }, answered.answer!);
-    }
+    release(one, answered.answer!);
     return accept(answered);
+  }
+
+  /** Passes on what a gate has held, or tells its sender of the denial. */
+  function release({ from, held, heldVote }: PendingApproval, given: ApprovalAnswer): void {
+    const sender = local.get(from);
+    if (sender === undefined) return;
+
+    const isApproved = given.verdict === 'approve';
+    if (heldVote !== undefined && isApproved) onVoteApproved(sender, heldVote);
+    else if (heldVote !== undefined) sendError(sender, describeDenial(given), heldVote.decision);
+    if (held === undefined) return;
+
+    const envelope = JSON.parse(held) as SealedEnvelope['envelope'];
+    heldListener.onHeldAnswered(sender, { envelope, text: held }, given);
+    // The requester waits for its vote, and does not know the id of the message that opens it.
+    if (envelope.type === 'ballot' && !isApproved)
+      sendError(sender, describeDenial(given), envelope.decision);
   }
 
   function signApproval(
@@ -292,6 +362,7 @@ export function createApprovalService(
   return {
     admit,
     hold,
+    holdVote,
     queue,
     queueDecision,
     withdraw,
@@ -299,6 +370,11 @@ export function createApprovalService(
     list: () => [...waiting.values()].reverse(),
     answer,
   };
+}
+
+/** The error for the sender of a held message that a person has denied. */
+export function describeDenial({ reason = 'no reason given' }: ApprovalAnswer): Refusal {
+  return { code: 'AMP-1860', message: `A person denied it: ${reason}.`, path: 'type' };
 }
 
 function withdrawalAt(at: number, why = 'the requester no longer waits for an answer here'): ApprovalAnswer {

@@ -3,10 +3,18 @@
  * holds matching messages from local agents until a person approves them, so an agent cannot skip the approval.
  */
 import { callMark } from '../../../protocol/calls/index.ts';
+import { voteTermsMark } from '../../../protocol/decisions/index.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
+/** Lists the entries of a space, the oldest first. */
+export type ListEntries = (space: string) => readonly Envelope[];
+
 /** Returns the gate that a message matches, or `undefined`. `escalate` messages are never gated. */
-export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string | undefined {
+export function findGate(
+  gates: ReadonlySet<string>,
+  envelope: Envelope,
+  listEntries: ListEntries,
+): string | undefined {
   if (envelope.type === 'escalate') return undefined;
   if (gates.has(envelope.type)) return envelope.type;
   // With this gate, calls travel as awards.
@@ -14,10 +22,23 @@ export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string
   // A coalition's part needs no invitation, so the gate that would hold one holds the part.
   const isPart = envelope.type === 'award' && Object(envelope.ext?.[callMark]).coalition !== undefined;
   if (isPart && gates.has('invite')) return 'invite';
+  if (gates.has('invite') && skipsInvitations(envelope, listEntries)) return 'invite';
   // An auction's invitation to a seat awards the parts that it lists.
   const isAward =
     envelope.type === 'invite' && envelope.ext?.[callMark] !== undefined && envelope.terms?.term === 1;
   if (isAward && gates.has('award')) return 'award';
   const action = envelope.context?.action;
   return typeof action === 'string' && gates.has(action) ? action : undefined;
+}
+
+/**
+ * Whether this message opens a further vote in a space that is kept for a series. Only the first vote there has
+ * invitations, so the gates `invite` and `accept` must hold the others themselves.
+ */
+export function skipsInvitations(envelope: Envelope, listEntries: ListEntries): boolean {
+  if (envelope.type !== 'ballot' || envelope.space === undefined) return false;
+  if (Object(envelope.ext?.[voteTermsMark]).isSpaceKept !== true) return false;
+
+  const first = listEntries(envelope.space).find((entry) => entry.type === 'ballot');
+  return first !== undefined && first.decision !== envelope.decision;
 }

@@ -1,6 +1,11 @@
 /** Group decisions: voting, BFT consensus, certificates and human approvals. */
 export type { ApprovalAnswer } from '../../../protocol/decisions/index.ts';
-export type { ApprovalService, HeldListener, PendingApproval } from './approval-service.ts';
+export {
+  type ApprovalService,
+  describeDenial,
+  type HeldListener,
+  type PendingApproval,
+} from './approval-service.ts';
 export type { ConsensusService, VoteFault } from './consensus-service.ts';
 export { recordRules } from './decision-opening.ts';
 export type { DecisionService } from './decision-service.ts';
