@@ -4,7 +4,7 @@ import type { Store, Write } from '../../protocol/ports.ts';
 import type { Identity, RequestRow } from '../../protocol/privacy/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { RequestObserver } from '../runtime/tokens/index.ts';
-import { nameWork } from './requests.ts';
+import { findSeparateVote, nameWork } from './requests.ts';
 import type { Senders } from './senders.ts';
 
 interface Tally extends Pick<RequestRow, 'kind' | 'name' | 'action'> {
@@ -93,7 +93,7 @@ export function openRequestLog(
   const observer: RequestObserver = {
     noteMessage({ name }, from, message, isRefusal) {
       const action = nameWork(message);
-      if (action === undefined) return;
+      if (action === undefined || (action === 'vote' && findSeparateVote(message) === undefined)) return;
 
       const key = `${name}\n${action}\n${from}`;
       const tally =

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import * as current from '../../client/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
-import { attachPartRule } from '../../protocol/privacy/index.ts';
+import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { pause } from '../liveness/scene.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
@@ -114,7 +114,9 @@ test.for([
     expect((await vote(1_000)).outcome).toBe('undecided');
     expect(asked).toHaveLength(6);
 
-    const rows = await mesh.nodes[at]!.offices.accessControl.readLog(0);
+    const { httpUrl, token } = mesh.nodes[at]!;
+    const log = await fetch(`${httpUrl}/access/log`, { headers: { authorization: `Bearer ${token}` } });
+    const rows = (await log.json()) as RequestRow[];
     const logged = rows.filter(({ name, action }) => name === 'voter' && action === 'vote');
     const sum = (field: 'count' | 'refusedCount') => logged.reduce((total, row) => total + row[field], 0);
     expect([sum('count'), sum('refusedCount')]).toEqual([7, 1]);

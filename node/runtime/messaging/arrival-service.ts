@@ -47,7 +47,9 @@ export class ArrivalService {
     const { envelope } = message;
     if (this.#parts.presence.local.get(envelope.from as Did) === undefined)
       this.#core.trail.saw(envelope, 'received');
-    const agent = envelope.to === receiver ? this.#parts.presence.local.get(receiver) : undefined;
+    // A repeated vote has no invitation, so its question is the request.
+    const isRequest = envelope.to === receiver || envelope.type === 'ballot';
+    const agent = isRequest ? this.#parts.presence.local.get(receiver) : undefined;
     if (agent !== undefined) this.#parts.tokens.observer?.noteMessage(agent, envelope.from, envelope);
     // Prefetch the blob that holds the message's long content.
     const long = longReferenceOf(envelope);
