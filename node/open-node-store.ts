@@ -9,7 +9,7 @@ import type { NodeInit } from './node-init.ts';
 const logs = ['events', 'trail', 'access-log-1', 'job-heads', 'job-notes'];
 /** Agents and neighbours send these again after a restart. */
 const directories = [
-  ...['instance', 'instance-grant', 'discovery/outcome', 'discovery/playbook'],
+  ...['instance', 'instance-grant', 'discovery/outcome', 'discovery/playbook', 'private-kinds-1'],
   ...['agents', 'keys', 'session-keys-1', 'own', 'model-vector-1', 'reserved-names-1', 'manifests-1'],
   ...['discovery/capability', 'discovery/annex', 'discovery/sequence', 'discovery/beacon'],
   ...[

@@ -173,11 +173,16 @@ export class TeamExperience {
   readonly #agents = new Map<string, KnownAgent>();
   readonly #bonus = new Map<string, number>();
 
-  static async ask(agent: Agent, goal: string, bidders: readonly Did[]): Promise<TeamExperience> {
+  static async ask(
+    agent: Agent,
+    goal: string,
+    bidders: readonly Did[],
+    skills: readonly string[] = [],
+  ): Promise<TeamExperience> {
     const experience = new TeamExperience();
     for (let at = 0; at < bidders.length; at += experiencePageSize) {
       const agents = bidders.slice(at, at + experiencePageSize);
-      const { items, explain } = await agent.query('experience', goal, { agents });
+      const { items, explain } = await agent.query('experience', goal, { agents, skills });
       for (const known of items as readonly KnownAgent[]) experience.#agents.set(known.agent, known);
       const { pairs = [] } = (explain ?? {}) as { pairs?: readonly KnownPair[] };
       for (const { a, b, synergy } of pairs)

@@ -14,6 +14,8 @@ import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord 
 
 /** The text of a question may be private, so it is never the kind of a task. */
 export const questionKind = 'question';
+/** Every other kind has this prefix, and then names skills. Up to release 0.10.0, it was the start of a goal. */
+export const skillsKindPrefix = 'skills:';
 const nodeDomain = 'amp/1/play-node';
 
 /** Older records are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
@@ -51,7 +53,7 @@ export const teamRecordSchema = z.strictObject({
   asker: f.did,
   /** The coalition's id. Each requester has one current record per coalition. */
   coalition: f.messageId,
-  /** The kind of task, as free text, for example `diagnose latency`. For an LLM team it is always `questionKind`. */
+  /** The kind of task, for example `skills: diagnose repair`. For an LLM team it is always `questionKind`. */
   kind: f.name,
   members: z.array(memberSchema).min(1).max(31),
   /** How the team communicated. */

@@ -183,9 +183,11 @@ async def read_standings(auction: Auction, skill: str, workers: Sequence[Replica
     return standings
 
 
-async def read_pairs(auction: Auction) -> list[Pair]:
+async def read_pairs(auction: Auction, parts: Sequence[OpenPart]) -> list[Pair]:
     """A pair that has merely finished its work together has no lead: a good record counts only if both were rated."""
-    wanted = {"agents": list(auction.names)[:PAIRED_MAX]}
+    # Other requesters' records name only their skills.
+    skills = sorted({f"[skill:{one.skill.name}]" for one in parts})
+    wanted = {"agents": list(auction.names)[:PAIRED_MAX], "skills": skills}
     found = await auction.connection.request(type="query", what="experience", text=auction.goal, filter=wanted)
     rated = {one["agent"] for one in found["items"] if one.get("quality", {}).get("proof")}
 

@@ -105,7 +105,7 @@ class AuctionReport:
     def end(self, cause: str) -> None:
         members = []
         for worker in list(self.winners)[:MEMBERS_MAX]:
-            own = {one.skill.name for one in self._parts if one.key in self.done and self.done[one.key][0] == worker}
+            own = {one.skill.name for one in self._parts if worker in self._holders[one.key]}
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
         team = {"goal": self._auction.goal, "members": members, "score": len(self.done) / len(self._parts)}

@@ -53,9 +53,15 @@ function runJob(
   mesh.run(500);
 }
 
-function ask(mesh: Mesh, agent: TestAgent, text: string, candidates: readonly TestAgent[]) {
+function ask(
+  mesh: Mesh,
+  agent: TestAgent,
+  text: string,
+  candidates: readonly TestAgent[],
+  skills: readonly string[] = [],
+) {
   agent.heard.length = 0;
-  const filter = { agents: candidates.map(({ did }) => did) };
+  const filter = { agents: candidates.map(({ did }) => did), skills };
   agent.send({ type: 'query', request: 'q', what: 'experience', text, filter });
   mesh.run(10);
   return agent.of('found')[0] as unknown as {
@@ -81,13 +87,14 @@ describe('plays', () => {
         { agent: bad, part: 'repair', isGood: false },
       ]);
     const elsewhere = mesh.join(2, 'elsewhere');
-    for (const reader of [asker, elsewhere]) {
-      const { items, explain } = ask(mesh, reader, 'why does the API answer so slowly?', [
-        good,
-        bad,
-        elsewhere,
-      ]);
-      expect(explain.kind).toBe(goal);
+    const similar = 'why does the API answer so slowly?';
+    expect(ask(mesh, elsewhere, similar, [good]).explain.kind).toBeUndefined();
+    for (const [reader, skills, kind] of [
+      [asker, [], goal],
+      [elsewhere, ['cause'], 'skills:'],
+    ] as const) {
+      const { items, explain } = ask(mesh, reader, similar, [good, bad, elsewhere], skills);
+      expect(explain.kind).toBe(kind);
       const [first, second, stranger] = items.map((one) => one.expectation);
       expect(first!.evidence).toBeGreaterThan(3.9);
       expect(stranger!.evidence).toBe(0);
@@ -109,9 +116,9 @@ describe('plays', () => {
     mesh.crash(3);
     mesh.restart(3);
     expect(mesh.peers[3]!.learning.book.playCount).toBe(3);
-    expect(mesh.peers[3]!.learning.experience(goal, [good.did]).agents[0]!.expectation.mean).toBeGreaterThan(
-      0.7,
-    );
+    expect(
+      mesh.peers[3]!.learning.experience('', [good.did], { skills: ['cause'] }).agents[0]!.expectation.mean,
+    ).toBeGreaterThan(0.7);
   });
 
   test('a start reads only the records that estimates use, and the others can still be rated and fetched', () => {

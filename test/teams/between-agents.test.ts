@@ -58,12 +58,13 @@ describe('a team', () => {
       const known = async () => {
         const { items, explain } = await elsewhere.query('experience', 'sum up last month’s invoices', {
           agents: [worker.did, elsewhere.did],
+          skills: ['sum'],
         });
         return { items: items as { expectation: { mean: number; evidence: number } }[], explain };
       };
       await until(async () => (await known()).items[0]!.expectation.evidence > 2.9);
       const { items, explain } = await known();
-      expect(explain).toMatchObject({ kind: goal, form: {} });
+      expect(explain).toMatchObject({ kind: expect.stringMatching(/^skills:/), form: {} });
       expect(items[0]!.expectation.mean).toBeGreaterThan(0.65);
       expect(items[1]!.expectation).toMatchObject({ mean: 0.5, evidence: 0 });
     }));

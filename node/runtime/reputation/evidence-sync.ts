@@ -86,6 +86,8 @@ type Body = z.infer<typeof bodySchema>;
 interface Held {
   /** Maps short ids to full ids. */
   readonly ids: Map<string, string>;
+  /** The short ids of records that this node neither offers nor needs. */
+  readonly withheld: Set<string>;
   /** Per bucket: the XOR of the short ids, as two 24-bit numbers. */
   readonly sums: Int32Array;
   /** When the latest records arrived, by short id. Fetched ones are left out, or evicted records would circulate. */
@@ -108,8 +110,9 @@ export class EvidenceSync implements TimerOwner {
 
   /** Updates the digests after a record is stored or deleted. */
   noted(source: string, id: string, isHeld: boolean): void {
-    const { ids, sums, recent } = this.#heldOf(source);
+    const { ids, sums, recent, withheld } = this.#heldOf(source);
     const short = id.slice(0, shortIdLength);
+    withheld.delete(short);
     if (ids.has(short) === isHeld) return;
     if (isHeld) ids.set(short, id);
     else ids.delete(short);
@@ -123,9 +126,16 @@ export class EvidenceSync implements TimerOwner {
     sums[at + 1] = sums[at + 1]! ^ Number.parseInt(short.slice(6), 16);
   }
 
+  /** Stops offering a record, without fetching it again from the neighbours that still do. */
+  withhold(source: string, id: string): void {
+    this.noted(source, id, false);
+    this.#heldOf(source).withheld.add(id.slice(0, shortIdLength));
+  }
+
   #heldOf(source: string): Held {
     const known = this.#held.get(source) ?? {
       ids: new Map(),
+      withheld: new Set<string>(),
       sums: new Int32Array(2 * bucketCount),
       recent: new Map(),
       cursors: new Map(),
@@ -157,7 +167,7 @@ export class EvidenceSync implements TimerOwner {
         return this.#send(from, { kind: 'recent', source, atMs: this.#core.clock.nowMs(), ids });
       }
       case 'recent': {
-        const ids = body.ids.filter((id) => !known.ids.has(id));
+        const ids = body.ids.filter((id) => !known.ids.has(id) && !known.withheld.has(id));
         known.cursors.set(from, body.atMs);
         if (ids.length > 0) this.#send(from, { kind: 'wanted', source, ids });
         return;
@@ -188,10 +198,10 @@ export class EvidenceSync implements TimerOwner {
     const sums = printSums(known);
     const different = buckets.flatMap((sum, at) => (sum === sums[at] ? [] : [at]));
     if (different.length === 0) return;
-    if (known.ids.size >= fullCounts[source as EvidenceSource])
+    if (known.ids.size + known.withheld.size >= fullCounts[source as EvidenceSource])
       return this.#send(from, { kind: 'since', source, atMs: known.cursors.get(from) ?? 0 });
 
-    const byBucket = sortByBucket(known);
+    const byBucket = sortByBucket([...known.ids.keys(), ...known.withheld]);
     // Send as many whole buckets as fit in one message. The next sync handles the rest.
     const asked: number[] = [];
     const ids: string[] = [];
@@ -207,7 +217,7 @@ export class EvidenceSync implements TimerOwner {
 
   #serve(from: NodeId, { source, buckets, ids }: Extract<Body, { kind: 'held' }>, known: Held): void {
     const theirs = new Set(ids);
-    const byBucket = sortByBucket(known);
+    const byBucket = sortByBucket(known.ids.keys());
     const missing = [...new Set(buckets)].flatMap((at) =>
       (byBucket.get(at) ?? []).flatMap((short) => (theirs.has(short) ? [] : [known.ids.get(short)!])),
     );
@@ -260,9 +270,9 @@ function isSource(name: string): name is EvidenceSource {
 }
 
 /** Short ids by bucket. */
-function sortByBucket({ ids }: Held): ReadonlyMap<number, readonly string[]> {
+function sortByBucket(ids: Iterable<string>): ReadonlyMap<number, readonly string[]> {
   const sorted = new Map<number, string[]>();
-  for (const short of ids.keys()) {
+  for (const short of ids) {
     const inBucket = sorted.get(bucketOf(short));
     if (inBucket === undefined) sorted.set(bucketOf(short), [short]);
     else inBucket.push(short);

@@ -1,4 +1,5 @@
 /** Reads a node's stored reputation records when it starts. */
+import { teamRecordBucket } from '../../../discovery/learning/index.ts';
 import type { SealedBytes } from '../../../discovery/sealed.ts';
 import { readUtf8, toHex } from '../../../protocol/bytes.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -6,6 +7,7 @@ import type { StoredRow } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import { walkRows } from '../../../protocol/walk-rows.ts';
 import type { PeerCore } from '../core/index.ts';
+import { privateKindBucket } from './task-kinds.ts';
 
 export interface LoadComponents {
   readonly core: PeerCore;
@@ -36,5 +38,7 @@ export function* loadRecords<Body extends { readonly mesh: string; readonly at: 
       yield { id, bytes, body } as Verified<SealedBytes<Body>>;
     }
   }
-  if (expired.length > 0) core.store.commit(expired.map((key) => ({ bucket, key, value: null })));
+  const buckets = bucket === teamRecordBucket ? [bucket, privateKindBucket] : [bucket];
+  if (expired.length > 0)
+    core.store.commit(buckets.flatMap((one) => expired.map((key) => ({ bucket: one, key, value: null }))));
 }

@@ -8,6 +8,7 @@ import {
   type SealedTeamRecord,
   type TeamHistory,
   type TeamRecord,
+  type TeamRecordFacts,
   teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
 import type { StoredRow } from '../../../protocol/ports.ts';
@@ -72,7 +73,7 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
       yield* decode(noteSkipped(rowsOf(ids)));
     },
     /** Like the book's `playOf`, and reads the record behind a stub. */
-    find(...key: Parameters<TeamHistory['playOf']>) {
+    find(...key: Parameters<TeamHistory['playOf']>): TeamRecordFacts | undefined {
       const play = book.playOf(...key);
       return play?.members.length === 0 ? [...decode(rowsOf([play.id]))][0]?.body : play;
     },

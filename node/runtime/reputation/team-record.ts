@@ -9,9 +9,11 @@ import type { Envelope } from '../../../protocol/messages.ts';
 export const membersMax = 31;
 const skillsMax = 16;
 
-/** The observed part of a team record. The signer and the kind of task are added later. */
+/** The observed part of a team record. Its texts are the requester's, and are replaced by the names of skills. */
 export type ObservedTeamRecord = Pick<TeamRecordDraft, 'members' | 'talk' | 'proposals' | 'score'> & {
-  readonly goal: string;
+  readonly goal: string | undefined;
+  /** All parts, as the requester has described them. @default the `skills` of the members */
+  readonly parts?: readonly string[];
 };
 
 /** Builds a coalition's team record. The score is the fraction of completed items, weighted by any quality ratings. */
@@ -19,6 +21,7 @@ export function teamRecordOfCoalition({ goal, members, items }: UnsignedOutcome)
   const done = items.filter((item) => item.agent !== undefined);
   return {
     goal,
+    parts: items.map(({ skill }) => skill),
     members: members.map((agent) => ({
       agent,
       skills: done.filter((item) => item.agent === agent).map(({ skill }) => skill),
