@@ -8,6 +8,8 @@ import {
   type BallotCertificate,
   type CertifiedVoter,
   checkExpectedVoters,
+  type JudgedCount,
+  judgeCount,
   listCertifiedVoters,
   readKeyProofs,
   verifyBallotCertificate,
@@ -25,7 +27,7 @@ const fileBytesMax = 1024 * 1024;
 const lineCharsMax = 500;
 
 /** What the certificate of a vote proves. */
-export interface VerifiedCount {
+export interface VerifiedCount extends JudgedCount {
   readonly count: BallotCertificate;
   readonly voters: readonly CertifiedVoter[];
   /** Whether the keys of all voters are proven. */
@@ -45,27 +47,39 @@ type VerifyKeys = Pick<Keys, 'verify' | 'hash'>;
 /**
  * Verifies the JSON text of a certificate file. The result's `text` summarises what the certificate proves.
  * @param expected the DIDs that must be exactly its voters, each with a proven key
+ * @param machinesMin the least number of machines that must have cast its ballots
  */
 export function verifyCertificateFile(
   json: string,
   keys: VerifyKeys,
   expected?: readonly string[],
+  machinesMin?: number,
 ): Checked<VerifiedCertificate> {
   const object = readJsonObject(json, fileBytesMax);
   if (!object.ok) return object;
 
   const verified = verifyObject(object.value, keys);
-  if (!verified.ok || expected === undefined) return verified;
+  if (!verified.ok || (expected ?? machinesMin) === undefined) return verified;
 
   const { vote } = verified.value;
   if (vote === undefined) return refuse('AMP-1852', 'The certificate holds no count of ballots.', 'voters');
+  if ((vote.machineCount ?? 0) < (machinesMin ?? 0)) {
+    const shown = vote.machineCount ?? 'an unknown number';
+    return refuse(
+      'AMP-1852',
+      `The ballots came from too few machines: ${shown} instead of ${machinesMin}.`,
+      'machines',
+    );
+  }
+
+  if (expected === undefined) return verified;
   const checked = checkExpectedVoters(vote.voters, expected);
   return checked.ok ? verified : checked;
 }
 
 function verifyObject(file: JsonObject, keys: VerifyKeys): Checked<VerifiedCertificate> {
   if (file.certificate === 'ballots') {
-    const checked = verifyCount(file, file, keys);
+    const checked = verifyCount(file, file, keys, 0);
     if (!checked.ok) return checked;
     const vote = checked.value;
     return accept({ type: 'ballots', ballots: vote.count, vote, text: describeBallots(vote) });
@@ -83,7 +97,8 @@ function verifyAgreedValue(file: JsonObject, keys: VerifyKeys): Checked<Verified
   if (Object(agreement.value).certificate !== 'ballots')
     return accept({ type: 'agreement', agreement, text: describeAgreement(agreement) });
 
-  const checked = verifyCount(agreement.value, file, keys);
+  const committeeSize = agreement.label === 'byzantine' ? agreement.memberCount : 0;
+  const checked = verifyCount(agreement.value, file, keys, committeeSize);
   if (!checked.ok) return checked;
   const vote = checked.value;
   if (vote.count.decision.id !== agreement.instance)
@@ -91,14 +106,25 @@ function verifyAgreedValue(file: JsonObject, keys: VerifyKeys): Checked<Verified
   return accept({ type: 'agreement', agreement, vote, text: describeAgreement(agreement, vote) });
 }
 
-function verifyCount(value: unknown, file: JsonObject, keys: VerifyKeys): Checked<VerifiedCount> {
+function verifyCount(
+  value: unknown,
+  file: JsonObject,
+  keys: VerifyKeys,
+  committeeSize: number,
+): Checked<VerifiedCount> {
   const count = verifyBallotCertificate(keys, value);
   if (!count.ok) return count;
   const proofs = readKeyProofs(keys, file);
   if (!proofs.ok) return proofs;
 
   const voters = listCertifiedVoters(count.value, proofs.value);
-  return accept({ count: count.value, voters, isProven: voters.every(({ isProven }) => isProven) });
+  const judged = judgeCount(count.value, proofs.value, committeeSize);
+  return accept({
+    ...judged,
+    count: count.value,
+    voters,
+    isProven: voters.every(({ isProven }) => isProven),
+  });
 }
 
 /** A worker's answer to a task, as a flow keeps it. */
@@ -164,7 +190,7 @@ function describeAgreement(agreement: VerifiedAgreement, vote?: VerifiedCount): 
   const lines = [`instance ${agreement.instance} in space ${agreement.space} of mesh ${agreement.mesh}`];
   if (kind === 'decision') {
     const what = vote?.count.decision.question ?? JSON.stringify(agreement.value);
-    const verb = vote === undefined || vote.count.outcome.type === 'decided' ? 'decided' : 'counted';
+    const verb = vote === undefined || vote.outcome.type === 'decided' ? 'decided' : 'counted';
     lines.push(`${verb} in round ${agreement.round}: ${what}`);
   } else if (kind === 'undecided') {
     lines.push(`undecided (${agreement.level})`);
@@ -180,13 +206,22 @@ function describeAgreement(agreement: VerifiedAgreement, vote?: VerifiedCount): 
   lines.push(strength, `roster ${agreement.roster}`, `signed by ${signers.length}:`, ...signers);
   if (vote === undefined) return inLines(lines);
 
-  const { decision, outcome, ballots, equivocations } = vote.count;
+  const { outcome } = vote;
+  const { decision, ballots, equivocations } = vote.count;
   return inLines([
     ...lines,
     outcome.type === 'decided' ? `outcome: ${outcome.option}` : 'outcome: undecided',
+    ...describeMachines(vote),
     `${ballots.length} of ${decision.voters.length} signed ballots counted, ${equivocations.length} voted twice:`,
     ...describeVoters(vote),
   ]);
+}
+
+function describeMachines({ machineCount, machinesMin, toleratedFaults }: VerifiedCount): readonly string[] {
+  if (machineCount === undefined) return [];
+
+  const needed = machinesMin === undefined ? '' : `, of ${machinesMin} needed`;
+  return [`machines that cast ballots: ${machineCount}${needed}; tolerated faults: ${toleratedFaults}`];
 }
 
 function describeVoters({ count, voters, isProven }: VerifiedCount): readonly string[] {
@@ -214,7 +249,8 @@ function describeVoter({ did, name, weight, choice, isProven }: CertifiedVoter, 
 }
 
 function describeBallots(vote: VerifiedCount): string {
-  const { decision, ballots, equivocations, outcome, tieBreak } = vote.count;
+  const { outcome } = vote;
+  const { decision, ballots, equivocations, tieBreak } = vote.count;
   const result =
     outcome.type === 'decided'
       ? `decided: ${outcome.option}`
@@ -227,6 +263,7 @@ function describeBallots(vote: VerifiedCount): string {
     ...(tieBreak ? [`tie-break: ${tieBreak.leader} chose ${tieBreak.option}`] : []),
     `${ballots.length} of ${decision.voters.length} voters counted, ${equivocations.length} voted twice`,
     ...describeVoters(vote),
+    ...describeMachines(vote),
     'not Byzantine fault tolerant: one node counted the ballots and could have omitted some',
   ]);
 }

@@ -8,6 +8,8 @@ import { verifyCertificateFile } from './verify-certificate.ts';
 export interface VerifyVoteInit {
   /** The DIDs that must be exactly the voters, each with a proven key. Results of `find` work too. */
   readonly voters?: readonly (string | { readonly did: string })[];
+  /** The least number of machines that must have cast the ballots, whatever the requester has demanded. */
+  readonly machinesMin?: number;
 }
 
 export interface VerifiedVote {
@@ -18,6 +20,13 @@ export interface VerifiedVote {
   readonly rule: string;
   /** The option, or `undecided`. */
   readonly outcome: string;
+  /** Why the count is undecided, such as `too-few-machines`. */
+  readonly reason: string | undefined;
+  /** The number of machines that cast the counted ballots, or `undefined` if the certificate does not show it. */
+  readonly machineCount: number | undefined;
+  /** The minimum that the requester has set. */
+  readonly machinesMin: number | undefined;
+  readonly toleratedFaults: number;
   readonly voters: readonly CertifiedVoter[];
   /** Whether the keys of all voters are proven. Otherwise anybody could have signed for them. */
   readonly isProven: boolean;
@@ -25,19 +34,28 @@ export interface VerifiedVote {
 
 /**
  * Checks every signature of a vote's certificate, and recounts it.
- * @throws AmpError if it is invalid, holds no count, or does not prove the expected `voters`
+ * @throws AmpError if it is invalid, holds no count, or does not prove the expected `voters` and `machinesMin`
  */
 export function verifyVote(
   certificate: Readonly<Record<string, unknown>>,
   init: VerifyVoteInit = {},
 ): VerifiedVote {
   // A misspelt option must not switch the check off.
-  const { voters: given, ...others } = init;
-  if (Object.keys(others).length > 0 || !Array.isArray(given ?? []))
-    throw new AmpError('AMP-1502', '`verifyVote` takes a certificate, and then { voters: [DID, …] }.');
+  const { voters: given, machinesMin, ...others } = init;
+  const isMinimumValid = machinesMin === undefined || (Number.isInteger(machinesMin) && machinesMin >= 1);
+  if (Object.keys(others).length > 0 || !Array.isArray(given ?? []) || !isMinimumValid)
+    throw new AmpError(
+      'AMP-1502',
+      '`verifyVote` takes a certificate, and then { voters: [DID, …], machinesMin: COUNT }.',
+    );
 
   const expected = given?.map((voter) => (typeof voter === 'string' ? voter : String(voter.did)));
-  const checked = verifyCertificateFile(JSON.stringify(certificate ?? null), createCheckingKeys(), expected);
+  const checked = verifyCertificateFile(
+    JSON.stringify(certificate ?? null),
+    createCheckingKeys(),
+    expected,
+    machinesMin,
+  );
   if (!checked.ok) {
     const { code, message, path } = checked.refusal;
     throw new AmpError(code, message, { path });
@@ -46,12 +64,17 @@ export function verifyVote(
   const { type, vote } = checked.value;
   if (vote === undefined) throw new AmpError('AMP-1852', 'The certificate holds no count of ballots.');
 
-  const { decision, outcome } = vote.count;
+  const { outcome } = vote;
+  const { decision } = vote.count;
   return {
     decision: decision.id,
     question: decision.question,
     rule: type === 'agreement' ? 'byzantine' : decision.rule.method,
     outcome: outcome.type === 'decided' ? outcome.option : 'undecided',
+    reason: outcome.type === 'undecided' ? outcome.reason : outcome.type === 'tied' ? 'tied' : undefined,
+    machineCount: vote.machineCount,
+    machinesMin: vote.machinesMin,
+    toleratedFaults: vote.toleratedFaults,
     voters: vote.voters,
     isProven: vote.isProven,
   };

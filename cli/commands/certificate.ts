@@ -34,6 +34,7 @@ Exit codes: 0 valid; 1 invalid; 2 the file cannot be read.
 `,
     )
     .option('--voters <dids>', 'fail unless exactly these agents are the voters, with proven keys', readDids)
+    .option('--machines-min <count>', 'fail unless so many machines cast the ballots', readCount)
     .option('--json', 'print JSON')
     .action(verify);
 }
@@ -48,8 +49,24 @@ function readDids(list: string, earlier: readonly string[] = []): readonly strin
   );
 }
 
-function verify(file: string, flags: { readonly json?: boolean; readonly voters?: readonly string[] }): void {
-  const checked = verifyCertificateFile(readCertificate(file), createCheckingKeys(), flags.voters);
+function readCount(text: string): number {
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new AmpError('AMP-1502', `--machines-min takes a whole number from 1, not "${text}".`);
+}
+
+interface VerifyFlags {
+  readonly json?: boolean;
+  readonly voters?: readonly string[];
+  readonly machinesMin?: number;
+}
+
+function verify(file: string, flags: VerifyFlags): void {
+  const checked = verifyCertificateFile(
+    readCertificate(file),
+    createCheckingKeys(),
+    flags.voters,
+    flags.machinesMin,
+  );
   if (!checked.ok) {
     const { code, message, path } = checked.refusal;
     if (flags.json === true) print(json({ ok: false, code, message, path }));
@@ -66,7 +83,8 @@ function verify(file: string, flags: { readonly json?: boolean; readonly voters?
         ? 'The count is right, but the certificate does not prove who voted.'
         : 'The certificate is valid.',
     );
-    if (facts.voters !== undefined) note(machinesCaveat);
+    const { vote } = checked.value;
+    if (vote !== undefined && vote.count.decision.machines === undefined) note(machinesCaveat);
   }
 }
 
@@ -79,7 +97,10 @@ function describe(verified: VerifiedCertificate): {
   const { vote, text } = verified;
   const counted = vote && {
     question: vote.count.decision.question,
-    outcome: vote.count.outcome,
+    outcome: vote.outcome,
+    machineCount: vote.machineCount,
+    machinesMin: vote.machinesMin,
+    toleratedFaults: vote.toleratedFaults,
     voters: vote.voters,
     isProven: vote.isProven,
   };

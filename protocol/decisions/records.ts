@@ -59,6 +59,15 @@ export const decisionSchema = z.strictObject({
   askerKey: f.did.optional(),
   /** A tie stays undecided. */
   tieBreak: z.literal(false).optional(),
+  /** Where the requester's node saw the voters. Releases up to 0.10.0 neither write nor read it. */
+  machines: z
+    .strictObject({
+      /** For each voter, a number that the voters of one machine share, or 0 if its machine is unknown. */
+      ofVoters: z.array(f.count).max(votersMax),
+      /** A winner needs ballots from so many machines. */
+      min: f.count.optional(),
+    })
+    .optional(),
   sig: signature,
 });
 export type DecisionRecord = Readonly<z.infer<typeof decisionSchema>>;

@@ -225,6 +225,8 @@ async def _read_result(
     omitted = {did: NO_ANSWER for did in invited if did not in listed}
     voter_count = len(listed) + len(omitted)
     machine_count, harmless, warning = await judge_machines(connection, [*choices], voter_count, vote.rule)
+    # A voter may have moved since its ballot, so the certificate knows better.
+    machine_count = decided.get("machineCount", machine_count)
 
     outcome = decided["outcome"]
     objection = None

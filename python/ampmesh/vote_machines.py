@@ -34,11 +34,34 @@ async def spread_voters(connection: Connection, voters: list[Peer], refs: Sequen
 
     loads: Counter[str] = Counter()
     spread = [*voters]
-    for position, choices in sorted(enumerate(map(list_choices, voters)), key=lambda one: len(one[1])):
-        if choices:
-            chosen = take_least_loaded(choices, loads)
-            spread[position] = replace(voters[position], did=chosen["did"], name=chosen["name"])
+    choices = dict(sorted(enumerate(map(list_choices, voters)), key=lambda one: len(one[1])))
+    holders = match_machines({position: [one["node"] for one in own] for position, own in choices.items()})
+    matched = {at: [one for one in choices[at] if one["node"] == node] for node, at in holders.items()}
+    others = {position: own for position, own in choices.items() if own and position not in matched}
+
+    for position, instances in {**matched, **others}.items():
+        chosen = take_least_loaded(instances, loads)
+        spread[position] = replace(voters[position], did=chosen["did"], name=chosen["name"])
     return spread
+
+
+def match_machines(nodes_by_voter: dict[int, list[str]]) -> dict[str, int]:
+    """Gives as many voters as possible a machine of their own: a maximum bipartite matching, by augmenting paths."""
+    holders: dict[str, int] = {}
+
+    def place(voter: int, tried: set[str]) -> bool:
+        for node in sorted(nodes_by_voter[voter], key=lambda one: one in holders):
+            if node in tried:
+                continue
+            tried.add(node)
+            if node not in holders or place(holders[node], tried):
+                holders[node] = voter
+                return True
+        return False
+
+    for voter in nodes_by_voter:
+        place(voter, set())
+    return holders
 
 
 async def judge_machines(

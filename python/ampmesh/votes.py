@@ -36,6 +36,24 @@ class Ballot:
     sender: str
 
 
+class ByVoter(dict[str, Any]):
+    """In an environment, the voter `cy` is listed as `cy~staging`. Its given name works too."""
+
+    def __missing__(self, name: str) -> Any:
+        if (listed := self._find(name)) is None:
+            raise KeyError(name)
+        return self[listed]
+
+    def __contains__(self, name: object) -> bool:
+        return super().__contains__(name) or self._find(name) is not None
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return self[name] if name in self else default  # noqa: SIM401
+
+    def _find(self, name: object) -> str | None:
+        return next((listed for listed in self if "~" in listed and listed.rpartition("~")[0] == name), None)
+
+
 @dataclass(frozen=True)
 class Decision:
     outcome: str
@@ -62,6 +80,10 @@ class Decision:
     """By name: the reasons of the voters that abstained with one, such as the error of their handler."""
     usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
     """The voters' LLM calls. It is `None` if they made none."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "ballots", ByVoter(self.ballots))
+        object.__setattr__(self, "abstentions", ByVoter(self.abstentions))
 
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")
