@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from .connection import Connection
@@ -45,6 +45,10 @@ class QueuedTask:
 
 class GivenBack(Exception):
     """This worker cannot run the task now. It uses up no try."""
+
+
+class UnsendableResult(AmpError):
+    """The work is done, and doing it again would give another such result."""
 
 
 class Suspended(Exception):
@@ -118,7 +122,13 @@ class Queue:
         task = QueuedTask(claimed["id"], await self._unpack(claimed), claimed["fencing"], files)
         seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
         with self._connection.workload.track(f"queue {self.name}"):
-            return await self._pack(await asyncio.wait_for(call(function, task, task.cancelled), seconds))
+            result = await asyncio.wait_for(call(function, task, task.cancelled), seconds)
+            try:
+                return await self._pack(result)
+            except AmpError as error:
+                if error.code != "AMP-1005":
+                    raise
+                raise UnsendableResult(error.code, str(error).removeprefix(f"{error.code} ")) from None
 
     async def _claim(self, count: int = 1) -> list[Message]:
         ticket = new_id()
@@ -152,7 +162,7 @@ class Queue:
             await asyncio.sleep(0.1)
 
     async def _pack(self, value: Any) -> Message:
-        value = to_plain_json(f"A value of the queue {self.name}", value)
+        value = to_plain_json(f"A value of the queue {self.name}", value, partial(_warn_of_text_keys, self.name))
         text = json.dumps(value, allow_nan=False)
         is_plain = text.count("{") + text.count("[") <= INLINE_CONTAINERS_MAX and not NOT_INLINE.search(text)
         if len(text) <= INLINE_CHARS_MAX and (is_plain or isinstance(value, str)):
@@ -171,6 +181,11 @@ class Queue:
             return payload.get("value")
         path = f"/blobs/{payload['long']['sha256']}"
         return json.loads(await asyncio.to_thread(self._connection.node.fetch, "GET", path))
+
+
+@cache
+def _warn_of_text_keys(queue: str) -> None:
+    log.warning("A value of the queue %s has a dict whose keys are not all text. They arrive as text.", queue)
 
 
 class Attempt:
@@ -222,7 +237,8 @@ class Attempt:
             await self.report("release", delayMs=GIVEN_BACK_MS)
         elif error:
             log.error("failed at task %s", self.id, exc_info=error)
-            await self.report("fail", error=reason_of(error))
+            finality = {"isFinal": True} if isinstance(error, UnsendableResult) else {}
+            await self.report("fail", error=reason_of(error), **finality)
         else:
             await self.report("finish", **working.result())
 

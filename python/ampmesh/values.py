@@ -48,8 +48,8 @@ def advise_conversion(value: Any) -> str | None:
     return "Convert it with .tolist()" if hasattr(value, "tolist") and getattr(value, "ndim", None) != 0 else None
 
 
-def encode(what: str, given: Any) -> Message:
-    """The fields `value` and `types` of a frame."""
+def encode(what: str, given: Any, on_text_keys: Callable[[], None] | None = None) -> Message:
+    """The fields `value` and `types` of a frame. With `on_text_keys`, scalar keys become text, as in `json.dumps`."""
     types: list[Any] = []
 
     def typed(kind: str, path: Path, value: Any) -> Any:
@@ -68,6 +68,9 @@ def encode(what: str, given: Any) -> Message:
             return [walk(item, [*path, at]) for at, item in enumerate(value)]
         if isinstance(value, dict) and all(isinstance(key, str) for key in value):
             return {key: walk(field, [*path, key]) for key, field in value.items()}
+        if isinstance(value, dict) and on_text_keys and (converted := _with_text_keys(value)) is not None:
+            on_text_keys()
+            return walk(converted, path)
         if isinstance(value, bytes | bytearray):
             return typed("bytes", path, base64.b64encode(value).decode())
         # The times of pandas may have nanoseconds, or be NaT.
@@ -82,9 +85,19 @@ def encode(what: str, given: Any) -> Message:
     return {"value": walk(given, []), **({"types": types} if types else {})}
 
 
-def to_plain_json(what: str, given: Any) -> Any:
+def _with_text_keys(value: dict[Any, Any]) -> dict[str, Any] | None:
+    """None if a key has no text, or if two keys have the same one."""
+    keys = [unwrap_scalar(key) for key in value]
+    if not all(key is None or isinstance(key, str | int | float) for key in keys):
+        return None
+
+    texts = [key if isinstance(key, str) else json.dumps(key) for key in keys]
+    return dict(zip(texts, value.values(), strict=True)) if len(set(texts)) == len(texts) else None
+
+
+def to_plain_json(what: str, given: Any, on_text_keys: Callable[[], None] | None = None) -> Any:
     """The value for a receiver that gets only JSON, as the worker of a queue does."""
-    payload = encode(what, given)
+    payload = encode(what, given, on_text_keys)
     if "types" in payload:
         path, kind = payload["types"][0]
         name = "NaN or infinity" if kind == "float" else kind
