@@ -5,7 +5,9 @@
  */
 
 export { apiOf, type ModelApi, pickHeaders, pickReplyHeaders, readApiKey } from './apis/index.ts';
-export type { ForwardedReply } from './forwarded-reply.ts';
+export type { Caller } from './callers.ts';
+export { type ForwardedReply, readLimitMs, toFailure } from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
-export { callEnded, toErrorBody } from './wire.ts';
+export { answerBytesMax, explainNoAnswer } from './read-reply.ts';
+export { callEnded, readAll, toErrorBody } from './wire.ts';

@@ -21,9 +21,11 @@ export type ServerMemory = z.infer<typeof memorySchema>;
 /** By the DID that announces the server. One that does not tell what it has loaded is left out. */
 export const memoriesSchema = z.record(z.string(), memorySchema);
 
-const psSchema = z.object({ models: z.array(z.object({ name: z.string() })) });
+const psSchema = z.object({ models: z.array(z.object({ name: z.string(), digest: z.string().optional() })) });
+type Listed = z.infer<typeof psSchema>['models'];
 const psTimeoutMs = 3_000;
 const psFreshMs = 500;
+const tagsFreshMs = 60_000;
 /** Until a load has been timed: about 5 GB from a SATA SSD. */
 const loadMs = { assumed: 10_000, min: 1_000 };
 export const loadMsMax = 120_000;
@@ -31,6 +33,10 @@ const serversMax = 1_000;
 
 const newState = () => ({
   listed: undefined as readonly string[] | undefined,
+  /** All names of the server's models. `ollama cp` gives a model a second one, which `/api/ps` does not list. */
+  tags: { readAt: 0, models: [] as Listed },
+  /** For such a name, the one under which the model is loaded. */
+  loadedNames: new Map<string, string>(),
   reading: Promise.resolve(),
   readAt: 0,
   running: [] as string[],
@@ -51,16 +57,17 @@ export class LoadedModels {
     const state = this.#states.get(server.url, newState);
     if (Date.now() - state.readAt > psFreshMs) {
       state.readAt = Date.now();
-      state.reading = listLoaded(server).then((listed) => {
-        state.listed = listed ?? state.listed;
-      });
+      state.reading = readLoaded(server, state);
     }
     await state.reading;
     if (state.listed === undefined) return undefined;
 
-    const held = listHeld(state.listed, state.running);
+    const asLoaded = (name: string) => state.loadedNames.get(name) ?? name;
+    const held = listHeld(state.listed, state.running.map(asLoaded));
     return {
-      loaded: server.models.flatMap(({ name }) => (held.some((one) => isSameModel(one, name)) ? name : [])),
+      loaded: server.models.flatMap(({ name }) =>
+        held.some((one) => isSameModel(one, asLoaded(name))) ? name : [],
+      ),
       idleMs: state.running.length > 0 ? 0 : Math.max(1, Date.now() - state.usedAt),
       loadMs: state.loadMs,
       stalledMs: state.running.length > 0 ? Math.max(0, Date.now() - state.progressedAt) : 0,
@@ -71,7 +78,7 @@ export class LoadedModels {
   track({ url }: ModelServer, model: string): (replyMs: number | undefined) => void {
     const state = this.#states.get(url, newState);
     const isAlone = state.running.push(model) === 1;
-    const isLoaded = state.listed?.some((one) => isSameModel(one, model));
+    const isLoaded = state.listed?.some((one) => isSameModel(one, state.loadedNames.get(model) ?? model));
     if (isAlone) state.progressedAt = Date.now();
 
     return (replyMs) => {
@@ -95,13 +102,26 @@ export function listHeld(listed: readonly string[], running: readonly string[]):
   return listed.length <= 1 && awaited.length > 0 ? awaited.slice(-1) : [...listed, ...awaited];
 }
 
-/** Other servers lack the route, and are then chosen by their load alone. */
-async function listLoaded({ url, headers }: ModelServer): Promise<readonly string[] | undefined> {
+async function readLoaded(server: ModelServer, state: ReturnType<typeof newState>): Promise<void> {
+  const loaded = await listModels(server, 'ps');
+  if (loaded === undefined) return;
+
+  if (loaded.some(({ digest }) => digest) && Date.now() - state.tags.readAt > tagsFreshMs)
+    state.tags = { readAt: Date.now(), models: (await listModels(server, 'tags')) ?? [] };
+  state.listed = loaded.map(({ name }) => name);
+  state.loadedNames = new Map(
+    state.tags.models.flatMap(({ name, digest }) => {
+      const same = loaded.find((one) => digest && one.digest === digest);
+      return same === undefined ? [] : [[name, same.name]];
+    }),
+  );
+}
+
+/** Other servers lack these routes, and are then chosen by their load alone. */
+async function listModels({ url, headers }: ModelServer, route: 'ps' | 'tags'): Promise<Listed | undefined> {
   const init = { headers, redirect: 'error', signal: AbortSignal.timeout(psTimeoutMs) } as const;
   const [reply] = await Promise.allSettled([
-    fetch(`${url.replace(/\/v1\/?$/, '')}/api/ps`, init).then((one) => one.json()),
+    fetch(`${url.replace(/\/v1\/?$/, '')}/api/${route}`, init).then((one) => one.json()),
   ]);
-  return reply.status === 'fulfilled'
-    ? psSchema.safeParse(reply.value).data?.models.map(({ name }) => name)
-    : undefined;
+  return reply.status === 'fulfilled' ? psSchema.safeParse(reply.value).data?.models : undefined;
 }

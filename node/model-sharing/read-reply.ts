@@ -77,7 +77,7 @@ export function createReplyReader(api: ModelApi) {
     return completion;
   }
 
-  return { completion, split, readEvent, end, readWhole };
+  return { completion, split, readEvent, readParsed: add, end, readWhole };
 }
 
 /** What votes and feedback compare: the tool calls as JSON, or else the text. */
@@ -86,4 +86,15 @@ export function answerOf({ calls, text }: Completion): string {
     .map(({ name, input }) => ({ name, arguments: parseJson(input || '{}') ?? input }))
     .sort((a, b) => compareText(a.name, b.name));
   return called.length === 0 ? text : JSON.stringify(called.length === 1 ? called[0] : called);
+}
+
+/** Says why a reply that has not failed is still no answer. Asking again would not help. */
+export function explainNoAnswer({ refusal, isFiltered }: Completion): string | undefined {
+  if (refusal !== undefined) return `it refused to answer: ${refusal}`;
+  return isFiltered ? 'its content filter stopped the answer' : undefined;
+}
+
+/** The tokens of an answer so far, for a server that does not state them. `wholeChars` is 0 for a stream. */
+export function estimateOutput({ contentCount, text }: Completion, wholeChars: number): number {
+  return Math.max(contentCount, Math.ceil((wholeChars || text.length) / 4));
 }

@@ -10,8 +10,7 @@ from urllib.parse import urlsplit
 from .running import call
 from .wire import AmpError
 
-# As long as Node.js waits for a response.
-SILENCE_SECONDS = 300
+CONNECT_SECONDS = 30
 
 
 @dataclass(frozen=True)
@@ -24,10 +23,18 @@ class Response:
 
 async def post(origin: str, path: str, body: bytes, headers: Mapping[str, str]) -> Response:
     kind = http.client.HTTPSConnection if origin.startswith("https:") else http.client.HTTPConnection
-    link = kind(urlsplit(origin).netloc, timeout=SILENCE_SECONDS)
+    link = kind(urlsplit(origin).netloc, timeout=CONNECT_SECONDS)
 
     def send(_: None) -> Response:
         with closing(link):
+            link.connect()
+            # A slow server may read a prompt for an hour. Keep-alive probes still find a node whose machine is gone.
+            link.sock.settimeout(None)
+            link.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for name, seconds in (("TCP_KEEPIDLE", 60), ("TCP_KEEPINTVL", 20)):
+                if hasattr(socket, name):
+                    link.sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), seconds)
+
             link.request("POST", path, body, headers)
             reply = link.getresponse()
             return Response(reply.status, {name.lower(): value for name, value in reply.getheaders()}, reply.read())

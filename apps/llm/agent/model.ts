@@ -1,4 +1,5 @@
 /** The `Model` interface: any LLM behind one function. */
+import type { TokenCounts } from '../../../protocol/model-prices.ts';
 
 export interface ModelRequest {
   /** The system prompt. */
@@ -72,6 +73,8 @@ export interface ModelAnswer {
   readonly writtenCount?: number | undefined;
   /** The input tokens that came from the provider's prompt cache. */
   readonly cachedCount?: number | undefined;
+  /** The kinds of tokens that may have their own price. */
+  readonly details?: Omit<TokenCounts, 'input' | 'output'> | undefined;
   readonly calls?: readonly ToolCall[];
   /** The model stopped at a limit of length, before its end. */
   readonly isCutOff?: boolean;

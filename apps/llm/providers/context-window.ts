@@ -72,6 +72,15 @@ export async function fetchContextWindow({ url, name, headers }: Server): Promis
   return undefined;
 }
 
+/** llama.cpp has `/api/tags` too, but not this route. A server that does not answer may be Ollama. */
+export function isOllama({ url, headers }: Server): Promise<boolean> {
+  const init = { headers, redirect: 'error', signal: AbortSignal.timeout(requestMs) } as const;
+  return proxyFetch(`${url.replace(/\/v1$/, '')}/api/ps`, init).then(
+    async (response) => (await response.text()).includes('"models"'),
+    () => true,
+  );
+}
+
 const abilitiesSchema = z.object({
   capabilities: z.array(z.string()).optional(),
   chat_template_caps: z.object({ supports_tools: z.boolean().optional() }).optional(),
@@ -120,13 +129,13 @@ export function watchContextWindow(
     // Token counts are estimates, so test it: a server that reads the whole prompt counts more tokens for a longer one.
     const { onText: _, ...silent } = request;
     const probe = await call({ ...silent, prompt: request.prompt + padding, answerTokensMax: 1 });
-    if (promptTokensOf(probe) > readCount + toleranceTokens)
-      return { ...answer, tokenCount: answer.tokenCount + probe.tokenCount };
+    const billed = { ...answer, tokenCount: answer.tokenCount + probe.tokenCount };
+    if (promptTokensOf(probe) > readCount + toleranceTokens) return billed;
     cached = undefined;
     throw new AmpError(
       'AMP-2101',
       `The server of ${server.name} read only ${readCount} tokens of the prompt. Raise its context size (Ollama: OLLAMA_CONTEXT_LENGTH), or lower \`window\`.`,
-      { isFinal: true, isPromptCut: true },
+      { isFinal: true, isPromptCut: true, billed: { ...billed, text: '' } },
     );
   }
 

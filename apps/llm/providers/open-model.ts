@@ -3,7 +3,6 @@
  * client libraries are loaded only here, so that other commands start quickly.
  */
 
-import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
 import * as z from 'zod';
 import { readRetryAfter } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
@@ -16,21 +15,16 @@ import {
   maxTokensRefusal,
   meshModelPrefix,
   modelHeaders,
+  withoutPatterns,
 } from '../../../protocol/shared-models.ts';
 import { suggest } from '../../../protocol/suggest.ts';
-import {
-  countTokens,
-  type Model,
-  type ModelAnswer,
-  type ModelRequest,
-  type ToolCall,
-} from '../agent/index.ts';
+import { countTokens, type Model } from '../agent/index.ts';
 import type { ModelChoice } from '../agent-file/agent-fields.ts';
-import { fetchToolSupport, watchContextWindow } from './context-window.ts';
+import { fetchToolSupport, isOllama, watchContextWindow } from './context-window.ts';
 import { cacheMark, listMessages, type MessageRules } from './messages.ts';
 import { fetchModelSize } from './model-size.ts';
 import { patientFetch } from './patient-fetch.ts';
-import { collectReasoning, dropUnopenedThinking } from './reasoning.ts';
+import { NoAnswerError, readStream } from './read-stream.ts';
 
 /** Maximum length of a server's error message, so that it fits on one terminal line. */
 const reasonLengthMax = 300;
@@ -45,7 +39,6 @@ const timeoutDefault = 900;
 const tokensPerSilence = 500;
 /** A server may have been down when it was asked about tools, or may run another model by now. */
 const supportMs = 60_000;
-const answerLengthMax = 8_000_000;
 /** A call to a shared model may wait this long for its turn. The node notices a server that has gone. */
 const queueMs = 3_600_000;
 const timerMsMax = 2 ** 31 - 1;
@@ -98,6 +91,16 @@ export async function openModel(
   let refusesSchemas = false;
   let refusesTools = false;
 
+  /** A shared model's node does this itself. */
+  async function fitSchema<Schema>(schema: Schema): Promise<Schema> {
+    const isOwnServer =
+      shared === undefined && (provider ?? 'openai') === 'openai' && !findHostedApi(choice.url);
+    if (!isOwnServer || !JSON.stringify(schema).includes('"pattern"')) return schema;
+    return (await isOllama({ ...choice, headers: headersOf(key, choice.headers) }))
+      ? withoutPatterns(schema)
+      : schema;
+  }
+
   const call: Model = async (request) => {
     const { schema, signal, tools = [] } = request;
     const used = current;
@@ -144,6 +147,7 @@ export async function openModel(
         messages,
         headers: {
           ...(request.readers && { [modelHeaders.readers]: request.readers.join() || 'none' }),
+          ...(shared && { [modelHeaders.checked]: 'stream' }),
           ...(request.isBackground && { [modelHeaders.priority]: 'background' }),
         },
         // Without `execute`: the library hands the calls back instead of making them.
@@ -160,7 +164,9 @@ export async function openModel(
         ...(schema === undefined
           ? {}
           : {
-              output: isSchemaSent ? ai.Output.object({ schema: ai.jsonSchema(schema) }) : ai.Output.json(),
+              output: isSchemaSent
+                ? ai.Output.object({ schema: ai.jsonSchema(await fitSchema(schema)) })
+                : ai.Output.json(),
             }),
       });
       const answer = await readStream(stream, restartTimer, request, digest);
@@ -178,6 +184,8 @@ export async function openModel(
           `did not finish within ${choice.timeout ?? Math.round(limitMs / 1_000)} s (field \`timeout\`).`,
           {},
         );
+      if (error instanceof NoAnswerError)
+        throw failed(choice, key, `failed: ${reasonOf(error)}`, error.facts);
       if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
       const { statusCode, isRetryable, responseHeaders, responseBody = '' } = error;
       if (
@@ -217,7 +225,9 @@ export async function openModel(
       )
         refusesTools = true;
       const retryAfterMs =
-        readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ?? readRetryInfo(responseBody);
+        (Number(responseHeaders?.['retry-after-ms']) || undefined) ??
+        readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ??
+        readRetryInfo(responseBody);
       const facts = {
         ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
@@ -308,64 +318,6 @@ async function openProvider(
     transformRequestBody: ({ max_tokens: limit, ...body }) => ({ ...body, [limitName()]: limit }),
     ...settings,
   })(name);
-}
-
-async function readStream(
-  parts: AsyncIterable<StreamPart>,
-  heard: (isOutput: boolean) => void,
-  { onText, schema }: ModelRequest,
-  digest: string,
-): Promise<ModelAnswer> {
-  const reasoning = collectReasoning();
-  const calls: ToolCall[] = [];
-  let text = '';
-  let end: Omit<ModelAnswer, 'text'> | undefined;
-  for await (const part of parts) {
-    heard(part.type.endsWith('-delta'));
-    if (part.type === 'error') throw part.error;
-    reasoning.add(part);
-    if (part.type === 'text-delta') {
-      text += part.text;
-      if (text.length > answerLengthMax) throw new Error(`it wrote more than ${answerLengthMax} characters`);
-      onText?.(part.text);
-    }
-    if (part.type === 'tool-call') {
-      const echo = part.providerMetadata === undefined ? {} : { echo: JSON.stringify(part.providerMetadata) };
-      calls.push({ id: part.toolCallId, name: part.toolName, input: part.input, ...echo });
-    }
-    if (part.type !== 'model-call-end') continue;
-    if (part.finishReason === 'content-filter') throw new Error('its content filter stopped the answer');
-    if (!isKnownFinish(part.finishReason, part.rawFinishReason))
-      throw new Error(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`);
-    const {
-      totalTokens = 0,
-      outputTokens,
-      inputTokenDetails: { cacheReadTokens },
-    } = part.usage;
-    end = {
-      tokenCount: totalTokens,
-      writtenCount: outputTokens,
-      ...(cacheReadTokens && { cachedCount: cacheReadTokens }),
-      isCutOff: part.finishReason === 'length',
-    };
-  }
-  if (end === undefined) throw new Error('its stream closed before the answer was complete');
-  const echo = reasoning.echo();
-  if (calls[0] !== undefined && echo !== undefined)
-    calls[0] = { ...calls[0], reasoning: JSON.stringify({ ...echo, after: digest }) };
-  // LM Studio can put Qwen's structured answer into the reasoning field.
-  const isInReasoning = schema !== undefined && text.trim() === '' && /^\s*[{[]/.test(reasoning.text());
-  return { text: isInReasoning ? reasoning.text() : dropUnopenedThinking(text), calls, ...end };
-}
-
-/** The SDK reports `other` for the normal end on Text Generation Inference, Together and Anthropic proxies. */
-const otherNormalEnds = ['eos', 'eos_token', 'stop_sequence', 'end_turn'];
-
-/** Only a known finish reason is a success. `length` is known: the caller continues or marks the answer as cut. */
-function isKnownFinish(reason: string, raw = ''): boolean {
-  return ['stop', 'tool-calls', 'length'].includes(reason)
-    ? raw !== 'pause_turn'
-    : otherNormalEnds.includes(raw);
 }
 
 const listSchema = z.object({ data: z.array(z.object({ id: z.string() })) });

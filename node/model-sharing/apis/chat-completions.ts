@@ -129,6 +129,7 @@ function readChoice(completion: Completion, choice: Json): void {
   if (choice.index) return;
 
   completion.text += readText(message.content ?? choice.text);
+  if (isText(message.refusal)) completion.refusal = (completion.refusal ?? '') + message.refusal;
   for (const [at, call] of listOf(message.tool_calls).entries()) {
     const tool = Object(call.function ?? call.custom);
     addCall(completion, call.index ?? call.id ?? at, {
@@ -141,6 +142,7 @@ function readChoice(completion: Completion, choice: Json): void {
   if (legacy) addCall(completion, 'function', { name: legacy.name, input: legacy.arguments });
 
   const reason = choice.finish_reason;
+  if (reason === 'content_filter') completion.isFiltered = true;
   if (reason === 'error') completion.fault ??= readFault(choice.error ?? 'the model failed');
   else if (reason) completion.stop = ['length', 'content_filter'].includes(reason) ? 'limit' : 'done';
 }

@@ -63,6 +63,10 @@ export interface Completion {
   isUsagePartial?: boolean;
   /** Why the model stopped. `limit` includes content filters. */
   stop?: 'done' | 'limit';
+  /** Chat completions only: a content filter has stopped the reply. */
+  isFiltered?: boolean;
+  /** Chat completions only: why the model has refused to answer. */
+  refusal?: string;
   /** The last event has been read. */
   isEnded?: boolean;
   fault?: Fault;

@@ -1,4 +1,5 @@
 /** Chooses a model for a call by complexity, context window, price and past success. */
+import { costOfTokens, type ModelPrice } from '../../../../protocol/model-prices.ts';
 import type { Model } from '../model.ts';
 import { countTokens } from '../prompt.ts';
 import { promptShare, windowTokensDefault } from './fit-context-window.ts';
@@ -17,7 +18,7 @@ export interface ModelOption {
   /** The greatest complexity, 1 to 10, that it is good for. @default 10 */
   readonly upTo?: number | undefined;
   /** The price per million input and output tokens. @default free */
-  readonly price?: { readonly in: number; readonly out: number } | undefined;
+  readonly price?: ModelPrice | undefined;
   /** Whether the model accepts images. @default false */
   readonly images?: boolean | undefined;
   /** Whether the model researches documents with tools. With `true`, even a small one gets them for a lookup. @default what `call.canCallTools` says, or else false */
@@ -85,7 +86,7 @@ export function rankModels(models: readonly ModelOption[], facts: ChoiceFacts): 
 }
 
 export function priceOfCall({ price }: ModelOption, readCount: number, writtenCount: number): number {
-  return price === undefined ? 0 : (readCount * price.in + writtenCount * price.out) / 1e6;
+  return costOfTokens(price, { input: readCount, output: writtenCount });
 }
 
 const demanding =

@@ -6,6 +6,7 @@
 import type { BudgetAccount } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
+import { costOfTokens } from '../../../../protocol/model-prices.ts';
 import type { CallPriority } from '../../../../protocol/model-slots.ts';
 import { createCalls, errorTextOf } from '../../../jobs/job/index.ts';
 import { type AnswerForm, readAnswer } from '../answers.ts';
@@ -186,6 +187,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
+      // A refused or filtered reply is billed too.
+      if (error instanceof AmpError) answer ??= error.facts.billed as ModelAnswer | undefined;
       if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);
       throw error;
     } finally {
@@ -268,6 +271,10 @@ function measureUse(model: ModelOption, readCount: number, { text, calls = [], .
   return {
     tokens,
     written: Math.max(0, Math.min(tokens, Math.ceil(written))),
-    cost: priceOfCall(model, Math.max(0, tokens - written), written),
+    cost: costOfTokens(model.price, {
+      ...counted.details,
+      input: Math.max(0, tokens - written),
+      output: written,
+    }),
   };
 }
