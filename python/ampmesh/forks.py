@@ -1,4 +1,4 @@
-"""Keeps the signal handlers of an agent's process out of the children that its handlers fork, as a process pool does."""
+"""Keeps the signal handlers of an agent's process out of forked children, such as those of a process pool."""
 
 import os
 import signal
