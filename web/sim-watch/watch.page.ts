@@ -9,7 +9,7 @@ import { type FilmHead, type FilmPart, filmStepMs } from '../../sim/watch/film.t
 import { CurveView, EventList, layOutDots, MeshView, TimeBar, usePlayer } from '../widgets/index.ts';
 import { CallList } from './call-list.ts';
 import { Choice } from './choice.ts';
-import { type Film, readFilm } from './read-film.ts';
+import { type Film, parseParts, readFilm } from './read-film.ts';
 import { Sliders } from './sliders.ts';
 import { SpacePlayer } from './space-player.ts';
 
@@ -159,7 +159,7 @@ function draw(parts: readonly FilmPart[]): void {
 async function fetchParts(from: number): Promise<FilmPart[]> {
   try {
     const response = await fetch(`film?from=${from}${controls ? `&run=${controls.run}` : ''}`);
-    if (response.status !== 409) return await response.json();
+    if (response.status !== 409) return parseParts(await response.text());
     location.reload();
     return [];
   } catch {
@@ -167,7 +167,7 @@ async function fetchParts(from: number): Promise<FilmPart[]> {
   }
 }
 
-const parts: FilmPart[] = JSON.parse(document.querySelector('#film')!.textContent);
+const parts = parseParts(document.querySelector('#film')!.textContent);
 const controls = parts.find((part) => part.type === 'controls');
 draw(parts);
 // In a report, the page is a frame that takes the height of its content.
