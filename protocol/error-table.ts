@@ -107,6 +107,10 @@ export const errorTable = {
     name: 'serve-only',
     todo: 'Use a trusted or personal machine. An operator can lift the limit with `ampmesh access tighten MACHINE --undo`.',
   },
+  'AMP-1229': {
+    name: 'other-graph',
+    todo: 'Give all agents of the environment the same graph: the option `graph`, the flag `--graph` or the variable `AMPMESH_GRAPH`.',
+  },
   'AMP-1301': {
     name: 'store-failed',
     todo: 'Free disk space, or repair the disk and restart the node. The failed write was not confirmed to any client.',

@@ -142,6 +142,10 @@ function addDevCommand(agent: Command): void {
       '--environment <name>',
       'run in this environment; "default" shares the calls and state of production (env: AMPMESH_ENVIRONMENT; default: one of your own beside a deployment of the same agents)',
     )
+    .option(
+      '--graph <own|common>',
+      'with "own", the environment has its own knowledge graph and traces (env: AMPMESH_GRAPH; default: common)',
+    )
     .option('--no-watch', 'do not reload, and exit if the agents cannot run')
     .option(
       '--for <time>',

@@ -1,9 +1,11 @@
 /** Queries a space's knowledge graph, for the commands `graph`, `traces` and `why`. */
 
+import { hash } from 'node:crypto';
 import type { Command } from 'commander';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { ownGraphOf, parseEnvironment } from '../../protocol/environment.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
@@ -20,11 +22,14 @@ export interface SpaceAnswer {
 
 export function addMemoryFlags(command: Command): Command {
   return addNodeFlags(
-    command.option(
-      '--space <id>',
-      'id of the space to use. A space is a group of agents with its own knowledge graph. All agents belong to the space "commons"',
-      'commons',
-    ),
+    command
+      .option(
+        '--space <id>',
+        'id of the space to use. A space is a group of agents with its own knowledge graph. All agents belong to the space "commons"',
+        'commons',
+      )
+      .option('--environment <name>', 'use the own graph of this environment instead of the commons')
+      .hook('preAction', chooseEnvironment),
   );
 }
 
@@ -54,6 +59,15 @@ export async function askSpace(
       `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,
     );
   return answer;
+}
+
+function chooseEnvironment(command: Command): void {
+  const environment = parseEnvironment(command.opts().environment);
+  if (environment !== '' && command.opts().space === 'commons')
+    command.setOptionValue(
+      'space',
+      ownGraphOf(environment, (bytes) => hash('sha256', bytes, 'buffer')),
+    );
 }
 
 /** Shortens an entity id to its distinguishing end. `--json` has the full id. */

@@ -60,7 +60,8 @@ export async function followRollout(
     note(
       `Warning: A similar request can run these skills without naming them: ${unmarked.join(', ')}. Mark each as read-only, or set its option llm to "named".`,
     );
-  if (shown.environment !== undefined) note(describeEnvironment(shown.environment, 'NAME'));
+  if (shown.environment !== undefined)
+    note(describeEnvironment(shown.environment, 'NAME', shown.graph === 'own'));
   const machines = [...new Set(running.map(({ machine }) => machine))];
   const where = `${countOf(running.length, 'replica')}${machines.length === 0 ? '' : ` on ${machines.join(', ')}`}`;
   const logs = `"ampmesh logs ${name}" has the output of its replicas.`;

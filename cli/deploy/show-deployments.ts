@@ -57,12 +57,13 @@ export function printDeployments({ deployments, problems }: Survey): void {
     problem,
     notices,
     environment,
+    graph,
   } of deployments) {
     const runningCount = replicas.filter((one) => one.state === 'running').length;
     const where = label === undefined ? '' : ` on hosts with the label ${label}`;
     print(
       '',
-      `${name}${environment ? ` (environment ${environment})` : ''}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
+      `${name}${environment ? ` (environment ${environment}${graph === 'own' ? ', own graph' : ''})` : ''}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
     );
     const rows = replicas.map((one) =>
       [one.machine, one.version, describeReplica(one), one.done + one.failed, one.failed, one.crashCount].map(

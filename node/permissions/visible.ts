@@ -1,5 +1,7 @@
 /** Read authorization: whether a caller may see a given message or event. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { isCommons } from '../../protocol/environment.ts';
 import { type Access, hasRight } from './access.ts';
 
 /** The caller. Without `agent` it has only a token, and sees only public data unless it is the operator. */
@@ -131,7 +133,7 @@ export function maySeeRequests(access: Access): boolean {
 }
 
 function isInSpace(viewer: Viewer, space: string): boolean {
-  return space === 'commons' || viewer.isMember(space);
+  return isCommons(space) || viewer.isMember(space);
 }
 
 /** Whether the viewer is in a capability's audience: the whole mesh, or a list of agents and spaces. */

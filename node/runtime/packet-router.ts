@@ -78,6 +78,7 @@ export class PacketRouter {
       case 'moderation':
         return this.#modules.spaces.service.onModeration(from, body);
       case 'memory':
+        if (this.#modules.memory.environments.onPacket(from, body)) return;
         return this.#modules.memory.service.onPacket(from, body);
       case 'index':
         return this.#modules.capabilities.onPacket(from, body, byteCount);

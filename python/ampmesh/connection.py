@@ -15,6 +15,7 @@ from weakref import WeakValueDictionary
 
 from websockets.exceptions import ConnectionClosed, WebSocketException
 
+from .environment import OWN_GRAPH_FEATURE, has_own_graph
 from .keys import Key
 from .node import Node, home
 from .running import Workload
@@ -265,13 +266,14 @@ class Connection:
     async def _attach(self, node: Node) -> None:
         file = self._secret_file(node)
         resume = file.read_text() if file.exists() else ""
+        graph = [OWN_GRAPH_FEATURE] if has_own_graph() else []
         try:
             socket = await node.connect()
             identity = {"did": self._key.did, "seq": self._key.seq} if self._key else {"resume": resume}
             terms = {
                 "token": node.token,
                 "acknowledge": True,
-                "features": ["calls", f"instance/{self.instance}"],
+                "features": ["calls", f"instance/{self.instance}", *graph],
                 "capabilities": self.capabilities[:JOIN_CAPABILITIES_MAX],
             }
             await socket.send(json.dumps({**self._join, **identity, **terms}))
@@ -286,6 +288,10 @@ class Connection:
             file.parent.mkdir(0o700, parents=True, exist_ok=True)
             with open(file, "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as secret:
                 secret.write(welcome["resume"])
+        if graph and OWN_GRAPH_FEATURE not in welcome.get("features", []):
+            await socket.close()
+            what = f"The node at {node.origin} is too old for an environment's own graph."
+            raise AmpError("AMP-1229", f"{what} Upgrade it to 0.11.0 or later.")
         self._socket, self.node, self.did, self.mesh = socket, node, welcome["did"], welcome["mesh"]
         self.node_did, self.features, self.is_up = welcome["node"], welcome.get("features", []), True
         self.is_draining = False

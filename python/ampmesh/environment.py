@@ -6,6 +6,7 @@ import re
 from .wire import AmpError
 
 FORMS = {"agent": ("~", 64), "skill": ("~", 58), "state": ("--", 48)}
+OWN_GRAPH_FEATURE = "own-graph"
 PATTERN = "[a-z][a-z0-9-]{0,15}"
 
 
@@ -15,6 +16,16 @@ def read_environment() -> str:
     if given and not re.fullmatch(PATTERN, given):
         raise AmpError("AMP-1502", 'AMPMESH_ENVIRONMENT takes up to 16 lower-case letters, digits and "-".')
     return "" if given == "default" else given
+
+
+def has_own_graph() -> bool:
+    """Whether the environment has its own knowledge graph and traces."""
+    given = os.environ.get("AMPMESH_GRAPH") or "common"
+    if given not in ("own", "common"):
+        raise AmpError("AMP-1502", f'AMPMESH_GRAPH is "own" or "common", not "{given}".')
+    if given == "own" and not read_environment():
+        raise AmpError("AMP-1502", "Only a named environment can have its own graph. Set AMPMESH_ENVIRONMENT too.")
+    return given == "own"
 
 
 def is_own_environment(agent_name: str) -> bool:

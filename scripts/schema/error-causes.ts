@@ -53,6 +53,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string | undefined>> = {
   'AMP-1221': 'Too many connections to this node use the same access token.',
   'AMP-1222':
     'This machine or the receiver’s is serve-only, and the request is no question to one of its sources.',
+  'AMP-1229':
+    'The agent asks for another graph than the running agents of its environment use, or its node is too old for an own graph.',
   'AMP-1301': 'The node could not read or write its database, for example because the disk is full.',
   'AMP-1302': 'The database is already open. Usually, another node is using the same data folder.',
   'AMP-1303': 'The database file is damaged, or has a format that this release does not know.',

@@ -72,6 +72,9 @@ export class VirtualSession {
         'The first message to a simulated node must be a `join` with a `name` and `acknowledge: true`.';
       return this.#refuse({ code: 'AMP-1201', message, path: 'type' });
     }
+    // A test may run the node of an earlier release, which admits every join.
+    const admitted = peer.agents.admitJoin?.(edge);
+    if (admitted?.ok === false) return this.#refuse(admitted.refusal);
     this.#join = edge;
     if (edge.did === undefined) this.#attach(peer.local.attachHosted(edge.name, edge.resume));
     else this.#askToSign(edge.did as Did, edge.name, edge.seq ?? 0);

@@ -97,6 +97,7 @@ export class ReplicaSet {
         return this.#start(deployment.releases.find(({ version }) => version === action.version)!, {
           ...action,
           environment: deployment.environment,
+          hasOwnGraph: deployment.hasOwnGraph,
         });
       case 'stop':
         return this.#retire(find(action.id), action.why);
@@ -127,7 +128,12 @@ export class ReplicaSet {
 
   #start(
     release: Release,
-    { isSurge, isOnTrial, environment }: Pick<ReplicaInit, 'environment' | 'isSurge' | 'isOnTrial'>,
+    {
+      isSurge,
+      isOnTrial,
+      environment,
+      hasOwnGraph,
+    }: Pick<ReplicaInit, 'environment' | 'hasOwnGraph' | 'isSurge' | 'isOnTrial'>,
   ): void {
     const { pass, bundles, launch } = this.#init;
     const { version, bundle, secrets } = release;
@@ -138,7 +144,7 @@ export class ReplicaSet {
     this.#deleteOldHomes(version);
     this.#replicas.add(
       new Replica({
-        ...{ id, release, isSurge, isOnTrial, environment, launch, log },
+        ...{ id, release, isSurge, isOnTrial, environment, hasOwnGraph, launch, log },
         home: this.#chooseHome(version),
         secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
         issueProof: async (name, did) => this.#grant && signInstance(pass, this.#grant, name, did),

@@ -20,6 +20,7 @@ export interface ReplicaLaunch {
   readonly version?: number | undefined;
   readonly issueProof?: IssueProof | undefined;
   readonly environment?: string | undefined;
+  readonly hasOwnGraph?: boolean | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -118,7 +119,7 @@ export class Replica {
   }
 
   async #start(): Promise<void> {
-    const { install, launch, home, secrets, issueProof, environment } = this.#init;
+    const { install, launch, home, secrets, issueProof, environment, hasOwnGraph } = this.#init;
     const { signal } = this.#stopping;
     const log = (line: string) => this.#init.log(maskSecrets(line, secrets));
     while (!signal.aborted) {
@@ -133,6 +134,7 @@ export class Replica {
             secrets,
             issueProof,
             environment,
+            hasOwnGraph,
             log,
             isOnTrial: this.#isOnTrial,
             version: this.release.version,

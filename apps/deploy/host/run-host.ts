@@ -144,6 +144,7 @@ export async function runHost({
       },
       room: findCapacity(machine, reserved, replicaNeeds).capacity,
       hasEnvironments: true,
+      hasOwnGraphs: true,
       hostCount: 1 + listPeers(plan.passes.map(({ did }) => did)).length,
     };
   }

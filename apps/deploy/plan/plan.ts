@@ -54,7 +54,10 @@ const deploymentSchema = z.object({
   label: nameSchema.optional(),
   /** Absent for the default environment. */
   environment: z.string().regex(environmentPattern).optional(),
-  /** Only in the signed plan. @see hideEnvironment */
+  /** The environment has its own knowledge graph and traces. */
+  hasOwnGraph: z.literal(true).optional(),
+  /** These two are only in the signed plan. @see hideEnvironment */
+  ownGraphEnvironment: z.string().regex(environmentPattern).optional(),
   ownLabel: nameSchema.optional(),
   /** Lets the admitted passes certify replicas as instances. A plan of 0.6.0 has none. */
   grant: grantSchema.optional(),
@@ -118,18 +121,23 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   return { ...plan, deployments: plan.deployments.map(restoreLabel) };
 }
 
-/** A host of 0.6.0 would run it in the default environment, so it reads a label that no pass has. */
+/**
+ * A host of 0.6.0 would run it in the default environment, so it reads a label that no pass has. Hosts up to 0.10.0 would
+ * ignore its own graph. They restore the label only if they see an environment.
+ */
 function hideEnvironment(deployment: Deployment): Deployment {
-  const { environment, label } = deployment;
+  const { environment, label, ...rest } = deployment;
   if (environment === undefined) return deployment;
-  return { ...deployment, label: 'needs-a-release-with-environments', ...(label && { ownLabel: label }) };
+
+  const place = deployment.hasOwnGraph ? { ownGraphEnvironment: environment } : { environment };
+  return { ...rest, ...place, label: 'needs-a-release-with-environments', ...(label && { ownLabel: label }) };
 }
 
 function restoreLabel(signed: Deployment): Deployment {
-  if (signed.environment === undefined) return signed;
+  const { label: _, ownLabel, ownGraphEnvironment, environment = ownGraphEnvironment, ...rest } = signed;
+  if (environment === undefined) return signed;
 
-  const { label: _, ownLabel, ...rest } = signed;
-  return { ...rest, ...(ownLabel && { label: ownLabel }) };
+  return { ...rest, environment, ...(ownLabel && { label: ownLabel }) };
 }
 
 export function listDeployments(plan: Plan): Deployment[] {

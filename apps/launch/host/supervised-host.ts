@@ -44,6 +44,7 @@ export class SupervisedHost {
   readonly process: SupervisedProcess;
   isStarted = false;
   skills: readonly LoadedSkill[] = [];
+  agentNames: readonly string[] = [];
   /** Since the latest start. */
   counts = noWork;
 
@@ -99,6 +100,7 @@ export class SupervisedHost {
   #receive(event: HostEvent): void {
     switch (event.kind) {
       case 'loaded':
+        this.agentNames = event.names;
         this.skills = event.skills ?? [];
         if (event.problem === undefined)
           return this.send({

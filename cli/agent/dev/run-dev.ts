@@ -8,20 +8,21 @@ import type { Language, Loaded } from '../../../apps/launch/host/host-protocol.t
 import { reasonOf } from '../../../client/connection/index.ts';
 import { isSupervised } from '../../../node/local/follow-supervisor.ts';
 import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes.ts';
-import { parseEnvironment } from '../../../protocol/environment.ts';
+import { parseEnvironment, parseGraphChoice } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { hasOwnSecrets, readProjectStateKey } from '../../../server/service/part-secrets.ts';
 import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
-import { describeEnvironment, findDeployedTwin, ownEnvironment } from './choose-environment.ts';
+import { describeEnvironment, findCommonWrite, findTwin, ownEnvironment } from './choose-environment.ts';
 import { followTimeline } from './follow-timeline.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
 export interface DevInit extends NodeChoice {
   readonly watch: boolean;
   readonly environment?: string;
+  readonly graph?: string;
   readonly quiet?: boolean;
   /** Prints the timeline without the agents' single messages. */
   readonly timeline?: boolean;
@@ -51,7 +52,13 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   // A service of 0.6.0 runs an added file through this command.
   const isAdded = isSupervised();
   const asked = init.environment ?? process.env.AMPMESH_ENVIRONMENT ?? (isAdded ? '' : undefined);
+  const graph = init.graph ?? process.env.AMPMESH_GRAPH;
   let environment = asked === undefined ? undefined : parseEnvironment(asked);
+  // Only a named environment can have its own graph.
+  const needsEnvironment = graph === 'own' && environment === undefined;
+  if (needsEnvironment) environment = ownEnvironment();
+  if (graph !== undefined) process.env.AMPMESH_GRAPH = parseGraphChoice(graph, environment ?? '');
+  let isWriteWatched = graph === undefined;
   let access: NodeAccess | undefined;
 
   // With the key of its deployment, the project can continue that state.
@@ -63,20 +70,34 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   async function chooseEnvironment(loaded: Loaded, isRunning: boolean): Promise<string> {
     // Without an answer the agents cannot join either, and they report that. The check is repeated.
     const twin =
-      environment === undefined &&
-      (await findDeployedTwin(access!, loaded, isRunning).catch(() => undefined));
+      environment === undefined && (await findTwin(access!, loaded, isRunning).catch(() => undefined));
     if (!twin || environment !== undefined) return environment ?? '';
 
     environment = ownEnvironment();
     note(
-      `${twin} is deployed, so your agents run in the environment ${environment}, with their own calls and state.`,
+      `${twin.name} ${twin.identity === undefined ? 'runs already' : 'is deployed'}, so your agents run in the environment ${environment}, with their own calls and state.`,
       describeEnvironment(environment, loaded.names[0]!),
       'To share those of the deployment, add --environment default.',
     );
     return environment;
   }
 
+  /** Warns once. The check is repeated, so one without an answer does no harm. */
+  async function checkWrites({ names }: Loaded): Promise<void> {
+    if (!isWriteWatched || !environment) return;
+
+    const warning = await findCommonWrite(access!, environment, names).catch(() => undefined);
+    if (warning === undefined || !isWriteWatched) return;
+    isWriteWatched = false;
+    note(warning);
+  }
+
   if (!init.quiet) note(`Loading ${paths.join(', ')}…`);
+  if (needsEnvironment)
+    note(
+      `Your agents run in the environment ${environment}, with their own graph.`,
+      describeEnvironment(environment!, 'NAME', true),
+    );
   const { node, token, tokenFile, signal } = init;
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
   for (const [name, value] of Object.entries(given)) if (value !== undefined) process.env[name] = value;
@@ -101,6 +122,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       quiet: init.quiet === true || init.timeline === true,
       nodeReady,
       chooseEnvironment,
+      checkWrites,
       watch: init.watch ? watcher.add : undefined,
       fail: () => failed.abort(),
     }),
@@ -130,6 +152,7 @@ interface GroupInit {
   readonly nodeReady: Promise<unknown>;
   readonly watch: ((files: readonly string[]) => void) | undefined;
   readonly chooseEnvironment: (loaded: Loaded, isRunning: boolean) => Promise<string>;
+  readonly checkWrites: (loaded: Loaded) => Promise<void>;
   /** Called if the agents cannot run, and no edit is awaited. */
   readonly fail: () => void;
 }
@@ -138,7 +161,7 @@ interface GroupInit {
 function superviseAgents(
   language: Language,
   paths: readonly string[],
-  { quiet, nodeReady, watch, chooseEnvironment, fail }: GroupInit,
+  { quiet, nodeReady, watch, chooseEnvironment, checkWrites, fail }: GroupInit,
 ) {
   const hosts = new Set<HostProcess>();
   const sources = new Set<string>();
@@ -187,6 +210,7 @@ function superviseAgents(
 
   async function followEnvironment(): Promise<void> {
     const checked = started;
+    if (checked !== undefined) await checkWrites(checked.loaded);
     if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment)
       return;
     if (started !== checked || isStopped) return;
@@ -256,6 +280,7 @@ function superviseAgents(
       clearInterval(twinCheck);
       clearTimeout(timer);
       for (const host of hosts) if (host !== current) host.kill();
+      if (started !== undefined) await checkWrites(started.loaded);
       await current?.stop(drainMs.end);
     },
   };

@@ -2,15 +2,18 @@
 
 import { frameBucket } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
+import { isCommons } from '../../../protocol/environment.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
 import type { TokenService } from '../tokens/index.ts';
+import { EnvironmentGraphs } from './environment-graphs.ts';
 import type { CallHistories } from './erasure/erase-requests.ts';
 import type { GraphHost } from './graph-host.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
+import { listStoredOwnGraphs } from './own-graphs.ts';
 
 export interface MemoryComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
@@ -41,10 +44,12 @@ export class GraphModule {
   readonly #parts: MemoryComponents;
   readonly #init: MemoryServiceInit;
   #made: MemoryService | undefined;
+  readonly environments: EnvironmentGraphs;
 
   constructor(parts: MemoryComponents, init: MemoryServiceInit) {
     this.#parts = parts;
     this.#init = init;
+    this.environments = new EnvironmentGraphs(parts.core);
   }
 
   /** Returns the service, creating it if necessary. */
@@ -54,7 +59,7 @@ export class GraphModule {
     this.#made = createMemoryService(
       {
         ...this.#parts,
-        membersOf: (space) => spaces.machine.members(space),
+        membersOf: (space) => (isCommons(space) ? undefined : spaces.machine.members(space)),
         holdersOf: (space) => spaces.holders(space),
         changeMembers: (space, owner, change) => handover.changeMembers(space, owner, change),
       },
@@ -86,6 +91,12 @@ export class GraphModule {
   /** How many frames of the commons other nodes have and this one lacks. */
   get commonsLag(): number {
     return this.#made?.space('commons' as SpaceId)?.replica.missingCount() ?? 0;
+  }
+
+  /** Deletes this node's copy of the commons and of the environments' own graphs. */
+  deleteCommons(): void {
+    for (const id of ['commons' as SpaceId, ...listStoredOwnGraphs(this.#parts.core)])
+      this.#made?.deleteSpace(id);
   }
 
   start(): void {

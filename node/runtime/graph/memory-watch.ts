@@ -1,4 +1,5 @@
 /** Notifies subscribed agents of graph and document changes, and broadcasts calls for help for needs in the graph. */
+
 import type { GraphEffect } from '../../../crdt/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -6,6 +7,7 @@ import type { LocalAgents, Speaker } from '../presence/index.ts';
 import { isEntityReadable } from './memory-reading.ts';
 import { type DocumentUpdate, encodeUpdate } from './memory-shared.ts';
 import type { MemorySpace } from './memory-space.ts';
+import { nameSpace } from './own-graphs.ts';
 
 export interface MemoryWatchComponents {
   readonly core: PeerCore;
@@ -70,7 +72,11 @@ export function createMemoryWatch({
     if (shown.length === 0) return;
     core.turn.afterCommit(() => {
       for (let at = 0; at < shown.length; at += changesPerEventMax) {
-        const event = { kind: 'graph', space: id, changes: shown.slice(at, at + changesPerEventMax) };
+        const event = {
+          kind: 'graph',
+          space: nameSpace(id),
+          changes: shown.slice(at, at + changesPerEventMax),
+        };
         agents.get(did)?.link?.send(JSON.stringify({ type: 'event', subscription, event }));
       }
     });
@@ -102,7 +108,7 @@ export function createMemoryWatch({
     const author = agents.get(need.slice(0, need.indexOf('/')) as Did);
     if (author === undefined) return;
     core.note({ kind: 'call-for-help', space: id, need, agent: author.did });
-    speaker.post(author, { type: 'broadcast', query: capability, context: { space: id, need } });
+    speaker.post(author, { type: 'broadcast', query: capability, context: { space: nameSpace(id), need } });
   }
 
   return {

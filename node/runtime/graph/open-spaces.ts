@@ -1,5 +1,7 @@
 /** Bounds the number of graphs in memory. An unloaded graph stays on disk, and opens again on demand. */
+
 import type { SpaceId } from '../../../protocol/brand.ts';
+import { isCommons } from '../../../protocol/environment.ts';
 
 /** A heuristic value. */
 export const openSpacesMax = 1_024;
@@ -25,7 +27,7 @@ export class OpenSpaces {
 
   noteUse(id: SpaceId): void {
     this.#usedAtMs.delete(id);
-    if (id !== 'commons') this.#usedAtMs.set(id, this.#parts.nowMs());
+    if (!isCommons(id)) this.#usedAtMs.set(id, this.#parts.nowMs());
   }
 
   noteClosed(id: SpaceId): void {
@@ -36,7 +38,7 @@ export class OpenSpaces {
   reserve(id: SpaceId, idleMs = 0): boolean {
     const { nowMs, isOver, isWatched, close } = this.#parts;
     const used = this.#usedAtMs;
-    if (id === 'commons' || used.has(id) || used.size < openSpacesMax) return true;
+    if (isCommons(id) || used.has(id) || used.size < openSpacesMax) return true;
 
     const latestMs = nowMs() - idleMs;
     const spare =

@@ -1,0 +1,117 @@
+/** An environment's own graph through `agent dev`, Python and the commands, and at a node that is too old. */
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { defineAgent, defineSkill, type Self, startAgents } from '../../client/index.ts';
+import { bin, spawnNode } from '../harness/command.ts';
+import { unpackRelease } from '../package/unpack-release.ts';
+import { openSharedVenv } from '../python/venv.ts';
+import { useScene } from '../sharing/scene.ts';
+import { startOn } from '../thinking/trio.ts';
+
+const scene = useScene();
+const { folder } = scene.mesh;
+const draft = `
+import os
+from ampmesh import Agent
+
+agent = Agent("desk")
+
+@agent.on_start
+async def write():
+    await agent.graph.claim(os.environ["TEXT"])
+    print("written", flush=True)
+
+agent.run()
+`;
+let python: string;
+let live: Self;
+
+beforeAll(async () => {
+  [{ python }] = await Promise.all([openSharedVenv(), scene.start(1, [])]);
+  writeFileSync(join(folder, 'draft.py'), draft);
+  const pay = defineSkill({ name: 'pay', description: 'Pays a refund' }).handle(() => 'paid');
+  live = await startOn(scene, 0, defineAgent({ name: 'desk', skills: [pay] }));
+}, 300_000);
+
+async function run(words: readonly string[], variables: Record<string, string> = {}): Promise<string> {
+  const { httpUrl, token } = scene.mesh.nodes[0]!;
+  const env = {
+    ...process.env,
+    AMPMESH_NODE: httpUrl,
+    AMPMESH_TOKEN: token,
+    PATH: `${dirname(python)}:${process.env.PATH}`,
+    ...variables,
+  };
+  const ended = await promisify(execFile)(words[0]!, words.slice(1), { env, cwd: folder }).catch(
+    (error) => error,
+  );
+  return ended.stdout + ended.stderr;
+}
+
+const ampmesh = (...words: string[]) => [process.execPath, bin, ...words];
+const dev = (...flags: string[]) =>
+  ampmesh('agent', 'dev', 'draft.py', '--no-watch', '--for', '3s', ...flags);
+const listLive = async () => (await live.graph.query()).map(({ text }) => text);
+
+test('with `--graph own`, a draft’s claim stays in its environment, where the command `graph` finds it', async () => {
+  const output = await run(dev('--environment', 'staging', '--graph', 'own'), { TEXT: 'A test refund' });
+  expect(output).toMatch(/^(?!.*Warning).*written/s);
+  expect(await listLive()).toEqual([]);
+  expect(await run(ampmesh('graph', 'query', '--environment', 'staging'))).toContain('A test refund');
+});
+
+test('a draft moves aside for a running agent of its name, and is warned at its first write to the common graph', async () => {
+  const output = await run(dev(), { TEXT: 'A shared claim' });
+  expect(output).toMatch(/desk runs already, so your agents run in the environment dev-/);
+  expect(output.match(/Warning: desk~dev-\w+ has written[^\n]*--graph own/g)).toHaveLength(1);
+  expect(await listLive()).toEqual(['A shared claim']);
+});
+
+test('Python is refused beside agents that disagree, and `ampmesh tools call` is not', async () => {
+  const { agentUrl: url, agentToken: token } = scene.mesh.nodes[0]!;
+  const skills = [defineSkill({ name: 'ping', description: 'Answers' }).handle(() => 'pong')];
+  const [own] = await startAgents([defineAgent({ name: 'own', skills })], {
+    nodes: [{ url, token }],
+    environment: 'staging',
+    graph: 'own',
+  });
+  scene.atEnd(() => own!.stop(0));
+
+  expect(await run([python, 'draft.py'], { AMPMESH_ENVIRONMENT: 'staging' })).toContain('AMP-1229');
+  expect(await run(ampmesh('tools', 'call', 'ping', '--environment', 'staging'))).toContain('pong');
+});
+
+test('at a node of 0.10.0, both clients fail with that reason', async () => {
+  const command = unpackRelease('0.10.0', join(folder, 'release'));
+  const older = await spawnNode({
+    command,
+    name: 'older',
+    mesh: 'older',
+    data: join(folder, 'older'),
+    port: 0,
+    bootstrap: [],
+  });
+  scene.atEnd(() => older.kill());
+
+  const nodes = [{ url: older.agentUrl, token: older.agentToken }];
+  const starting = startAgents([defineAgent({ name: 'early' })], {
+    nodes,
+    environment: 'staging',
+    graph: 'own',
+  });
+  await expect(starting).rejects.toMatchObject({
+    code: 'AMP-1229',
+    message: expect.stringContaining('too old'),
+  });
+
+  const variables = {
+    AMPMESH_NODE: older.httpUrl,
+    AMPMESH_TOKEN: older.agentToken,
+    AMPMESH_ENVIRONMENT: 'staging',
+    AMPMESH_GRAPH: 'own',
+  };
+  expect(await run([python, 'draft.py'], variables)).toMatch(/AMP-1229.*too old/);
+});
