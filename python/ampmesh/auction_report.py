@@ -136,7 +136,7 @@ class AuctionReport:
 
         members = []
         for worker in [one for one in self.winners if self._is_member(one, cause)][:MEMBERS_MAX]:
-            own = {one.skill.name for one in self._parts if self._delivered.get(one.key) == worker}
+            own = {one.skill.name for one in self._parts if worker in self._holders[one.key]}
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
         done_count = sum(one.key in self._records.done for one in self._parts)
