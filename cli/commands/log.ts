@@ -189,10 +189,13 @@ function replayLog({ store, keys, mesh }: Log, space: string): SpaceReport {
   const hash = keys.hash;
   const { damaged, ...log } = readStoredLog(store, { mesh, space, hash });
   const digest = (text: string) => toHex(hash(utf8(text)));
-  const owners = readOwners(readVouchers(store), (node) => node, readInstances(store));
+  const vouchers = readVouchers(store);
+  const owners = readOwners(vouchers, (node) => node, readInstances(store));
+  const nodes = new Map(vouchers.map(({ agent, sessionKey, node }) => [`${agent} ${sessionKey}`, node]));
+  const ownerOfKey = (author: string, key: string) => nodes.get(`${author} ${key}`);
   const members = membersOf(store, space);
   const certified = readDecided(store, space).flatMap((one) => readCertified(one, members, hash) ?? []);
-  const place = { mesh, space, hash, members, owners, certified, digest };
+  const place = { mesh, space, hash, members, owners, ownerOfKey, certified, digest };
   const stateOf = (frames: readonly Frame[]): string => {
     const { replica, graph } = replayChanges(place, { ...log, frames });
     return digest(`${replica.viewText()}\n${graph.viewText()}`);

@@ -39,6 +39,7 @@ export {
   monitorMemory,
   type Plan,
 } from './monitor.ts';
+export { ownEntriesOf } from './own-entries.ts';
 export { type BindInit, type BoundDocument, bindDocument } from './shared-document.ts';
 export type { Counter, HeldLease, Lease, Register, SharedSet } from './shared-values.ts';
-export { untilAnswered } from './writing.ts';
+export { setWriteWarner, untilAnswered } from './writing.ts';

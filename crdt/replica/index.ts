@@ -35,4 +35,5 @@ export type {
 } from './replica-types.ts';
 export { isIndexOfLog, readEpoch, readStoredLog, replayLog, type StoredLog } from './stored-log.ts';
 export { readRanges, readSummary } from './summary-form.ts';
+export { headsMax } from './sync.ts';
 export { clockLeadMaxMs, normalizeEdits } from './writer.ts';

@@ -17,6 +17,7 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 
 from .keys import Key
 from .node import Node, home
+from .own_entries import OwnEntries
 from .running import Workload
 from .wire import AmpError, Message, activity, as_text, log, new_id, remember
 
@@ -39,6 +40,7 @@ class Listeners(list[Callable[[Message], None]]):
 class Connection:
     node: Node
     node_did: str
+    first_node_did: str
     mesh: str
     did: str
     reading: asyncio.Task[None]
@@ -56,6 +58,7 @@ class Connection:
         self._subscriptions: dict[str, tuple[str, Callable[[Message], object]]] = {}
         self._names: dict[str, str] = {}
         self.workload = Workload()
+        self.own_entries = OwnEntries()
         self.listeners = Listeners()
         self._socket: Any = None
         # By id or request: the waiting future, and the text to resend if that is safe.
@@ -82,6 +85,7 @@ class Connection:
         # If the node holds the agent's key, the agent goes back to the one that knows it.
         nodes = self._find()
         await self._attach_any(nodes if self._key else [max(nodes, key=lambda node: self._secret_file(node).exists())])
+        self.first_node_did = self.node_did
         self.reading = self.loop.create_task(self._read())
 
     async def close(self) -> None:
@@ -289,6 +293,7 @@ class Connection:
         self._socket, self.node, self.did, self.mesh = socket, node, welcome["did"], welcome["mesh"]
         self.node_did, self.features, self.is_up = welcome["node"], welcome.get("features", []), True
         self.is_draining = False
+        self.own_entries.connection += 1
         self.directory.clear()
         for capability in self.capabilities[JOIN_CAPABILITIES_MAX:]:
             await self._write(json.dumps({"type": "announce", "capability": capability}))

@@ -7,9 +7,11 @@ from typing import Any, Literal, TypeVar
 from .connection import Connection
 from .recording import recorded
 from .traces import sense_traces
-from .wire import AmpError, Message, new_id, now_ms
+from .wire import AmpError, Message, log, new_id, now_ms
 
 Item = TypeVar("Item")
+
+RETRACTED_HINT = "The claim %s was retracted, and stays so. To state it again, choose another id."
 
 
 class Listed(list[Item]):
@@ -30,21 +32,21 @@ class Memory:
         """
         claim = {"id": new_id(), "type": type, "text": text, **more}
         expiry: Message = {} if expires_in is None else {"expiresAt": now_ms() + round(expires_in * 1000)}
-        return str((await self._request(type="claim", space=self._space, claim=claim, **expiry))["items"][0]["entity"])
+        return await self._write(type="claim", claim=claim, **expiry)
 
     @recorded("memory.relate")
     async def relate(self, kind: str, source: str, target: str) -> str:
         """Link two claims, and return the relation's id. `kind` may be your own, such as "works-at"."""
         relation = {"kind": kind, "from": source, "to": target}
-        return str((await self._request(type="relate", space=self._space, relation=relation))["items"][0]["entity"])
+        return await self._write(type="relate", relation=relation)
 
     @recorded("memory.attest")
     async def attest(self, claim: str, stance: Literal["support", "dispute", "abstain"] = "support") -> None:
-        await self._request(type="attest", space=self._space, attestation={"target": claim, "stance": stance})
+        await self._write(type="attest", attestation={"target": claim, "stance": stance})
 
     @recorded("memory.retract")
     async def retract(self, claim: str) -> None:
-        await self._request(type="retract", space=self._space, entity=claim)
+        await self._write(type="retract", entity=claim)
 
     @recorded("memory.erase")
     async def erase(self, claim: str) -> Message:
@@ -60,6 +62,27 @@ class Memory:
     async def path(self, source: str, target: str) -> Listed[Message]:
         """A shortest path of relations. If it is empty and not cut, no path exists."""
         return await self._ask("path", {"from": source, "to": target})
+
+    async def _write(self, **message: Any) -> str:
+        """Returns the entity. After a reconnect, the write brings along the agent's last entry and its last node's time."""
+        own = self._connection.own_entries
+        entry = f"{self._space} {message['type']} {message.get('kind')} {message.get('location')}"
+        clock = f"{self._space} clock"
+        if "own-entries" in self._connection.features:
+            lead_ms = own.recall(clock)
+            message.update(base=own.recall(entry), afterMs=None if lead_ms is None else now_ms() + int(lead_ms))
+
+        connection = own.connection
+        [written] = (await self._request(space=self._space, **message))["items"]
+        own.remember(entry, written.get("base"))
+        # A request that was sent again has not brought the time along.
+        if "at" in written and connection == own.connection:
+            own.remember(clock, str(written["at"] - now_ms()))
+
+        if written.get("isRetracted") and not own.has_warned:
+            own.has_warned = True
+            log.warning(RETRACTED_HINT, written["entity"])
+        return str(written["entity"])
 
     async def _ask(self, what: str, filter: Message, **more: Any) -> Listed[Message]:
         found = await self._request(type="query", what=what, filter={"space": self._space, **filter}, **more)
@@ -83,7 +106,7 @@ class Memory:
     async def deposit(self, location: str, kind: str, amount: float = 1, half_life: float = 3600) -> None:
         """Leave a trace, of which half is left after `half_life` seconds."""
         trace = {"location": location, "kind": kind, "amount": amount, "halfLifeMs": round(half_life * 1000)}
-        await self._request(type="deposit", space=self._space, **trace)
+        await self._write(type="deposit", **trace)
 
     @recorded("memory.sense")
     async def sense(self, location: str, prefix: bool = False) -> list[Message]:

@@ -11,4 +11,5 @@ export { GraphModule } from './memory-module.ts';
 export { documentSubscriptionSchema, graphSubscriptionSchema, memoryFilters } from './memory-queries.ts';
 export type { MemoryService } from './memory-service.ts';
 export { readOwners, readVouchers, voucherBucket } from './memory-vouchers.ts';
+export type { DroppedWrite } from './moves/dropped-writes.ts';
 export type { EmbedderKind, TextIndex, VectorTable } from './search/text-index.ts';

@@ -26,7 +26,7 @@ import {
   readRow,
 } from '../../../crdt/replica/index.ts';
 import { ClaimTexts, createTextRows } from '../../../crdt/texts/index.ts';
-import type { SpaceId } from '../../../protocol/brand.ts';
+import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import type { Members } from '../../../protocol/records.ts';
@@ -96,6 +96,8 @@ export interface ReplayPlace {
   /** The latest membership record. Its cut-offs, policy and scopes are applied to the whole history. */
   readonly members: Members | undefined;
   readonly owners?: readonly AgentOwner[];
+  /** The owner of the node that holds an author's session key. */
+  readonly ownerOfKey?: (author: Did, key: Did) => string | undefined;
   readonly certified?: readonly CertifiedClaim[];
   /** Hash function that binds attestations to the attested content. */
   readonly digest?: (text: string) => string;
@@ -103,7 +105,7 @@ export interface ReplayPlace {
 
 /** Replays a log in the given order and returns the resulting state. Signatures were verified on receipt. */
 export function replayChanges(
-  { mesh, space, hash, members, owners, certified, digest }: ReplayPlace,
+  { mesh, space, hash, members, owners, ownerOfKey, certified, digest }: ReplayPlace,
   log: Omit<StoredLog, 'damaged'>,
 ): ReplayedMemory {
   const membership: Membership = {
@@ -113,7 +115,13 @@ export function replayChanges(
     cutAt: (author, epoch) => findCut(members, author, epoch),
   };
   const scopes = scopesIn(members?.policy);
-  const graph = new GraphView(digest === undefined ? {} : { digest }, readPolicy(members?.policy));
+  const keys = new Map(log.frames.map(({ epoch, author, key }) => [`${author}/${epoch}`, key]));
+  function ownerOfEpoch(author: Did, epoch: string): string | undefined {
+    const key = keys.get(`${author}/${epoch}`);
+    return key && ownerOfKey?.(author, key);
+  }
+
+  const graph = new GraphView({ ownerOfEpoch, ...(digest && { digest }) }, readPolicy(members?.policy));
   graph.learnOwners(owners ?? []);
   graph.learnCertified(certified ?? []);
   const rows = createTextRows(new Map(log.texts));

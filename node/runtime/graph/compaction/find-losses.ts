@@ -32,7 +32,7 @@ export interface Loss {
 }
 
 /** Each write of a counter or a set builds on the one before. */
-const isCumulative = (key: string) => /^c\/(counter|set|lww)\//.test(key);
+export const isCumulative = (key: string) => /^c\/(counter|set|lww)\//.test(key);
 /** Authors delete traces and a document's updates all the time, so their absence proves nothing. */
 const isOftenDeleted = (key: string) => /^[dy]\//.test(key);
 

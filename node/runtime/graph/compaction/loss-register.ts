@@ -2,12 +2,15 @@
  * Stores what each replaced epoch has lost, and gives it back. An epoch is examined only once, because later on a lost
  * entry looks like one that the retention has deleted.
  */
-import { type Copy, copyBytesMax, measureEntry } from '../../../../crdt/replica/index.ts';
+import type { EntryChange } from '../../../../crdt/index.ts';
+import { type Copy, copyBytesMax, measureEntry, readEpoch } from '../../../../crdt/replica/index.ts';
+import type { Did } from '../../../../protocol/brand.ts';
 import type { PeerCore } from '../../core/index.ts';
 import type { MemorySpace } from '../memory-space.ts';
 import {
   findLosses,
   hasNewerValue,
+  isCumulative,
   type Loss,
   mayHaveLosses,
   readEntries,
@@ -21,6 +24,8 @@ export const lossBucket = 'graph-losses-1';
 export interface LostEntry extends Loss {
   readonly space: string;
   readonly author: string;
+  /** For a counter or a set: the author's part that was dropped. */
+  readonly value?: EntryChange['value'];
 }
 
 export class LossRegister {
@@ -32,9 +37,19 @@ export class LossRegister {
 
   list(): LostEntry[] {
     return this.#core.store.scan(lossBucket, '', '', Number.MAX_SAFE_INTEGER).flatMap(({ key, value }) => {
-      const [space, author] = key.split('/') as [string, string];
-      return (JSON.parse(value as string) as Loss[]).map((loss) => ({ ...loss, space, author }));
+      const [space, author, epoch] = key.split('/') as [string, Did, string];
+      const losses = JSON.parse(value as string) as Loss[];
+      const parts = losses.some((loss) => isCumulative(loss.key))
+        ? this.#readParts(space, author, epoch)
+        : undefined;
+      return losses.map((loss) => ({ ...loss, space, author, ...parts?.get(loss.key) }));
     });
+  }
+
+  #readParts(space: string, author: Did, epoch: string) {
+    const { store, mesh, keys } = this.#core;
+    const writes = readEpoch(store, { mesh, space, author, epoch, hash: keys.hash });
+    return new Map(writes.filter(({ key }) => isCumulative(key)).map(({ key, value }) => [key, { value }]));
   }
 
   /** Returns what is still lost of an epoch. */
