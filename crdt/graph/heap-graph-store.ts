@@ -91,6 +91,16 @@ class HeapEntities extends Map<string, EntityNode> implements EntityTable {
     return ids.length === 0 ? ids : ids.sort(compareText).slice(0, limit);
   }
 
+  selectOnePerTopic(selection: EntitySelection, limit: number): string[] {
+    const byTopic = new Map<string, string>();
+    for (const id of this.select({ ...selection, isUnretracted: true })) {
+      const { subject, predicate } = this.get(id)!.body;
+      if (subject !== undefined && predicate !== undefined)
+        byTopic.set(JSON.stringify([subject, predicate]), id);
+    }
+    return [...byTopic.values().take(limit)];
+  }
+
   #candidates({ subject, predicate, polarSubject, types }: EntitySelection): Iterable<string> {
     if (subject !== undefined && predicate !== undefined) return this.#subjects.find(subject, predicate);
     if (polarSubject !== undefined) return this.#polar.get(polarSubject).keys();

@@ -7,11 +7,13 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
+from .beliefs import BeliefChange, BeliefWatch
 from .calls import Offer
+from .claims import Claim
 from .connection import Connection
 from .environment import qualify_topic
 from .followers import Follower, RecordBatch
-from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
+from .graph import Graph, Trace, check_location, check_predicate, watch_claims, watch_traces
 from .instances import is_own_turn
 from .limiter import Context
 from .running import call
@@ -28,6 +30,7 @@ Voter = TypeVar("Voter", bound=Callable[[Ballot], Any])
 Bid = TypeVar("Bid", bound=Callable[[CallForBids], float | TimedBid | None | Awaitable[float | TimedBid | None]])
 Offerer = TypeVar("Offerer", bound=Callable[[Broadcast], Offer | None | Awaitable[Offer | None]])
 ClaimListener = TypeVar("ClaimListener", bound=Callable[[Claim], Any])
+BeliefListener = TypeVar("BeliefListener", bound=Callable[[BeliefChange], Any])
 RecordListener = TypeVar("RecordListener", bound=Callable[[RecordBatch], Any])
 TraceListener = TypeVar("TraceListener", bound=Callable[[Trace], Any])
 GapListener = TypeVar("GapListener", bound=Callable[[TopicGap], Any])
@@ -44,8 +47,8 @@ class Handlers:
     """Each handler may be a regular or an `async` function. Only an `async` one can use the agent's methods."""
 
     def __init__(self, run_once: Sequence[str] = ()) -> None:
-        if not set(run_once) <= {"on_topic", "on_fact", "on_trace"}:
-            raise misuse('`run_once` takes a list of "on_topic", "on_fact" and "on_trace".')
+        if not set(run_once) <= {"on_topic", "on_fact", "on_belief", "on_trace"}:
+            raise misuse('`run_once` takes a list of "on_topic", "on_fact", "on_belief" and "on_trace".')
         self._run_once = run_once
         self._joined: Connection | None = None
         self._starting: asyncio.Task[None] | None = None
@@ -54,6 +57,7 @@ class Handlers:
         self._topics: list[tuple[Topic[Any], Callable[[Any], Any]]] = []
         self._log_followers: dict[str, Follower] = {}
         self._trace_listeners: list[tuple[str, Callable[[Trace], Any]]] = []
+        self._belief_listeners: list[tuple[str, Callable[[BeliefChange], Any]]] = []
 
     def __setattr__(self, name: str, value: object) -> None:
         if name.startswith("on_") and callable(value) and type(self).__module__.startswith("ampmesh."):
@@ -91,6 +95,18 @@ class Handlers:
     def on_fact(self, function: ClaimListener) -> ClaimListener:
         """Gets each `Claim` that becomes a fact, once."""
         return self._register("on_fact", function)
+
+    def on_belief(self, predicate: str) -> Callable[[BeliefListener], BeliefListener]:
+        """Gets a `BeliefChange` for each belief that exists at the start, changes or ends. At most once a second."""
+        if not isinstance(predicate, str) or self._joined:
+            raise misuse('Before the agent joins, write @agent.on_belief("predicate").')
+        check_predicate(predicate)
+
+        def add(function: BeliefListener) -> BeliefListener:
+            self._belief_listeners.append((predicate, function))
+            return function
+
+        return add
 
     def on_trace(self, prefix: str) -> Callable[[TraceListener], TraceListener]:
         """Gets each `Trace` under `prefix` that exists at the start, appears or grows. It is checked once a second."""
@@ -204,7 +220,18 @@ class Handlers:
 
         for prefix, function in self._trace_listeners:
             connection.spawn(watch_traces(connection, prefix, deliver(function), "on_trace" in self._run_once))
+        for predicate, listener in self._belief_listeners:
+            connection.spawn(self._follow_beliefs(connection, predicate, listener))
         self._starting = connection.spawn(self._run_hook("on_start"))
+
+    async def _follow_beliefs(
+        self, connection: Connection, predicate: str, function: Callable[[BeliefChange], Any]
+    ) -> None:
+        async def deliver(change: BeliefChange) -> None:
+            event = f"{predicate} {change.subject}"
+            await asyncio.wait([self._react(connection, "on_belief", event, function, lambda: change)])
+
+        await BeliefWatch(connection, predicate, deliver).start()
 
     async def _run_hook(self, name: str) -> None:
         if function := self._handlers.get(name):
@@ -212,7 +239,7 @@ class Handlers:
 
     def _react(
         self, connection: Connection, kind: str, event: str, function: Callable[[Any], Any], read: Callable[[], Any]
-    ) -> None:
+    ) -> asyncio.Task[None]:
         """Runs a handler for an event that every replica sees."""
 
         async def handle() -> None:
@@ -220,7 +247,7 @@ class Handlers:
                 if kind not in self._run_once or await is_own_turn(connection, event):
                     await run_reaction(function, read())
 
-        connection.spawn(handle())
+        return connection.spawn(handle())
 
 
 async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:

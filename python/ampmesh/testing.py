@@ -286,7 +286,10 @@ class Mesh:
                         "AMP-1505", f"The test still waits after {self._seconds} s. Raise `timeout` in its mark."
                     )
             (failed if failed.done() else running).result()
-            if any(one._trace_listeners or {"on_claim", "on_fact"} & one._handlers.keys() for one in self._agents):
+            if any(
+                one._trace_listeners or one._belief_listeners or {"on_claim", "on_fact"} & one._handlers.keys()
+                for one in self._agents
+            ):
                 # The last claims and traces reach their handlers, which may fail.
                 await asyncio.wait([failed], timeout=1.5 * SENSE_SECONDS)
             ends_at = time.monotonic() + FINISH_SECONDS

@@ -203,6 +203,13 @@ export class SqliteEntities implements EntityTable {
     );
   }
 
+  selectOnePerTopic(selection: EntitySelection, limit: number): string[] {
+    const { sql, values } = toCondition({ ...selection, isUnretracted: true });
+    const hasTopic = 'subject IS NOT NULL AND predicate IS NOT NULL';
+    const clauses = `INDEXED BY unretractedIndex WHERE ${hasTopic} AND ${sql} GROUP BY subject, predicate LIMIT +?`;
+    return this.#ids(clauses, ...values, limit);
+  }
+
   latestValues(subject: string, predicate: string, limit: number): string[] {
     const clauses = `INDEXED BY latestIndex WHERE ${ofGroup} AND value IS NOT NULL ORDER BY writtenAt DESC, id LIMIT +?3`;
     return this.#ids(clauses, digestOf(subject), digestOf(predicate), limit);

@@ -65,6 +65,7 @@ function isReadable(what: MemoryKind, item: unknown, may: May): boolean {
     case 'documents':
       return may(`document/${(item as { document: string }).document}`);
     case 'belief':
+    case 'beliefs':
       return false;
     default:
       return true;
