@@ -197,6 +197,7 @@ export const queries = {
   known: member,
   path: member,
   belief: member,
+  beliefs: member,
   traces: member,
   heads: member,
   shared: member,
