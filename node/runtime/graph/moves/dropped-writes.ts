@@ -70,8 +70,8 @@ export class DroppedWrites {
     this.#save({ ...place, value });
   }
 
-  findForked(space: SpaceId, place: EntryPlace): DroppedWrite | undefined {
-    return this.#read({ space, ...place, state: 'forked' });
+  hasForked(space: SpaceId, place: EntryPlace): boolean {
+    return this.#read({ space, ...place, state: 'forked' }) !== undefined;
   }
 
   list(): DroppedWrite[] {
