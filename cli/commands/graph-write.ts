@@ -41,13 +41,7 @@ export function addGraphWriting(graph: Command): void {
     if (text.trim() === '')
       throw new AmpError('AMP-1502', 'Give the text of the claim: ampmesh graph claim "The shop opens at 9"');
 
-    const lifeMs = flags.expires === undefined ? undefined : (parseDurationMs(flags.expires) ?? 0);
-    if (lifeMs !== undefined && lifeMs < 1_000)
-      throw new AmpError(
-        'AMP-1502',
-        `--expires takes a time of at least 1s, like 12h or 30d, not "${flags.expires}".`,
-      );
-
+    const lifeMs = readLifeMs(flags.expires);
     const claim = {
       type: 'fact',
       text,
@@ -89,6 +83,17 @@ export function addGraphWriting(graph: Command): void {
       else print(...(lines.length === 0 ? ['none'] : lines));
     },
   );
+}
+
+/** Reads the flag `--expires`. */
+export function readLifeMs(expires: string | undefined): number | undefined {
+  const lifeMs = expires === undefined ? undefined : (parseDurationMs(expires) ?? 0);
+  if (lifeMs !== undefined && lifeMs < 1_000)
+    throw new AmpError(
+      'AMP-1502',
+      `--expires takes a time of at least 1s, like 12h or 30d, not "${expires}".`,
+    );
+  return lifeMs;
 }
 
 /** Finds an entity by its full id or by the shortened id that tables show. */

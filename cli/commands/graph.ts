@@ -18,6 +18,7 @@ import {
 import { file, json, note, print, printBytes, table } from '../screen.ts';
 import { addGraphEditing } from './graph-edit.ts';
 import { addGraphLinks } from './graph-links.ts';
+import { addGraphValues } from './graph-values.ts';
 import { addGraphWriting } from './graph-write.ts';
 import {
   addMemoryFlags,
@@ -60,6 +61,8 @@ export function addGraphCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
+  ampmesh graph set db state down                             report the present value
+  ampmesh graph get db state                                  without words: all present values
   ampmesh graph claim "The shop opens at 9 on Saturdays"
   ampmesh graph query --space commons --status fact
   ampmesh graph query "why is the database slow" --space <id>
@@ -128,6 +131,7 @@ export function addGraphCommand(program: Command): void {
   addMemoryFlags(graph.command('export').summary('export the whole graph'))
     .option('--format <format>', `output format: ${formats.join(', ')}`, 'json')
     .action(exportGraph);
+  addGraphValues(graph);
   addGraphWriting(graph);
   addGraphEditing(graph);
   addGraphLinks(graph);

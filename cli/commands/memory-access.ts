@@ -41,7 +41,13 @@ export async function askSpace(
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ what, ...more, filter }),
   });
-  const { missingFrames, missingTexts, pendingEmbeddings, isCut } = answer.explain;
+  noteLag(answer.explain, cutNotice);
+  return answer;
+}
+
+/** Tells the user why an answer may be incomplete. */
+export function noteLag(explain: SpaceAnswer['explain'], cutNotice: string | false): void {
+  const { missingFrames, missingTexts, pendingEmbeddings, isCut } = explain;
   if (isCut === true && cutNotice !== false) note(cutNotice);
   if (missingTexts !== undefined)
     note(`This node still lacks the texts of ${countOf(Number(missingTexts), 'claim')}.`);
@@ -53,7 +59,6 @@ export async function askSpace(
     note(
       `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,
     );
-  return answer;
 }
 
 /** Shortens an entity id to its distinguishing end. `--json` has the full id. */

@@ -12,7 +12,7 @@ import * as f from '../../protocol/message-fields.ts';
 import type { PageViewer } from './person.ts';
 
 export const memoryLookSchema = z.object({
-  what: z.enum(['graph', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
+  what: z.enum(['graph', 'beliefs', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
   filter: z.looseObject({ space: f.spaceId, entity: z.string().max(384).optional() }),
   text: z.string().max(2_000).optional(),
 });

@@ -145,7 +145,8 @@ test('the commands of docs/memory.md work', async () => {
   onTestFinished(() => own.stop());
   const { httpUrl, token } = await own.start();
 
-  const lines = /```sh\n([^`]+)\n```/.exec(readFileSync('docs/memory.md', 'utf8'))![1]!.split('\n');
+  const blocks = [...readFileSync('docs/memory.md', 'utf8').matchAll(/```sh\n([^`]+)\n```/g)];
+  const lines = blocks.slice(0, 2).flatMap(([, block]) => block!.split('\n'));
   const files = new Map<string | undefined, string>();
   const printed: string[] = [];
   for (const line of lines) {
@@ -164,6 +165,8 @@ test('the commands of docs/memory.md work', async () => {
     printed.push(ended.out);
   }
 
+  expect(printed[2]).toMatch(/db\W+state\W+"down"\W+hypothesis\W+person\W+20\d\d-/);
+  expect(printed[3]).toMatch(/"down".*duty\W+person\W+"Ida"/s);
   expect(printed.join('')).toMatch(/score.*U-10012.*Ida.*looks-after.*none\nerased did:/s);
 });
 
@@ -190,4 +193,35 @@ test("a query lists a fact's current value before its retracted ones", async () 
     );
     expect(out.match(/shut now|retracted/g)).toEqual(['shut now', 'retracted']);
   }
+});
+
+test('`graph set` stores JSON as JSON, and `graph get` names both sides', async () => {
+  const own = await nodesInProcess().startSome(1);
+  onTestFinished(() => own.stop());
+  const { httpUrl, token } = own.nodes[0]!;
+  const graph = (...words: string[]) => run('graph', ...words, '--node', httpUrl, '--token', token);
+
+  const values = {
+    '5': 5,
+    '1.10': '1.10',
+    '"5"': '5',
+    '{"a":[null]}': { a: [null] },
+    'two words': 'two words',
+  };
+  for (const [typed, value] of Object.entries(values)) {
+    const { id } = JSON.parse((await graph('set', 'db', 'port', typed, '--json')).out);
+    expect(JSON.parse((await graph('get', 'db', 'port', '--json')).out)).toMatchObject({
+      value,
+      claim: { id },
+    });
+  }
+
+  const rival = { type: 'fact', text: 'Port', subject: 'db', predicate: 'port', value: '\u001b[2J' } as const;
+  await openMemory(await own.attach(0, 'rival'), 'commons').claim(rival);
+  const { out } = await graph('get', 'db');
+  expect(out).toMatch(/contested\W+rival\W+person.*"two words"/);
+  expect(out).not.toContain('\u001b[2J');
+
+  expect(await graph('get', 'cache', 'port', '--json')).toMatchObject({ code: 1, out: 'null\n' });
+  expect((await graph('set', 'db', 'port', '{a: 1}')).err).toContain('AMP-1502');
 });

@@ -13,6 +13,7 @@ const tones: Readonly<Record<string, Tone>> = {
   fact: 'good',
   hypothesis: 'busy',
   disputed: 'warning',
+  contested: 'warning',
   refuted: 'fault',
 };
 

@@ -1,4 +1,4 @@
-/** The knowledge graph view of one space: semantic search, conflicts side by side, and a heat map of traces. */
+/** The knowledge graph view of one space: present values, semantic search, conflicts side by side, and a heat map of traces. */
 import { h } from 'preact';
 import type { Known, SensedMark } from '../../client/graph/index.ts';
 import type { ClaimConflict } from '../../crdt/index.ts';
@@ -21,6 +21,7 @@ import {
   ul,
 } from './parts/tags.ts';
 import { textIn, useFirst } from './parts/widgets.ts';
+import { ValuesTable } from './values-table.ts';
 
 /** The minimum score of a search hit. Unrelated claims mostly stay below it. */
 const matchMin = 0.18;
@@ -81,6 +82,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
       labelled('Semantic search', { name: 'q', type: 'search', defaultValue: text, maxLength: 2_000 }),
       tag('button')('primary', 'Search'),
     ),
+    space === 'commons' && text === '' && h(ValuesTable, { nameOf }),
     div(
       'split',
       card(
