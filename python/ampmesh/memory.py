@@ -64,7 +64,7 @@ class Memory:
         return await self._ask("path", {"from": source, "to": target})
 
     async def _write(self, **message: Any) -> str:
-        """Returns the entity. After a reconnect, the write brings along the agent's last entry and its last node's time."""
+        """Returns the entity. After a reconnect, it brings along the agent's last entry and its last node's time."""
         own = self._connection.own_entries
         entry = f"{self._space} {message['type']} {message.get('kind')} {message.get('location')}"
         clock = f"{self._space} clock"

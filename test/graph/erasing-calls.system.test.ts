@@ -1,6 +1,6 @@
 /** Erasing a claim reaches the histories of the calls that have read it. */
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, openMemory, startAgents } from '../../client/index.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { findFilesWith, runCommand } from './real-disks.ts';
@@ -67,5 +67,41 @@ test('ended calls lose the text, a running one is named, and other calls keep th
   expect((await run('why', running)).out).toMatch(/graph\.query.*erased.*approved/is);
   expect((await run('why', other)).out).toContain('unrelated');
   await expect.poll(() => findFilesWith(secret, mesh.folder), { interval: 500, timeout: 60_000 }).toEqual([]);
+  await agent.stop();
+});
+
+test('no file holds an erased value that durable runs have set, read and returned', async () => {
+  const own = nodesInProcess();
+  onTestFinished(() => own.stop());
+  const node = await own.start();
+  const marker = 'okapi7733';
+  const ids: string[] = [];
+
+  const vault = defineAgent({
+    name: 'vault',
+    skills: [
+      look.handle(async (order, self) => {
+        if (order === 'set')
+          ids.push(await self.graph.set('door', 'code', { word: marker }, { text: 'A code' }));
+        const belief = order === 'set' ? undefined : await self.graph.get('door', 'code');
+        if (order === 'count') return `${belief!.agents.length} found`;
+        return order === 'set' ? marker : Object(belief!.value).word;
+      }),
+    ],
+  });
+  const connect = async () => ({
+    nodes: [{ url: node.agentUrl, token: node.agentToken }],
+    key: await createAgentKey(),
+  });
+  const agent = (await startAgents([vault], { connect, stateKey: await createAgentKey() }))[0]!;
+  const call = (order: string) => agent.call(look, order, { key: order, idempotencyKey: order });
+
+  expect([await call('set'), await call('get'), await call('count')]).toEqual([marker, marker, '1 found']);
+  expect(findFilesWith(marker, own.folder)).not.toEqual([]);
+
+  expect((await runCommand(join(own.folder, 'home'), node, 'graph', 'erase', ids[0]!)).code).toBe(0);
+  await expect(call('get')).rejects.toThrow('erased');
+  expect(await call('count')).toBe('1 found');
+  await expect.poll(() => findFilesWith(marker, own.folder), { interval: 500, timeout: 60_000 }).toEqual([]);
   await agent.stop();
 });
