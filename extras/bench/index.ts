@@ -285,6 +285,13 @@ export const benches: Readonly<Record<string, Bench>> = {
           })
         : (await import('./graph/claim-recall.ts')).runRecallBench(data, progress),
   },
+  beliefs: {
+    about: 'the cost of graph.get after 100,000 updates, and with 10,000 standing claims',
+    run: async (flags) =>
+      (await import('./graph/beliefs.ts')).runBeliefsBench(
+        ifTiny(flags, { updateCount: 100, standingCount: 100 }),
+      ),
+  },
   teams: {
     about: 'forming teams and awarding work',
     run: async (flags) =>

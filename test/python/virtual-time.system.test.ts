@@ -6,14 +6,17 @@ import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { makeFolder } from '../sources/local-share.ts';
 import { openSharedVenv } from './venv.ts';
 
-test.each(['auction', 'endurance', 'thinking', 'topic_gaps'])('pytest passes test_%s.py', async (name) => {
-  const { python } = await openSharedVenv();
-  const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-  const words = ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command];
-  const file = fromRoot(`python/tests/test_${name}.py`);
+test.each(['auction', 'beliefs', 'endurance', 'thinking', 'topic_gaps'])(
+  'pytest passes test_%s.py',
+  async (name) => {
+    const { python } = await openSharedVenv();
+    const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
+    const words = ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command];
+    const file = fromRoot(`python/tests/test_${name}.py`);
 
-  const ended = await promisify(execFile)(python, [...words, file], { cwd: makeFolder() }).catch(
-    (error) => error,
-  );
-  expect(ended.code, ended.stdout).toBeUndefined();
-});
+    const ended = await promisify(execFile)(python, [...words, file], { cwd: makeFolder() }).catch(
+      (error) => error,
+    );
+    expect(ended.code, ended.stdout).toBeUndefined();
+  },
+);

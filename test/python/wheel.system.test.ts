@@ -9,6 +9,7 @@ import { installWheel } from './venv.ts';
 /** These start nodes of their own, and other test files run them. */
 const withOwnMesh = [
   'auction',
+  'beliefs',
   'calls',
   'crowds',
   'defined_agents',

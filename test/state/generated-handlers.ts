@@ -77,11 +77,13 @@ export const actions: Readonly<Record<string, Action>> = {
     await graph.attest((await graph.query({ subject: 'weather' }))[0]!.id, 'support');
     const id = await graph.claim('It is late', { subject, predicate: 'delay', value: 1 });
     const before = await graph.query({ subject });
+    await graph.relate('refines', await graph.set(`${subject} now`, 'delay', 2), id);
+    const belief = await graph.get(`${subject} now`, 'delay');
     await self.approval(subject);
     await graph.retract(id);
     const after = await graph.query({ subject });
     await graph.erase(id);
-    return [before.length, after.length];
+    return [before.length, after.length, belief?.value];
   },
 
   failure: (self, label, effect) =>

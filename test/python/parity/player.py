@@ -5,7 +5,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
-from ampmesh import Agent, AmpError, Bill, Offer, Skill, TimedBid, Topic, study
+from ampmesh import Agent, AmpError, BeliefChange, Bill, Offer, Skill, TimedBid, Topic, study
 
 row = json.loads(study.settings(row="{}")["row"])
 parcel = "x" * row.get("inputChars", 1)
@@ -14,6 +14,11 @@ claims: list[str] = []
 news: Topic[str] = Topic("news")
 count: Skill[str, str] = Skill("count", "Counts to three", stream=True)
 weigh: Skill[str, str] = Skill("weigh", "Weighs a parcel", read_only=not row.get("hasSideEffects"))
+
+
+def believe(change: BeliefChange) -> None:
+    if change.belief is None or change.belief.status != "hypothesis":
+        print("believes", change.belief.value if change.belief else "nothing")
 
 
 def define_worker(name: str, confidence: float) -> Agent:
@@ -53,6 +58,7 @@ def define_worker(name: str, confidence: float) -> Agent:
     agent.on_broadcast(lambda _: None if sickness else think_for(1, Offer("I can", confidence)))
     agent.on_claim(lambda _: "support")
     agent.on_fact(lambda claim: print("learns", claim.text))
+    agent.on_belief("weight")(believe)
     agent.on_trace("dock/")(lambda trace: print("senses", round(trace.amount)))
     return agent
 
@@ -85,6 +91,19 @@ async def claim() -> None:
     claims.append(await lead.graph.claim("The parcel is heavy"))
 
 
+async def report() -> None:
+    claims.append(await lead.graph.set("parcel", "weight", len(claims) + 1))
+
+
+async def get() -> str:
+    belief = await lead.graph.get("parcel", "weight")
+    return f"{belief.value}:{belief.status}:{len(belief.agents)}" if belief else "nothing"
+
+
+async def relate() -> str:
+    return (await lead.graph.relate("refines", claims[-1], claims[-2])).split("/")[1]
+
+
 async def erase() -> None:
     await lead.graph.erase(claims[-1])
 
@@ -107,6 +126,9 @@ USES: dict[str, Callable[[], Awaitable[object]]] = {
     "formCoalition": form_coalition,
     "decide": decide,
     "graph.claim": claim,
+    "graph.set": report,
+    "graph.get": get,
+    "graph.relate": relate,
     "graph.attest": lambda: lead.graph.attest(claims[-1], "support"),
     "graph.retract": lambda: lead.graph.retract(claims[-1]),
     "graph.erase": erase,

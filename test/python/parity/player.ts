@@ -56,6 +56,10 @@ function defineWorker(row: Row, name: string, confidence: number) {
       onBroadcast: (_, self) => thinkFor(self, 1, { offer: 'I can', confidence }),
     }),
     onClaim: () => 'support',
+    onBelief: {
+      weight: ({ belief }, self) =>
+        belief?.status === 'hypothesis' || self.log(`believes ${belief?.value ?? 'nothing'}`),
+    },
     onFact: ({ text }, self) => self.log(`learns ${text}`),
     onTrace: { 'dock/': ({ amount }, self) => self.log(`senses ${Math.round(amount)}`) },
   });
@@ -65,6 +69,8 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
   const weigh = defineWeigh(row);
   const parcel = 'x'.repeat(row.inputChars ?? 1);
   let claim = '';
+  let earlierClaim = '';
+  let reportCount = 0;
 
   return {
     think: () => self.think(() => 'thought'),
@@ -98,6 +104,15 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
     async 'graph.claim'() {
       claim = await self.graph.claim('The parcel is heavy');
     },
+    async 'graph.set'() {
+      earlierClaim = claim;
+      claim = await self.graph.set('parcel', 'weight', ++reportCount);
+    },
+    async 'graph.get'() {
+      const belief = await self.graph.get('parcel', 'weight');
+      return belief ? `${belief.value}:${belief.status}:${belief.agents.length}` : 'nothing';
+    },
+    'graph.relate': async () => (await self.graph.relate('refines', claim, earlierClaim)).split('/')[1],
     'graph.attest': () => self.graph.attest(claim, 'support'),
     'graph.retract': () => self.graph.retract(claim),
     'graph.erase': async () => void (await self.graph.erase(claim)),

@@ -182,6 +182,22 @@ const knowledge: readonly Row[] = [
     uses: ['graph.claim', 'sleep', 'graph.erase', 'graph.query'],
     expected: /done (retracted)?$/,
   },
+  {
+    name: 'a belief changes and ends',
+    uses: [
+      'graph.set',
+      'sleep',
+      'graph.get',
+      'graph.set',
+      'sleep',
+      'graph.get',
+      'graph.relate',
+      'graph.retract',
+      'sleep',
+      'graph.get',
+    ],
+    expected: /1:fact:3 .* 2:fact:3 r .* nothing$/,
+  },
   { name: 'an author attests its own claim', uses: ['graph.claim', 'graph.attest'], expected: /AMP-/ },
   {
     name: 'traces add up',
