@@ -128,21 +128,21 @@ async def test_traces_and_reports_outlast_a_move(mesh: Mesh, caplog: pytest.LogC
 
 
 async def test_a_durable_run_replays_the_belief_that_it_has_read(mesh: Mesh) -> None:
-    look: Skill[str, Any] = Skill("look", "Reads a value", state=State("desk"))
+    look: Skill[str, str] = Skill("look", "Reads a value", state=State("desk"))
     desk = Agent("desk")
     seen: list[Any] = []
 
     @desk.skill(look)
-    async def read(_: str) -> Any:
+    async def read(_: str) -> str:
         belief = await desk.graph.get("db", "state")
         assert belief is not None
         assert isinstance(belief.claim, Claim)
         seen.append(belief.value)
         await desk.graph.set("db", "state", "read")
         await desk.sleep(300)
-        return belief.value
+        return json.dumps(belief.value)
 
     await mesh.start(desk)
     await mesh.user.graph.set("db", "state", {"load": [1, 2]})
-    assert await mesh.user.call(look, "", key="one", timeout=500) == {"load": [1, 2]}
+    assert await mesh.user.call(look, "", key="one", timeout=500) == '{"load": [1, 2]}'
     assert seen == [{"load": [1, 2]}] * 2

@@ -2,17 +2,17 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type AgentDefinition, createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { openSharedVenv } from '../python/venv.ts';
 
-const mesh = nodesAsProcesses();
+const mesh = nodesAsProcesses({ isShared: true });
 afterAll(() => mesh.stop());
 const lastRelease = unpackRelease('0.10.0', join(mesh.folder, 'release'));
-const patience = { timeout: 90_000 };
+const patience = { timeout: 60_000, interval: 100 };
 
 async function start(definition: AgentDefinition, places: readonly number[], errors: unknown[]) {
   const nodes = places.map((at) => ({ url: mesh.nodes[at]!.agentUrl, token: mesh.nodes[at]!.agentToken }));
@@ -49,6 +49,8 @@ async function startPython() {
 }
 
 test('each of 30 changes is read and heard by both reporters', { timeout: 900_000 }, async () => {
+  // Python finds the nodes' tokens there.
+  vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   for (const _ of [0, 1, 2]) await mesh.start({ command: lastRelease });
   const errors: unknown[] = [];
   let level = 0;

@@ -36,8 +36,8 @@ test.skipIf(!hasChromium)(
     const since = expect.stringMatching(/\d:\d\d/);
     await expect
       .poll(() => readRow(1), { timeout: 90_000 })
-      .toEqual(['db', 'state', '"up"Rivals: "slow"', 'hypothesis', 'north, south', 'critic', since]);
-    expect((await readRow(0)).slice(0, 3)).toEqual(['<b>hall</b>', 'note', '{"html":"<img src=x>"}']);
+      .toEqual(['dbstate', '"up"Rivals: "slow"', 'hypothesis', 'north, south', 'critic', since]);
+    expect((await readRow(0)).slice(0, 2)).toEqual(['<b>hall</b>note', '{"html":"<img src=x>"}']);
     faults.push(...(await inspectView(page, 'memory-values', { checksPhone: true })));
 
     await critic.set('db', 'state', 'down');

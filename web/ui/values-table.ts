@@ -22,8 +22,7 @@ export function ValuesTable({ nameOf }: { readonly nameOf: NameOf }) {
   }
 
   const rows = shown.map(({ subject, predicate, value, status, agents, opponents, since, claim, rivals }) => [
-    shortly(subject, 80),
-    shortly(predicate, 80),
+    [shortly(subject, 80), div('', small(shortly(predicate, 80)))],
     [
       pageLink(claimPlace(space, claim.id), valueText(value)),
       rivals.length > 0 &&
@@ -39,8 +38,7 @@ export function ValuesTable({ nameOf }: { readonly nameOf: NameOf }) {
     'Present values',
     beliefs === undefined && loading(error),
     beliefs?.length === 0 && para('quiet', 'No value is known yet. Report one with “ampmesh graph set”.'),
-    rows.length > 0 &&
-      rowsTable(['Subject', 'Predicate', 'Value', 'Status', 'For', 'Against', 'Since'], rows),
+    rows.length > 0 && rowsTable(['Subject', 'Value', 'Status', 'For', 'Against', 'Since'], rows),
     more ||
       (beliefs?.length === valuesMax &&
         para('quiet', `These are ${valuesMax} of the values. “ampmesh graph get SUBJECT” shows any other.`)),
