@@ -46,7 +46,13 @@ export async function askSpace(
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ what, ...more, filter }),
   });
-  const { missingFrames, missingTexts, pendingEmbeddings, isCut } = answer.explain;
+  noteLag(answer.explain, cutNotice);
+  return answer;
+}
+
+/** Tells the user why an answer may be incomplete. */
+export function noteLag(explain: SpaceAnswer['explain'], cutNotice: string | false): void {
+  const { missingFrames, missingTexts, pendingEmbeddings, isCut } = explain;
   if (isCut === true && cutNotice !== false) note(cutNotice);
   if (missingTexts !== undefined)
     note(`This node still lacks the texts of ${countOf(Number(missingTexts), 'claim')}.`);
@@ -58,7 +64,6 @@ export async function askSpace(
     note(
       `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,
     );
-  return answer;
 }
 
 function chooseEnvironment(command: Command): void {

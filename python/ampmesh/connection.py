@@ -18,6 +18,7 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 from .environment import OWN_GRAPH_FEATURE, has_own_graph
 from .keys import Key
 from .node import Node, home
+from .own_entries import OwnEntries
 from .running import Workload
 from .well_formed import write_frame
 from .wire import AmpError, Message, activity, as_text, log, new_id, now_ms, remember
@@ -45,6 +46,7 @@ class Listeners(list[Callable[[Message], None]]):
 class Connection:
     node: Node
     node_did: str
+    first_node_did: str
     mesh: str
     did: str
     reading: asyncio.Task[None]
@@ -65,6 +67,7 @@ class Connection:
         self.opened_at = now_ms()
         self.reporter: Reporter
         """Set together with the agent's calls."""
+        self.own_entries = OwnEntries()
         self.listeners = Listeners()
         self._socket: Any = None
         # By id or request: the waiting future, and the text to resend if that is safe.
@@ -91,6 +94,7 @@ class Connection:
         # If the node holds the agent's key, the agent goes back to the one that knows it.
         nodes = self._find()
         await self._attach_any(nodes if self._key else [max(nodes, key=lambda node: self._secret_file(node).exists())])
+        self.first_node_did = self.node_did
         self.reading = self.loop.create_task(self._read())
 
     async def close(self) -> None:
@@ -305,6 +309,7 @@ class Connection:
         self._socket, self.node, self.did, self.mesh = socket, node, welcome["did"], welcome["mesh"]
         self.node_did, self.features, self.is_up = welcome["node"], welcome.get("features", []), True
         self.is_draining = False
+        self.own_entries.connection += 1
         self.directory.clear()
         for capability in self.capabilities[JOIN_CAPABILITIES_MAX:]:
             await self._write(write_frame({"type": "announce", "capability": capability}))
