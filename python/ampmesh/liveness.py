@@ -123,7 +123,8 @@ async def _is_node_answering(connection: Connection) -> bool:
     if not connection.is_up:
         return False
     try:
-        await asyncio.wait_for(list_agents(connection, [connection.did]), ANSWER_SECONDS)
+        # As a shared request, it may still fail after this task was cancelled.
+        await asyncio.wait_for(connection.share(list_agents(connection, [connection.did])), ANSWER_SECONDS)
     except (asyncio.TimeoutError, AmpError):
         return False
     return True
