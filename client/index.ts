@@ -302,6 +302,7 @@ export {
   type KeyedWork,
   type RecordBatch,
   type RecordFollower,
+  type RefusedResult,
   type RunningAgent,
   type Self,
   type Skill,

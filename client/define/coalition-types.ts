@@ -1,7 +1,7 @@
 /** What `self.formCoalition` takes and returns. */
 import type { Spending } from '../../protocol/spending.ts';
 import type { Usage } from '../../protocol/thinking.ts';
-import type { SkillInit } from './types.ts';
+import type { Self, SkillInit } from './types.ts';
 
 export interface Part<Output = unknown> {
   readonly skill: SkillInit;
@@ -28,12 +28,32 @@ export type FinishedPart<Parts> = {
   };
 }[keyof Parts];
 
+/** A result that the check has refused. The error of a coalition has them by part, in `facts.refused`. */
+export interface RefusedResult {
+  readonly worker: string;
+  /** As it was delivered, before the skill's schema has parsed it. */
+  readonly result: unknown;
+  /** What the check has thrown. */
+  readonly error?: { readonly name: string; readonly message: string };
+}
+
 export interface CoalitionInit<Parts = Readonly<Record<string, Part | DescribedPart>>> {
   readonly goal: string;
   readonly parts: Parts;
   /** No further LLM call starts once `usage` has reached it. */
   readonly budget?: Spending;
-  /** How often one part may fail. @default once at each bidder */
+  /**
+   * Gets each result. If it returns false or throws, a part of an idempotent skill gets another attempt, whose worker
+   * reads the error's message in `work.refusal`. Bidders whose results pass then win this agent's checked coalitions.
+   */
+  readonly check?: (
+    result: OutputOf<NoInfer<Parts>[keyof Parts]>,
+    part: { readonly key: keyof NoInfer<Parts>; readonly worker: string; readonly signal: AbortSignal },
+    self: Self,
+  ) => boolean | Promise<boolean>;
+  /** With a `check`: each attempt but the last goes to the best pass rate for its price. */
+  readonly prefer?: 'price';
+  /** How often one part may fail or be refused. @default it may fail once at each bidder, and be refused three times */
   readonly attempts?: number;
   /** Aborting it cancels the bids and the parts. */
   readonly signal?: AbortSignal;
@@ -52,4 +72,6 @@ export interface CoalitionResult<Parts> {
   readonly workers: { readonly [Key in keyof Parts]: string };
   /** The LLM calls of all bids and parts, and of the work that they requested. It is absent if they made none. */
   readonly usage?: Usage;
+  /** The sum of the prices that the winners of all attempts have bid. It is absent if none has named one. */
+  readonly price?: number;
 }

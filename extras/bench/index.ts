@@ -292,6 +292,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ifTiny(flags, { updateCount: 100, standingCount: 100 }),
       ),
   },
+  checks: {
+    about: 'how often a checked pool of recorded LLMs is right, and at what cost, against its best member',
+    run: async (flags) =>
+      (await import('./checks/checked-pool.ts')).runChecksBench({
+        ...ifTiny(flags, { poolCount: 1, problemCount: 10 }),
+        progress: flags.progress,
+      }),
+  },
   teams: {
     about: 'forming teams and awarding work',
     run: async (flags) =>

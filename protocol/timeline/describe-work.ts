@@ -18,6 +18,7 @@ const causes = new Map([
   ['too-few-joined', 'too few voters joined'],
   ['too-few-machines', 'the ballots come from too few machines'],
   ['expired', 'the time is up'],
+  ['refused', 'its check has refused every result of a part'],
 ]);
 
 /** A shorter time before an award is the ticket's round trip. */
@@ -51,6 +52,8 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
     case 'result':
       return [{ kind: 'result', who: worker, what: `delivers ${part}` }];
     case 'return':
+      if (event.cause === 'refused')
+        return [{ kind: 'result', who: requester, what: `refuses the result of ${worker} for ${part}` }];
       return [{ kind: 'result', who: worker, what: `must revise ${part}` }];
     case 'drop': {
       const what = `drops ${worker}${event.machine === undefined ? '' : ` on ${event.machine}`}`;
@@ -121,9 +124,11 @@ function describeBids(event: WorkEvent, requester: string): readonly Sentence[] 
   return sentences;
 }
 
-function explainBid({ reputation, score, handicap, timeMs, waitMs }: ReportedBid): string {
+function explainBid({ reputation, passRate, price, score, handicap, timeMs, waitMs }: ReportedBid): string {
   return [
     reputation !== undefined && `reputation ${reputation.toFixed(2)}`,
+    passRate !== undefined && `pass rate ${passRate.toFixed(2)}`,
+    price !== undefined && `price ${price}`,
     `score ${score.toFixed(2)}`,
     timeMs !== undefined && `promises ${toSeconds(timeMs)}`,
     waitMs !== undefined && `busy for about ${toSeconds(waitMs)}`,

@@ -1,6 +1,7 @@
 /** What a requester reports to its own node about a coalition or a contract. No message holds its scores and reasons. */
 
 import * as z from 'zod';
+import { talliesForm } from '../auction/pass-rates.ts';
 import * as f from '../message-fields.ts';
 import { usageForm } from '../thinking.ts';
 
@@ -32,6 +33,9 @@ const reportedBid = z.object({
   reputation: f.share.optional(),
   /** Why it goes last or cannot win, such as `slow` or `over-budget`. */
   handicap: f.name.optional(),
+  price: z.number().min(0).optional(),
+  /** The expected share of its results that pass the requester's check. */
+  passRate: f.share.optional(),
   /** The time that it promises. */
   timeMs: z.int().min(0).optional(),
   /** Set if it is busy: the time until it expects a free place. */
@@ -40,7 +44,7 @@ const reportedBid = z.object({
 export type ReportedBid = z.infer<typeof reportedBid>;
 
 export const workStepFields = {
-  /** `absent` and `undecided` belong to a vote, whose space is the task. `reactions` warns of an agent's LLM calls. */
+  /** `absent` and `undecided` belong to a vote, whose space is the task. `reactions` warns of an agent's LLM calls. `checks` only stores `passRates`. */
   step: z.enum([
     'goal',
     'bids',
@@ -53,6 +57,7 @@ export const workStepFields = {
     'undecided',
     'usage',
     'reactions',
+    'checks',
   ]),
   /** The goal in the step `goal`, and otherwise the name of a part. */
   text: z.string().max(stepTextMax).optional(),
@@ -77,6 +82,8 @@ export const workStepFields = {
   /** Why a worker was dropped, or why the work ended. */
   cause: f.name.optional(),
   usage: usageForm.optional(),
+  /** The node returns them to agents of the same name and token. Needs the feature `pass-rates`. */
+  passRates: z.object({ skill: f.line, tallies: talliesForm }).optional(),
   /** With the step `end`: the facts from which the node signs the coalition's record. */
   team: z
     .object({

@@ -1,5 +1,6 @@
 """Decides who gets which part of a coalition. `protocol/auction/assign-parts.ts` is the same, and states the rules."""
 
+import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -14,6 +15,8 @@ SCORE_MIN = 1e-6
 # These only bound the cost. Later parts are assigned when earlier ones have started.
 AWARDS_PER_LOT_MAX = 32
 BACKUPS_MAX = 16
+BASE_CONFIDENCE = 0.6
+PEER_SHARE = 0.92
 
 
 @dataclass(frozen=True)
@@ -36,10 +39,20 @@ class Bid:
     time_ms: int | None
     trust: float
     handicap: str | None
+    price: float | None = None
+    pass_rate: float | None = None
+    merit: float | None = None
+    """In a checked coalition: its worth beside the best bid's, from 0 to 1."""
+
+    @property
+    def chance(self) -> float:
+        if self.merit is None:
+            return self.confidence
+        return math.sqrt(self.merit * (BASE_CONFIDENCE + self.confidence) / (BASE_CONFIDENCE + 1))
 
     @property
     def score(self) -> float:
-        score = max(SCORE_MIN, 2 * (self.confidence * self.trust) ** 2)
+        score = max(SCORE_MIN, 2 * (self.chance * self.trust) ** 2)
         return score if self.handicap is None else LAST_SHARE * score
 
 
@@ -119,15 +132,13 @@ def _with_times(bids: Sequence[Bid]) -> list[tuple[Bid, float]]:
     usual = sorted(one.capacity.usual_ms for one in bids if one.capacity.usual_ms) or [UNKNOWN_TASK_MS]
     common_ms = max(one.time_ms or 0 for one in bids) or usual[len(usual) // 2]
 
-    ranked = sorted(
-        bids, key=lambda one: (-one.confidence, one.time_ms or one.capacity.usual_ms, -one.capacity.idle_ms)
-    )
+    ranked = sorted(bids, key=lambda one: (-one.chance, one.time_ms or one.capacity.usual_ms, -one.capacity.idle_ms))
     timed: list[tuple[Bid, float]] = []
     floor_ms = 0.0
     slowest_ms = 0.0
 
     for bid in ranked:
-        if timed and bid.confidence != timed[-1][0].confidence:
+        if timed and bid.chance != timed[-1][0].chance:
             floor_ms = slowest_ms
         time_ms = max(floor_ms, bid.time_ms or common_ms)
         if bid.handicap is None:
@@ -160,7 +171,8 @@ def _find_regret(options: Sequence[_Option]) -> float:
 def _choose(lot: int, options: Sequence[_Option]) -> Award:
     winner = max(options, key=lambda one: one.value)
     if winner.wait_ms == 0:
-        free = (one for one in options if one.wait_ms == 0)
+        score_min = 0 if winner.bid.merit is None else PEER_SHARE * winner.score
+        free = (one for one in options if one.wait_ms == 0 and one.score >= score_min)
         winner = max(free, key=lambda one: one.value / (1 + one.held_count))
 
     others = [one for one in options if one is not winner]

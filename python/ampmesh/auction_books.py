@@ -219,8 +219,9 @@ class TicketBook:
         standing = self._bids.standing_of(offer)
         is_unanswered = any(one.state == "sent" and at - one.sent_at > self._answer_ms for one in pool.tickets)
         handicap = "silent" if is_unanswered or at < pool.rests_until else standing.handicap
+        terms = offer.terms
         return Bid(
-            offer.bidder, pool.id, capacity, offer.terms.confidence, offer.terms.time_ms, standing.trust, handicap
+            offer.bidder, pool.id, capacity, terms.confidence, terms.time_ms, standing.trust, handicap, terms.price
         )
 
     def occupy(self, offer: Offer, at: int) -> int | None:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .assign_parts import Capacity
+from .texts import without_none
 from .wire import AmpError, Message
 
 FEATURE = "auction"
@@ -31,9 +32,10 @@ LISTED_PARTS_MAX = 16
 class Terms:
     confidence: float
     time_ms: int | None = None
+    price: float | None = None
 
     def to_message(self) -> Message:
-        return {"confidence": self.confidence, **({"timeMs": self.time_ms} if self.time_ms else {})}
+        return without_none({"confidence": self.confidence, "timeMs": self.time_ms or None, "price": self.price})
 
 
 def read_number(given: Any, key: str, least: float = 0, most: float = 2**53) -> float:
@@ -46,7 +48,8 @@ def read_number(given: Any, key: str, least: float = 0, most: float = 2**53) -> 
 
 def read_terms(given: Any) -> Terms:
     confidence = read_number(given, "confidence", 0, 1)
-    return Terms(confidence, math.ceil(read_number(given, "timeMs", 1)) if "timeMs" in given else None)
+    time_ms = math.ceil(read_number(given, "timeMs", 1)) if "timeMs" in given else None
+    return Terms(confidence, time_ms, read_number(given, "price") if "price" in given else None)
 
 
 def read_capacity(given: Any) -> Capacity:

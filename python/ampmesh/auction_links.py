@@ -134,14 +134,14 @@ class CallLink:
         refusal = (await self._ask(TURN_SKILL, request, on_item)).get("refusal")
         return None if refusal is None else str(refusal)
 
-    async def run_part(self, order: StartPart, fencing: int) -> Any:
+    async def run_part(self, order: StartPart, fencing: int, refusal: str | None = None) -> Any:
         auction = self._auction
         part = order.part
         award = {"task": part.task, "label": part.label, "ticket": str(order.ticket), "fencing": fencing}
         promised_ms = order.award.winner.time_ms
         seconds = auction.limit_seconds(promised_ms, may_think=True)
         overtime_ms = max(0, round(1000 * (seconds - auction.limit_seconds(promised_ms))))
-        terms = {**self._part, "award": award, "overtimeMs": overtime_ms}
+        terms = {**self._part, "award": without_none({**award, "refusal": refusal}), "overtimeMs": overtime_ms}
         head = {**auction.head_of(fencing), "checked": not part.is_described, "part": terms}
 
         request = Request(part.skill.name, part.input, seconds, head)
@@ -288,7 +288,8 @@ class MailLink:
     def _running_count(self) -> int:
         return self._auction.mailed[self.worker.did]
 
-    async def run_part(self, order: StartPart, fencing: int) -> Any:
+    async def run_part(self, order: StartPart, fencing: int, refusal: str | None = None) -> Any:
+        """Mail has no field for the `refusal`."""
         auction = self._auction
         connection = auction.connection
         part = order.part

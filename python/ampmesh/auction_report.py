@@ -24,6 +24,7 @@ class AuctionReport:
         self.repeats: dict[str, str] = {}
         """By part: why it may have run twice."""
         self.failed_counts: Counter[str] = Counter()
+        self.refused_count = 0
         self.failures: dict[str, None] = {}
         """Why parts have failed at a worker."""
         self.missing: list[str] = []
@@ -73,6 +74,8 @@ class AuctionReport:
 
         is_next_best = replaces is not None and award.because in ("best-score", "only-bid")
         facts: Message = {"because": "next-best" if is_next_best else award.because}
+        if award.winner.merit is not None:
+            facts["rule"] = "checked"
         if award.rival is not None:
             facts |= {"score": award.winner.score, "rival": award.rival.bidder, "rivalScore": award.rival.score}
         if FEATURE in self._auction.connection.features:
@@ -86,12 +89,21 @@ class AuctionReport:
         return len(holders)
 
     def deliver(self, order: StartPart) -> None:
-        self._delivered[order.part.key] = order.offer.bidder
+        """Other requesters must learn nothing of a check's verdicts. So only a part's first result is rated."""
+        key = order.part.key
+        is_first = key not in self._delivered
+        self._delivered[key] = order.offer.bidder
+        self._unknown_outcomes.pop(key, None)
         self.track(order, "done")
-        self._send("result", order.part.key, worker=order.offer.bidder)
-        for earlier in self._raisers.pop(order.part.key, []):
+        self._send("result", key, worker=order.offer.bidder)
+        for earlier in self._raisers.pop(key, []):
             self._rate(earlier, 0)
-        self._rate(order, 1)
+        if is_first:
+            self._rate(order, 1)
+
+    def note_refusal(self, order: StartPart) -> None:
+        self.refused_count += 1
+        self._send("return", order.part.key, worker=order.offer.bidder, cause="refused")
 
     def drop(self, order: StartPart, cause: str) -> None:
         self.track(order, "failed")
@@ -139,7 +151,7 @@ class AuctionReport:
             own = {one.skill.name for one in self._parts if worker in self._holders[one.key]}
             members.append({"agent": worker, "skills": [f"[skill:{one}]" for one in sorted(own)[:LISTED_PARTS_MAX]]})
 
-        done_count = sum(one.key in self._records.done for one in self._parts)
+        done_count = sum(one.key in self._records.done or one.key in self._delivered for one in self._parts)
         goal = cut_text(self._auction.goal, 1000)
         team = {"goal": goal, "members": members, "score": done_count / len(self._parts)}
         has_record = FEATURE in self._auction.connection.features and (members or not self.winners)
@@ -147,7 +159,7 @@ class AuctionReport:
 
     def _is_member(self, worker: str, cause: str) -> bool:
         """A member gets the team's score. A dropped worker is none of a success, nor of a failure of the input."""
-        is_blamed = cause != "done" and self._rating_counts[worker, 0] > 0
+        is_blamed = cause not in ("done", "refused") and self._rating_counts[worker, 0] > 0
         return is_blamed or worker not in self._dropped or worker in self._delivered.values()
 
     def _rate(self, order: StartPart, score: int) -> None:
@@ -171,6 +183,8 @@ def _describe_bid(bid: Bid) -> Message:
         "reputation": bid.trust,
         "handicap": bid.handicap,
         "timeMs": bid.time_ms,
+        "price": bid.price,
+        "passRate": bid.pass_rate,
         "waitMs": None if bid.capacity.free_count else round(bid.capacity.wait_ms),
     }
     return without_none(described)

@@ -35,6 +35,8 @@ class Coalition:
     """The name of the agent that did each part."""
     usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
     """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
+    price: float | None = field(default=None, repr=False, metadata={"since": "0.11.0"})
+    """The sum of the prices that the winners of all attempts have bid. It is `None` if none has named one."""
 
 
 @dataclass(frozen=True)

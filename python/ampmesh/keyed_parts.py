@@ -74,10 +74,9 @@ class KeyedParts:
             earlier.calling.cancel()
         return await self._follow(part, award)
 
-    async def resume(self, part: OpenPart) -> None:
+    async def resume(self, part: OpenPart) -> KeyedOutput:
         """Follows the call that an earlier attempt has made."""
-        output = await self._follow(part, self._records.awards[part.key])
-        await self._records.finish(part, output.name, output.value)
+        return await self._follow(part, self._records.awards[part.key])
 
     def close(self) -> None:
         """Cancels the open calls, unless another attempt will follow them."""

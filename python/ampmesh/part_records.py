@@ -9,7 +9,7 @@ from .account import Account
 from .accounts import find_share
 from .auction_machine import OpenPart
 from .inner_records import InnerRecords
-from .texts import derive_id
+from .texts import derive_id, without_none
 from .wire import Message, new_id
 
 # Gets a part's key, its worker and its result, before that is parsed.
@@ -33,6 +33,14 @@ class PartRecords:
         """By part: the worker's `name`, and the output as `value`."""
         self.awards: dict[str, KeyedAward] = {}
         """By part with a key: its latest award."""
+        self.refused: dict[str, list[Message]] = {}
+        """By part: the results that the check has refused, the oldest first."""
+        self.given_up: set[str] = set()
+        """The parts that get no attempt after their last refusal."""
+        self.unchecked: dict[str, Message] = {}
+        """By part: a result that an earlier attempt has not finished checking, and that must not be made again."""
+        self.price: float | None = None
+        """The sum of the winners' prices, if any has named one."""
         self.is_resumed = False
         """An earlier attempt has started parts."""
         self.journal = records.journal if records else None
@@ -51,7 +59,7 @@ class PartRecords:
         """In a durable run, it is the same in each attempt."""
         return derive_id(self._records.step.id, "part", key) if self._records else new_id()
 
-    async def load(self, keys: Iterable[str], budget: Mapping[str, Any]) -> None:
+    async def load(self, keys: Iterable[str], budget: Mapping[str, Any], is_checked: bool) -> None:
         """Reads what earlier attempts have recorded, and continues their bill."""
         if (records := self._records) is None:
             return
@@ -62,14 +70,54 @@ class PartRecords:
         for key in keys:
             if result := await records.read("result", key):
                 if result["retry"] == self.retry:
-                    self._account.resume(result["spent"], find_share(budget))
+                    self._note_sums(result, budget)
                 self.done[key] = {"name": result["name"], "value": result["value"]}
                 self._on_finished(key, result["name"], result["value"])
+            elif is_checked:
+                await self._load_checks(records, key, budget)
 
             for number in count(1):
                 if (award := await records.read("award", self.retry, key, number)) is None:
                     break
                 self.awards[key] = KeyedAward(**award)
+
+    async def _load_checks(self, records: InnerRecords, key: str, budget: Mapping[str, Any]) -> None:
+        for number in count(1):
+            if key in self.given_up or (record := await records.read("refusal", self.retry, key, number)) is None:
+                break
+            self._add_refusal(key, record["refusal"], record["isLast"])
+            self._note_sums(record, budget)
+
+        if key not in self.given_up and (held := await records.read("unchecked", self.retry, key)):
+            self.unchecked[key] = held
+            self._note_sums(held, budget)
+
+    def _note_sums(self, record: Message, budget: Mapping[str, Any]) -> None:
+        self._account.resume(record["spent"], find_share(budget))
+        if record.get("price") is not None:
+            self.price = max(record["price"], self.price or 0)
+
+    @property
+    def _sums(self) -> Message:
+        return without_none({"spent": self._account.spent, "price": self.price})
+
+    async def hold(self, part: OpenPart, name: str, value: Any) -> None:
+        """Keeps a result while it is checked, so that a crash repeats only the check."""
+        if self._records is not None and part.key not in self.unchecked:
+            await self._records.write({"name": name, "value": value, **self._sums}, "unchecked", self.retry, part.key)
+
+    async def refuse(self, part: OpenPart, refusal: Message, is_last: bool) -> None:
+        number = self._add_refusal(part.key, refusal, is_last)
+        if self._records is not None:
+            record = {"refusal": refusal, "isLast": is_last, **self._sums}
+            await self._records.write(record, "refusal", self.retry, part.key, number)
+
+    def _add_refusal(self, key: str, refusal: Message, is_last: bool) -> int:
+        """Returns the part's number of refusals."""
+        self.refused[key] = [*self.refused.get(key, []), refusal]
+        if is_last:
+            self.given_up.add(key)
+        return len(self.refused[key])
 
     async def begin(self) -> None:
         """Await it before a part starts."""
@@ -93,6 +141,6 @@ class PartRecords:
         self.done[part.key] = {"name": name, "value": value}
 
         if self._records is not None and not must_repeat:
-            record = {"name": name, "value": value, "spent": self._account.spent, "retry": self.retry}
+            record = {"name": name, "value": value, **self._sums, "retry": self.retry}
             await self._records.write(record, "result", part.key)
         self._on_finished(part.key, name, value)

@@ -103,6 +103,8 @@ class Task(Request):
         self.traceparent: str | None = (self._call or {}).get("trace")
         """The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans."""
         self.tracestate: str | None = (self._call or {}).get("tracestate")
+        self.refusal: str | None = (self._call or {}).get("part", {}).get("award", {}).get("refusal")
+        """In a checked coalition: why the part's previous result was refused. It may have been another worker's."""
         self.key: str | None = None
         """For a skill with state. `id` then stays the same if the handler runs again after a crash."""
         self.state: Any = None

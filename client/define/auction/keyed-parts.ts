@@ -66,9 +66,8 @@ export class KeyedParts {
   }
 
   /** Follows the call that an earlier attempt has made, until the coalition's deadline. */
-  async resume(part: OpenPart, terms: AuctionTerms): Promise<void> {
-    const following = this.#follow(part, this.#init.records.awards.get(part.key)!, terms);
-    await this.#init.records.finish(part, await following);
+  resume(part: OpenPart, terms: AuctionTerms): Promise<PartOutput> {
+    return this.#follow(part, this.#init.records.awards.get(part.key)!, terms);
   }
 
   /** Cancels the open calls, unless another attempt will follow them. */

@@ -2,6 +2,7 @@
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { nothingSpent, type Spent } from '../../../protocol/thinking.ts';
 import { makeId } from '../../connection/index.ts';
+import type { RefusedResult } from '../coalition-types.ts';
 import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
@@ -23,6 +24,12 @@ export interface KeyedAward {
   readonly name: string;
 }
 
+/** The sums so far, which each record of a result has. */
+interface Sums {
+  readonly spent: Spent | undefined;
+  readonly price: number | undefined;
+}
+
 type OnFinished = (key: string, worker: string, value: unknown) => void;
 
 export class PartRecords {
@@ -30,6 +37,14 @@ export class PartRecords {
   readonly done = new Map<string, PartOutput>();
   /** By part with a key: its latest award. */
   readonly awards = new Map<string, KeyedAward>();
+  /** By part: the results that the check has refused, the oldest first. */
+  readonly refused = new Map<string, readonly RefusedResult[]>();
+  /** The parts that get no attempt after their last refusal. */
+  readonly givenUp = new Set<string>();
+  /** By part: a result that an earlier attempt has not finished checking, and that must not be made again. */
+  readonly unchecked = new Map<string, PartOutput>();
+  /** The sum of the winners' prices, if any has named one. */
+  price: number | undefined;
   /** An earlier attempt has started parts. */
   isResumed = false;
   readonly #within: RunningStep | undefined;
@@ -57,7 +72,7 @@ export class PartRecords {
   }
 
   /** Reads what earlier attempts have recorded. */
-  async load(parts: readonly OpenPart[]): Promise<void> {
+  async load(parts: readonly OpenPart[], isChecked: boolean): Promise<void> {
     const records = this.#records;
     if (records === undefined) return;
     // The steps that `onPart` takes depend on this one.
@@ -65,9 +80,10 @@ export class PartRecords {
     this.isResumed = (await records.read('begun', this.retry)) !== undefined;
 
     for (const { key, stateKey } of parts) {
-      const result = await records.read<PartOutput & { spent: Spent; retry: number }>('result', key);
-      if (result?.retry === this.retry) this.#spendings.push(result.spent);
+      const result = await records.read<PartOutput & Sums & { retry: number }>('result', key);
+      if (result?.retry === this.retry) this.#noteSums(result);
       if (result !== undefined) this.#add(key, result);
+      else if (isChecked) await this.#loadChecks(records, key);
 
       for (let number = 1; stateKey !== undefined; number++) {
         const award = await records.read<KeyedAward>('award', this.retry, key, number);
@@ -75,6 +91,31 @@ export class PartRecords {
         this.awards.set(key, award);
       }
     }
+  }
+
+  async #loadChecks(records: InnerRecords, key: string): Promise<void> {
+    type Refusal = Sums & { refusal: RefusedResult; isLast: boolean };
+
+    for (let number = 1; !this.givenUp.has(key); number++) {
+      const record = await records.read<Refusal>('refusal', this.retry, key, number);
+      if (record === undefined) break;
+      this.#addRefusal(key, record.refusal, record.isLast);
+      this.#noteSums(record);
+    }
+
+    const held = await records.read<PartOutput & Sums>('unchecked', this.retry, key);
+    if (held === undefined || this.givenUp.has(key)) return;
+    this.unchecked.set(key, held);
+    this.#noteSums(held);
+  }
+
+  #noteSums({ spent, price }: Sums): void {
+    if (spent !== undefined) this.#spendings.push(spent);
+    if (price !== undefined) this.price = Math.max(price, this.price ?? 0);
+  }
+
+  get #sums(): Sums {
+    return { spent: this.#account?.account.spent, price: this.price };
   }
 
   /** Continues the bill of earlier attempts, and stores the present one with each result. */
@@ -94,12 +135,31 @@ export class PartRecords {
     await this.#records?.write(award, 'award', this.retry, key, award.number);
   }
 
+  /** Keeps a result while it is checked, so that a crash repeats only the check. */
+  async hold({ key }: OpenPart, { name, value }: PartOutput): Promise<void> {
+    if (!this.unchecked.has(key))
+      await this.#records?.write({ name, value, ...this.#sums }, 'unchecked', this.retry, key);
+  }
+
+  async refuse({ key }: OpenPart, refusal: RefusedResult, isLast: boolean): Promise<void> {
+    const number = this.#addRefusal(key, refusal, isLast);
+    await this.#records?.write({ refusal, isLast, ...this.#sums }, 'refusal', this.retry, key, number);
+  }
+
+  /** Returns the part's number of refusals. */
+  #addRefusal(key: string, refusal: RefusedResult, isLast: boolean): number {
+    const all = [...(this.refused.get(key) ?? []), refusal];
+    this.refused.set(key, all);
+    if (isLast) this.givenUp.add(key);
+    return all.length;
+  }
+
   /** @param mustRepeat the part is not recorded, so a later attempt runs it again */
   async finish({ key }: OpenPart, { name, value }: PartOutput, mustRepeat = false): Promise<void> {
     if (this.done.has(key)) return;
     this.done.set(key, { name, value });
 
-    const record = { name, value, spent: this.#account?.account.spent, retry: this.retry };
+    const record = { name, value, ...this.#sums, retry: this.retry };
     if (!mustRepeat) await this.#records?.write(record, 'result', key);
     this.#onFinished?.(key, name, value);
   }

@@ -16,6 +16,7 @@ import {
   type WorkHand,
 } from '../../work/index.ts';
 import type { SkillRunner } from '../run-skill.ts';
+import type { SkillWork } from '../types.ts';
 
 /** The longest delay of the platform's timers. A part's deadline limits its time. */
 export const unlimitedMs = 2 ** 31 - 1;
@@ -68,7 +69,7 @@ export function createPartRunner(agent: Agent) {
     run: (work: Work, prepare: () => Promise<void> | undefined) => Promise<unknown>,
   ): Promise<unknown> {
     const coalition = call.part!.coalition as MessageId;
-    const { task, label, fencing } = call.part!.award!;
+    const { task, label, fencing, refusal } = call.part!.award!;
     const id = task as MessageId;
     const budget = openSeatBudget(createMemoryStore(), coalition, grant);
     const deadlineAt = call.deadlineAt - (call.part!.overtimeMs ?? 0);
@@ -85,7 +86,7 @@ export function createPartRunner(agent: Agent) {
     /** Members and entries are read without `await`, so a handler that is likely to do so starts as a member. */
     const prepare = () => (spaceUsers.has(runner) || runner.needsSpace ? join().ready : undefined);
 
-    function toWork(hand: WorkHand): Work & { readonly coalition: MessageId } {
+    function toWork(hand: WorkHand): Work & Pick<SkillWork, 'refusal'> & { readonly coalition: MessageId } {
       const signal = AbortSignal.any([call.signal, hand.signal]);
       const seat = { budget, outer, task: id, signal, form: formCoalition.bind(undefined, agent) };
       return {
@@ -94,6 +95,7 @@ export function createPartRunner(agent: Agent) {
         id,
         coalition,
         fencing,
+        refusal,
         deadlineAt,
         signal,
         skills: [label],

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, AmpError, FinishedPart, Offer, Skill, State, Task, Usage
+from ampmesh import Agent, AmpError, FinishedPart, Offer, Skill, State, Task, TimedBid, Usage
 from ampmesh.testing import Mesh
 
 Step = dict[str, Any]
@@ -21,7 +21,7 @@ ROWS_FILE = Path(os.environ["ROWS"])
 
 def skill_of(name: str) -> Skill[str, str]:
     durable: Any = {"state": State(name), "replay": "strict"} if name in ("run", "draft", "file") else {}
-    return Skill(name, f"Can {name} an order", llm="allow", **durable)
+    return Skill(name, f"Can {name} an order", llm="allow", idempotent=name == "guess", **durable)
 
 
 def describe_bill(given: Usage | dict[str, Any] | None) -> str:
@@ -29,6 +29,12 @@ def describe_bill(given: Usage | dict[str, Any] | None) -> str:
         return ""
     usage = asdict(given) if isinstance(given, Usage) else given
     return f"; billed {usage['calls']}" + (f"; unknown {','.join(usage['unknown'])}" if usage["unknown"] else "")
+
+
+def describe_checks(facts: dict[str, Any]) -> str:
+    results = [one for own in facts.get("refused", {}).values() for one in own]
+    listed = "".join(f"; refused {one['result']} of {one['worker']}" for one in results)
+    return ("" if facts.get("price") is None else f"; price {facts['price']:g}") + listed
 
 
 class Player:
@@ -60,14 +66,18 @@ class Player:
 
     def _define(self, row: dict[str, Any]) -> Agent:
         agent = Agent(row["name"])
+        answers = list(row.get("answers", ["ok"]))
+        confidence = row.get("confidence", 0.6)
 
         def serve(skill: str) -> Callable[[str, Task], Awaitable[str]]:
             async def handler(_: str, task: Task) -> str:
                 self._holders[row["name"]] = agent
                 if task.key is None:
                     self.played["ids"].append(task.id)
+                if task.refusal:
+                    self._log(agent, f"is told: {task.refusal}")
                 await self._handle(skill, row["skills"][skill], agent)
-                return "ok"
+                return answers.pop(0) if len(answers) > 1 else answers[0]
 
             return handler
 
@@ -84,7 +94,7 @@ class Player:
 
         for skill in row.get("skills", {}):
             agent.skill(skill_of(skill))(serve(skill))
-        agent.on_bid(reply("bid", row.get("confidence", 0.6)))
+        agent.on_bid(reply("bid", confidence and TimedBid(confidence, price=row.get("price"))))
         if "ballot" in row:
             agent.on_ballot(reply("ballot", "yes"))
         if "offer" in row:
@@ -135,7 +145,9 @@ class Player:
                 try:
                     await self._run({**step, "op": "inTurn"}, agent)
                 except AmpError as error:
-                    self._log(agent, error.code + describe_bill(error.facts.get("usage")))
+                    self._log(
+                        agent, error.code + describe_bill(error.facts.get("usage")) + describe_checks(error.facts)
+                    )
             case "cancel":
                 with suppress(asyncio.TimeoutError):
                     await asyncio.wait_for(self._run(step["of"][0], agent), step["seconds"])
@@ -152,12 +164,21 @@ class Player:
                 await getattr(self._mesh, fault)(step["machine"])
 
     async def _request(self, step: Step, agent: Agent) -> None:
-        names = {"budget": "budget", "seconds": "timeout", "attempts": "attempts"}
+        names = {"budget": "budget", "seconds": "timeout", "attempts": "attempts", "prefer": "prefer"}
         terms = {own: step[name] for name, own in names.items() if name in step}
 
         async def on_part(part: FinishedPart) -> None:
             self._log(agent, f"part {part.key} is heard")
             await agent.step(f"note {part.key}", lambda _: self._log(agent, f"part {part.key} is done"))
+
+        async def check(result: str) -> bool:
+            await self._handle("check", step["check"], agent)
+            if result == "short":
+                raise ValueError("too short")
+            return result == "ok"
+
+        if "check" in step:
+            terms["check"] = check
 
         if step["op"] == "vote":
             vote = await agent.decide("Ship?", ["yes", "no"], voters=step["voters"], **terms)
@@ -168,7 +189,7 @@ class Player:
             }
             listener = on_part if step.get("logsParts") else None
             team = await agent.form_coalition("Fill the order", parts, on_part=listener, **terms)
-            self._log(agent, f"hired {team.workers['p0']}{describe_bill(team.usage)}")
+            self._log(agent, f"hired {team.workers['p0']}{describe_bill(team.usage)}{describe_checks(vars(team))}")
         else:
             if "key" in step:
                 terms["key"] = step["key"]

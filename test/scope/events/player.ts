@@ -1,9 +1,16 @@
 /** Plays one row with the TypeScript client. `player.py` is its twin. */
-import { AmpError, defineAgent, defineSkill, type Self, type SkillWork, type Usage } from 'ampmesh/client';
+import {
+  AmpError,
+  defineAgent,
+  defineSkill,
+  type RefusedResult,
+  type Self,
+  type SkillWork,
+  type Usage,
+} from 'ampmesh/client';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { sleep } from '../../../client/connection/index.ts';
-import type { Row } from './rows.ts';
-import type { AgentRow, Played, SkillName, Step } from './steps.ts';
+import type { AgentRow, Played, Row, SkillName, Step } from './steps.ts';
 
 type Deployment = Awaited<ReturnType<TestMesh['deploy']>>;
 
@@ -12,12 +19,19 @@ const skillOf = (name: SkillName) =>
     name,
     description: `Can ${name} an order`,
     llm: 'allow',
+    idempotent: name === 'guess',
     ...(['run', 'draft', 'file'].includes(name) && { state: { name }, replay: 'strict' }),
   });
 
 function describeBill(usage: Usage | undefined): string {
   if (usage === undefined) return '';
   return `; billed ${usage.calls}${usage.unknown.length > 0 ? `; unknown ${usage.unknown}` : ''}`;
+}
+
+function describeChecks({ price, refused = {} }: { readonly price?: unknown; readonly refused?: unknown }) {
+  const results = Object.values(refused as Record<string, RefusedResult[]>).flat();
+  const listed = results.map(({ worker, result }) => `; refused ${result} of ${worker}`).join('');
+  return (price === undefined ? '' : `; price ${price}`) + listed;
 }
 
 class Player {
@@ -55,12 +69,15 @@ class Player {
     return { text: 'yes', tokens: 10 };
   }
 
-  #define({ name, skills = {}, confidence = 0.6, bid, ballot, offer, start }: AgentRow) {
+  #define({ name, skills = {}, confidence = 0.6, price, answers = ['ok'], ...handlers }: AgentRow) {
+    const { bid, ballot, offer, start } = handlers;
+    let runCount = 0;
     const serve = (skill: SkillName, step: Step) => async (_: unknown, self: Self, work: SkillWork) => {
       this.#holders.set(name, self.did);
       if (!('key' in work)) this.played.ids.push(work.id);
+      if (work.refusal) this.#log(self, `is told: ${work.refusal}`);
       await this.#handle(skill, step, self);
-      return 'ok';
+      return answers[runCount++] ?? answers.at(-1)!;
     };
 
     return defineAgent({
@@ -70,7 +87,7 @@ class Player {
       ),
       onBid: async (_, self) => {
         if (bid) await this.#handle('bid', bid, self);
-        return confidence ?? undefined;
+        return confidence === null ? undefined : { confidence, price };
       },
       ...(ballot && { onBallot: (_, self) => this.#handle('ballot', ballot, self).then(() => 'yes') }),
       ...(offer && {
@@ -125,7 +142,10 @@ class Player {
       case 'catch':
         return this.#run({ ...step, op: 'inTurn' }, self).catch((error: unknown) => {
           if (!(error instanceof AmpError)) throw error;
-          this.#log(self, error.code + describeBill(error.facts.usage as Usage | undefined));
+          this.#log(
+            self,
+            error.code + describeBill(error.facts.usage as Usage | undefined) + describeChecks(error.facts),
+          );
         });
       case 'cancel':
         return Promise.allSettled([this.#run(step.of[0]!, self, AbortSignal.timeout(1000 * step.seconds))]);
@@ -169,18 +189,25 @@ class Player {
       this.#log(self, `part ${part.key} is heard`);
       await self.step(`note ${part.key}`, () => this.#log(self, `part ${part.key} is done`));
     };
+    const check = async (result: unknown) => {
+      await this.#handle('check', step.check!, self);
+      if (result === 'short') throw new Error('too short');
+      return result === 'ok';
+    };
     const parts = step.parts.map(
       (skill, at) => [`p${at}`, skillOf(skill).with('', key ? { key } : undefined)] as const,
     );
-    const { workers, usage } = await self.formCoalition({
+    const { workers, usage, price } = await self.formCoalition({
       goal: 'Fill the order',
       parts: Object.fromEntries(parts),
       ...terms,
       ...(step.attempts && { attempts: step.attempts }),
       ...(step.logsParts && { onPart }),
+      ...(step.check && { check }),
+      ...(step.prefer && { prefer: step.prefer }),
       ...(signal && { signal }),
     });
-    this.#log(self, `hired ${workers.p0}${describeBill(usage)}`);
+    this.#log(self, `hired ${workers.p0}${describeBill(usage)}${describeChecks({ price })}`);
   }
 
   #replace(op: 'upgrade' | 'crashReplica', name: string): Promise<unknown> {

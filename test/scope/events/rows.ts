@@ -1,5 +1,6 @@
 /** What happens to nested work at each event of its life. Both clients play every row, as requester and as worker. */
 import { expect } from 'vitest';
+import { checkRows } from './check-rows.ts';
 import {
   type AgentRow,
   all,
@@ -15,6 +16,7 @@ import {
   log,
   onMachine,
   type Played,
+  type Row,
   repeat,
   type SkillName,
   type Step,
@@ -24,14 +26,6 @@ import {
   upgrade,
   vote,
 } from './steps.ts';
-
-export interface Row {
-  readonly name: string;
-  readonly agents: readonly AgentRow[];
-  /** What the test's user does, on machine 0 of three. */
-  readonly script: Step;
-  check(played: Played): void;
-}
 
 const times = <Item>(length: number, make: (at: number) => Item) =>
   Array.from({ length }, (_, at) => make(at));
@@ -486,4 +480,5 @@ export const rows: readonly Row[] = [
   ...runMoves,
   ...partsWithKeys,
   ...budgetsAndAttempts,
+  ...checkRows,
 ];

@@ -1,8 +1,8 @@
 /** The steps in which `rows.ts` writes its handlers. They are JSON, so that both players can run them. */
 import type { Spending } from '../../../protocol/spending.ts';
 
-/** The skills `run`, `draft` and `file` have state. */
-export type SkillName = 'take' | 'audit' | 'price' | 'lead' | 'run' | 'draft' | 'file';
+/** The skills `run`, `draft` and `file` have state, and `guess` is idempotent. */
+export type SkillName = 'take' | 'audit' | 'price' | 'lead' | 'run' | 'draft' | 'file' | 'guess';
 
 interface RequestInit {
   readonly budget?: Spending;
@@ -14,6 +14,9 @@ interface HireInit extends RequestInit {
   readonly attempts?: number;
   /** Runs for each finished part, as a recorded step in a durable run. */
   readonly logsParts?: boolean;
+  /** Runs as the handler `check`, which then passes `ok`, throws at `short`, and refuses anything else. */
+  readonly check?: Step;
+  readonly prefer?: 'price';
 }
 
 export type Step =
@@ -36,6 +39,9 @@ export interface AgentRow {
   readonly skills?: Partial<Record<SkillName, Step>>;
   /** `null` declines. @default 0.6 */
   readonly confidence?: number | null;
+  readonly price?: number;
+  /** The results of its runs, in turn. The last one is repeated. @default ['ok'] */
+  readonly answers?: readonly string[];
   /** These log as skills do, under the names `bid`, `ballot` and `offer`. */
   readonly bid?: Step;
   readonly ballot?: Step;
@@ -53,6 +59,14 @@ export interface Played {
   /** The LLM calls that began, and that ended. */
   readonly asked: number;
   readonly answered: number;
+}
+
+export interface Row {
+  readonly name: string;
+  readonly agents: readonly AgentRow[];
+  /** What the test's user does, on machine 0 of three. */
+  readonly script: Step;
+  check(played: Played): void;
 }
 
 export const sleep = (seconds: number): Step => ({ op: 'sleep', seconds });
