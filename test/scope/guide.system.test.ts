@@ -1,4 +1,4 @@
-/** The programs of docs/teams.md are those of examples/teams/, and print what the page shows. */
+/** The programs of docs/teams.md and docs/checks.md are those of examples/teams/, and print what the pages show. */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -7,11 +7,11 @@ import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { makeFolder } from '../sources/local-share.ts';
 
-const guide = readFileSync(fromRoot('docs/teams.md'), 'utf8');
+const guide = ['teams', 'checks'].map((page) => readFileSync(fromRoot(`docs/${page}.md`), 'utf8')).join('');
 const outputs = [...guide.matchAll(/```text\n([\s\S]*?)```/g)].map(([, text]) => text!.trim().split('\n'));
 const squeeze = (line: string) => line.replace(/\s+/g, ' ').trim();
 
-describe.each(['handoff', 'chat', 'research'].map((name, at) => [name, outputs[at]!] as const))(
+describe.each(['handoff', 'chat', 'research', 'check'].map((name, at) => [name, outputs[at]!] as const))(
   '%s',
   (name, lines) => {
     test.each(['ts', 'py'])('%s', async (extension) => {

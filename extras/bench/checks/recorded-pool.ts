@@ -1,6 +1,6 @@
 /** Pools of models whose answers to CRUXEval-I were recorded, and what fixed orders of these models would achieve. */
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { shuffle } from '../recorded/recorded.ts';
 
 export interface RecordedModel {
   readonly model: string;
@@ -32,6 +32,14 @@ interface Line extends Omit<RecordedModel, 'price'> {
 
 const problemCount = 800;
 
+/** A number from 0 to 1 that depends only on its name. */
+const draw = (name: string) => hash('sha256', name, 'buffer').readUInt32BE() / 2 ** 32;
+
+function shuffle<Item>(items: readonly Item[], name: string): Item[] {
+  const drawn = items.map((item, at) => ({ item, lot: draw(`${name} ${at}`) }));
+  return drawn.sort((a, b) => a.lot - b.lot).map(({ item }) => item);
+}
+
 export function readModels(): { readonly open: RecordedModel[]; readonly hosted: RecordedModel[] } {
   const text = readFileSync(new URL('./data/verdicts.jsonl', import.meta.url), 'utf8');
   const lines: Line[] = text
@@ -50,23 +58,19 @@ export function drawPool(
   count: number,
   isLenient = false,
 ): Pool {
-  const problems = shuffle([...Array(problemCount).keys()], seed).slice(0, count);
-  return { models: shuffle(all, seed).slice(0, 5), problems, seed, isLenient };
+  const problems = shuffle([...Array(problemCount).keys()], `problems ${seed}`).slice(0, count);
+  return { models: shuffle(all, `models ${seed}`).slice(0, 5), problems, seed, isLenient };
 }
 
 /** @param turn how often this model has already answered the problem */
-export function readSample(
-  { models, seed, isLenient }: Pool,
-  model: RecordedModel,
-  problem: number,
-  turn: number,
-) {
+export function readSample({ seed, isLenient }: Pool, model: RecordedModel, problem: number, turn: number) {
   const samples = model.verdicts[problem]!;
   const isRight = samples[(seed + turn) % samples.length] === '1';
   // The same wrong result passes for the mesh and for its rivals.
-  const slipsThrough =
-    isLenient && shuffle([0, 1], problem * 100 + models.indexOf(model) * 10 + turn)[0] === 0;
-  return { isRight, passes: isRight || slipsThrough };
+  return {
+    isRight,
+    passes: isRight || (isLenient && draw(`${seed} ${problem} ${model.model} ${turn}`) < 0.5),
+  };
 }
 
 /** Asks these models in turn, until a result passes. A single model is not checked. */
