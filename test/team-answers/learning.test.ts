@@ -168,7 +168,7 @@ test('a record never holds the words of a question, and for a private one not ev
     ]);
   }));
 
-test('the record of agents without an LLM holds no words of a request for named agents', () =>
+test('the record of agents without an LLM names their skills, and holds no words of a request', () =>
   inTeamWorld({ ...quick, roles: {}, reply: replyOf([]) }, async ({ ask, world }) => {
     const connect = async () => ({ nodes: [addressOfPlace(0)], key: await createAgentKey() });
     const skills = [defineSkill({ name: 'add', description: question(0) }).handle(() => '1000')];
@@ -180,7 +180,7 @@ test('the record of agents without an LLM holds no words of a request for named 
     world.crash(0);
     const rows = world.places[0]!.disk.open().scan('discovery/playbook', '', '', 10);
     const kinds = rows.map(({ value }) => JSON.parse(new TextDecoder().decode(value as Uint8Array)).kind);
-    expect(kinds.sort()).toEqual(['An unlisted request', question(1)]);
+    expect(kinds.sort()).toEqual(['skills: add', 'skills: add']);
   }));
 
 test('a named agent whose skill takes typed input says so', () =>
