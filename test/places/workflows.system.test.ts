@@ -1,6 +1,7 @@
 /** Workflow steps move to idle workers, and runs that wait for a person block nothing. Time is virtual. */
 import { expect, test } from 'vitest';
 import { carryFlows, connectAgent, createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { listFeatures } from '../../node/gateway/features.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 import { range, report, Scene } from './scene.ts';
@@ -93,19 +94,22 @@ test.each([
   ['ask', { ask: '10000', who: report.description, with: [], tries: 1 }],
   ['call', { call: 'report', input: '10000' }],
 ])('added workers take waiting %s steps, which uses no try', (_, step) =>
-  inFlowWorld(async ({ run }) => {
-    const scene = new Scene(undefined as never);
-    const connect = async () => ({ key: await createAgentKey(), nodes });
-    const hire = (name: string) =>
-      startAgents([defineAgent({ name, concurrency: 1, skills: [report.handle(scene.work())] })], {
-        connect,
-      });
+  inFlowWorld(
+    async ({ run }) => {
+      const scene = new Scene(undefined as never);
+      const connect = async () => ({ key: await createAgentKey(), nodes });
+      const hire = (name: string) =>
+        startAgents([defineAgent({ name, concurrency: 1, skills: [report.handle(scene.work())] })], {
+          connect,
+        });
 
-    await hire('first');
-    const running = Promise.all(range(9, () => run({ steps: { step } })));
-    await pass(3_000);
-    await Promise.all([hire('second'), hire('third')]);
-    expect((await running).map(({ end }) => end)).toEqual(range(9, () => 'complete'));
-    expect(Object.values(scene.counts)).toEqual([3, 3, 3]);
-  }),
+      await hire('first');
+      const running = Promise.all(range(9, () => run({ steps: { step } })));
+      await pass(3_000);
+      await Promise.all([hire('second'), hire('third')]);
+      expect((await running).map(({ end }) => end)).toEqual(range(9, () => 'complete'));
+      expect(Object.values(scene.counts)).toEqual([3, 3, 3]);
+    },
+    { features: listFeatures() },
+  ),
 );

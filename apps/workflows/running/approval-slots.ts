@@ -2,7 +2,7 @@
  * Limits the runs of one runner that ask the node's operators at once. A node holds only 500 approvals, so unlimited
  * runs would block all others. A run without a slot is still answered through its notes.
  */
-import { sleep } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 
 const slotsMax = 128;
 

@@ -2,7 +2,7 @@
  * A run that waits for a person holds no place at its runner. If it has no approval slot either, it is parked: it closes
  * its connection and keeps only its lease. A note, its timeout or a free slot then makes a runner replay it.
  */
-import { sleep } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import type { QueuedTask } from '../../../client/queue/index.ts';
 import type { Flow } from '../definition/flow-fields.ts';
 import { ApprovalSlots } from './approval-slots.ts';
