@@ -18,7 +18,7 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 from .keys import Key
 from .node import Node, home
 from .running import Workload
-from .well_formed import write_frame
+from .well_formed import find_largest, write_frame
 from .wire import AmpError, Message, activity, as_text, log, new_id, remember
 
 MESSAGE_BYTES_MAX = 256 * 1024
@@ -226,8 +226,7 @@ class Connection:
         fields = {name: value for name, value in message.items() if value is not None}
         text = write_frame(fields)
         if len(text.encode()) > MESSAGE_BYTES_MAX:
-            largest = max(fields, key=lambda name: len(json.dumps(fields[name])))
-            what = f"A message can have at most {MESSAGE_BYTES_MAX} bytes, and `{largest}` is too large."
+            what = f"A message can have at most {MESSAGE_BYTES_MAX} bytes, and `{find_largest(fields)}` is too large."
             raise AmpError("AMP-1002", f"{what} Send more as a file.")
         answer: asyncio.Future[Message] = self.loop.create_future()
         self._waiting[key] = (answer, text if is_repeatable else None)

@@ -104,7 +104,8 @@ class VoteSpace:
             await self.connection.send(type="dissolve", space=self.id, reason="the vote is over")
         except AmpError as error:
             was_dissolved_by_node = error.code == "AMP-1405"
-            if not was_dissolved_by_node:
+            was_never_opened = error.code == "AMP-1402"
+            if not (was_dissolved_by_node or was_never_opened):
                 raise
 
     def _on_message(self, message: Message) -> None:

@@ -17,6 +17,21 @@ def cut_text(text: str, length_max: int) -> str:
     return units[: 2 * length_max].decode("utf-16-le", "ignore")
 
 
+def check_length(field: str, text: str, length_max: int = 65_536) -> None:
+    """Names the caller's own field, which has another name in the message that a node would refuse."""
+    length = len(text.encode("utf-16-le", "surrogatepass")) // 2
+    if length > length_max:
+        what = f"`{field}`: The text has {length} characters; the limit is {length_max}."
+        raise AmpError("AMP-1002", what, {"path": field})
+
+
+def find_largest(fields: Message) -> str:
+    """The path of the largest field, such as `claim.value`."""
+    name = max(fields, key=lambda name: len(json.dumps(fields[name])))
+    inner = fields[name]
+    return cut_text(f"{name}.{find_largest(inner)}", 100) if isinstance(inner, dict) and inner else str(name)
+
+
 def write_frame(fields: Message) -> str:
     """The JSON of a message that a node reads, with every text and key well-formed."""
     text = json.dumps(fields, ensure_ascii=False, allow_nan=False)
