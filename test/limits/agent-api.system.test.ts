@@ -44,8 +44,10 @@ test('in TypeScript, each text works or is refused at once', async () => {
 
 test('in Python, each text works or is refused at once', async () => {
   // A Python skill without a model takes no object, and the key of a part has no limit there.
+  // A refused offer is an error of its handler, which ends a Python test.
   const cases = [...boundaryCases, ...draw(isLong ? 400 : 25, 100_001)].filter(
-    ({ place }) => place !== 'inputKey' && place !== 'partKey',
+    ({ place, text }) =>
+      place !== 'inputKey' && place !== 'partKey' && (place !== 'offer' || text.length < 40_000),
   );
   const batches = toBatches(cases);
   const cwd = makeFolder({ 'cases.json': JSON.stringify(batches) });

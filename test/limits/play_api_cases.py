@@ -96,7 +96,7 @@ class Player:
     async def offer(self, text: str) -> bool:
         self.reply["offer"] = text
         offers = await self.user.broadcast("Reviews a change")
-        return bool(offers) and is_same(offers[0].text, text)
+        return bool(offers) and is_same(offers[0].offer, text)
 
     async def ends(self, work: Awaitable[object]) -> bool:
         try:
