@@ -139,10 +139,18 @@ async def test_a_durable_run_replays_the_belief_that_it_has_read(mesh: Mesh) -> 
         assert isinstance(belief.claim, Claim)
         seen.append(belief.value)
         await desk.graph.set("db", "state", "read")
-        await desk.sleep(300)
+        if len(seen) == 1:
+            await asyncio.sleep(1000)
         return json.dumps(belief.value)
 
-    await mesh.start(desk)
+    await mesh.start_on(1, desk)
     await mesh.user.graph.set("db", "state", {"load": [1, 2]})
-    assert await mesh.user.call(look, "", key="one", timeout=500) == '{"load": [1, 2]}'
+    await asyncio.sleep(2)
+    result = asyncio.ensure_future(mesh.user.call(look, "", key="one", timeout=500))
+    await mesh.until(lambda: seen)
+    await asyncio.sleep(5)
+
+    await desk.stop(timeout=1)
+    await mesh.start_on(1, desk)
+    assert await result == '{"load": [1, 2]}'
     assert seen == [{"load": [1, 2]}] * 2
