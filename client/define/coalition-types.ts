@@ -1,23 +1,15 @@
 /** What `self.formCoalition` takes and returns. */
 import type { Spending } from '../../protocol/spending.ts';
 import type { Usage } from '../../protocol/thinking.ts';
-import type { Self, SkillInit } from './types.ts';
-
-export interface Part<Output = unknown> {
-  readonly skill: SkillInit;
-  readonly input: unknown;
-  /** For a skill with `state`: the key of its call. */
-  readonly stateKey?: string | undefined;
-  /** Exists only as a type. */
-  readonly output?: Output;
-}
 
 /** A part for the agents that fit a description best. A plain text is both the description and the input. */
 export type DescribedPart =
   | string
   | { readonly description: string; readonly input: string | Record<string, unknown> };
 
-type OutputOf<One> = One extends Part<infer Output> ? Output : unknown;
+type OutputOf<One> = One extends { readonly skill: unknown; readonly output?: infer Output }
+  ? Output
+  : unknown;
 
 /** One part of `Parts`, with its result and the name of the agent that did it. */
 export type FinishedPart<Parts> = {
@@ -37,7 +29,7 @@ export interface RefusedResult {
   readonly error?: { readonly name: string; readonly message: string };
 }
 
-export interface CoalitionInit<Parts = Readonly<Record<string, Part | DescribedPart>>> {
+export interface CoalitionOptions<Parts, Self> {
   readonly goal: string;
   readonly parts: Parts;
   /** No further LLM call starts once `usage` has reached it. */

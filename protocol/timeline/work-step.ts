@@ -1,7 +1,7 @@
 /** What a requester reports to its own node about a coalition or a contract. No message holds its scores and reasons. */
 
 import * as z from 'zod';
-import { talliesForm } from '../auction/pass-rates.ts';
+import { talliesForm } from '../auction/tallies.ts';
 import * as f from '../message-fields.ts';
 import { usageForm } from '../thinking.ts';
 

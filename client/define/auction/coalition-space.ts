@@ -8,12 +8,12 @@ import { signOutcome } from '../../work/index.ts';
 export class CoalitionSpace {
   /** Only these may ask for an invitation. */
   readonly #winners = new Set<Did>();
-  #isRequested = false;
   readonly #agent: Agent;
   readonly #id: MessageId;
   readonly #goal: string;
   readonly #invited = new Set<Did>();
   readonly #joined = new Set<string>();
+  readonly #askers = new Set<Did>();
   readonly #endings: (() => void)[];
 
   constructor(agent: Agent, id: MessageId, goal: string) {
@@ -30,7 +30,7 @@ export class CoalitionSpace {
   /** Once one winner has asked for the space, all are invited. */
   addWinner(winner: Did): void {
     this.#winners.add(winner);
-    if (this.#isRequested && this.#invited.size < coalitionSizeMax) this.invite(winner);
+    if (this.#askers.size > 0 && this.#invited.size < coalitionSizeMax) this.invite(winner);
   }
 
   /** The thread tells an invitation to work from one to a vote. */
@@ -58,7 +58,9 @@ export class CoalitionSpace {
   }
 
   #inviteWinners(asker: Did): void {
-    this.#isRequested = true;
+    // An invitation that has overtaken the winner's part was ignored.
+    if (!this.#askers.has(asker) && !this.#joined.has(asker)) this.#invited.delete(asker);
+    this.#askers.add(asker);
     for (const winner of [asker, ...this.#winners].slice(0, coalitionSizeMax)) this.invite(winner);
   }
 

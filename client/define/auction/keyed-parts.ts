@@ -11,8 +11,9 @@ import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
 import { readSurely } from '../reconnect.ts';
 import type { RunningStep } from '../scope.ts';
-import type { AuctionTerms, OpenPart } from './auction.ts';
-import type { KeyedAward, PartOutput, PartRecords } from './part-records.ts';
+import type { AuctionTerms } from './auction.ts';
+import type { OpenPart } from './open-part.ts';
+import type { KeyedAward, KeyedOutput, PartRecords } from './part-records.ts';
 import { runAuction } from './run-auction.ts';
 
 interface KeyedPartsInit {
@@ -20,11 +21,6 @@ interface KeyedPartsInit {
   readonly held: readonly string[] | undefined;
   readonly records: PartRecords;
   readonly account: OpenAccount;
-}
-
-/** The outcome of a part, and the award under which it has ended. */
-export interface KeyedOutput extends PartOutput {
-  readonly award: KeyedAward;
 }
 
 interface OpenCall {
@@ -66,7 +62,7 @@ export class KeyedParts {
   }
 
   /** Follows the call that an earlier attempt has made, until the coalition's deadline. */
-  resume(part: OpenPart, terms: AuctionTerms): Promise<PartOutput> {
+  resume(part: OpenPart, terms: AuctionTerms): Promise<KeyedOutput> {
     return this.#follow(part, this.#init.records.awards.get(part.key)!, terms);
   }
 

@@ -15,7 +15,8 @@ import { failureOf } from '../../calls/index.ts';
 import { type Delivered, makeId, waitFor } from '../../connection/index.ts';
 import { fromContent, toContent } from '../call-by-mail.ts';
 import type { SkillReplica } from '../directory.ts';
-import type { Auction, OpenPart } from './auction.ts';
+import type { Auction } from './auction.ts';
+import type { OpenPart } from './open-part.ts';
 import { unlimitedMs } from './part-work.ts';
 
 interface RunInit {

@@ -7,7 +7,7 @@ import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
 import type { RunningStep } from '../scope.ts';
-import type { OpenPart } from './auction.ts';
+import type { OpenPart } from './open-part.ts';
 
 export interface PartOutput {
   /** The worker. */
@@ -22,6 +22,11 @@ export interface KeyedAward {
   /** The winner's identity, or else its DID. */
   readonly winner: Did;
   readonly name: string;
+}
+
+/** The outcome of a part, and the award under which it has ended. */
+export interface KeyedOutput extends PartOutput {
+  readonly award: KeyedAward;
 }
 
 /** The sums so far, which each record of a result has. */
