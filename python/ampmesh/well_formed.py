@@ -1,4 +1,4 @@
-"""Cuts and mends texts, as protocol/cut-text.ts and protocol/mend-texts.ts do. Half a surrogate pair cannot be signed."""
+"""Cuts and mends texts, as protocol/cut-text.ts and mend-texts.ts do. Half a surrogate pair cannot be signed."""
 
 import json
 from typing import Any
