@@ -38,6 +38,9 @@ test('a misused or broken check ends its coalition early, and the error prints n
     expect(error).toBeInstanceOf(AmpError);
     expect(runCount).toBeLessThan(40);
     expect(error.message).toContain('the check threw SyntaxError');
-    expect(error.facts.refused.p0[0]).toMatchObject({ worker: 'writer', result: expect.stringContaining('secret') });
+    expect(error.facts.refused.p0[0]).toMatchObject({
+      worker: 'writer',
+      result: expect.stringContaining('secret'),
+    });
     expect(error.message + JSON.stringify(error.facts)).not.toContain('secret');
   }));
