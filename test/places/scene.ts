@@ -64,7 +64,7 @@ export class Scene {
   }
 }
 
-export function play(init: TestMeshInit, test: (scene: Scene, mesh: TestMesh) => Promise<unknown>) {
+export function play<Value>(init: TestMeshInit, test: (scene: Scene, mesh: TestMesh) => Promise<Value>) {
   return testMesh({ nodes: 2, roundTripMs: 40, timeLimitMs: 1e7, ...init }, (mesh) =>
     test(new Scene(mesh), mesh),
   );
