@@ -1,4 +1,4 @@
-/** Calls take hardly longer than in one central queue. The long tier runs five seeds of each load with each kind of pool. */
+/** Calls take hardly longer than in one central queue. The long tier runs each load with each kind of pool. */
 import { beforeAll, expect, test, vi } from 'vitest';
 import { range } from '../auction/workload.ts';
 import { openSharedVenv } from '../python/venv.ts';
@@ -6,7 +6,7 @@ import { type PoolKind, servePool } from './serve-pool.ts';
 import { drawArrivals, mean, type PoolLoad, serveCentrally } from './workload.ts';
 
 const isLong = process.env.AMPMESH_TEST_TIER === 'long';
-const seeds = range(isLong ? 5 : 1, (at) => Number(process.env.AMPMESH_TEST_SEED ?? 101) + at);
+const seeds = range(5, (at) => Number(process.env.AMPMESH_TEST_SEED ?? 101) + at);
 const kinds: PoolKind[] = isLong ? ['TypeScript', 'Python', 'mixed'] : ['mixed'];
 
 const near = { workerCount: 6, spread: 4 };

@@ -6,7 +6,7 @@ import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { makeFolder } from '../sources/local-share.ts';
 import { openSharedVenv } from './venv.ts';
 
-test.each(['auction', 'beliefs', 'endurance', 'thinking', 'topic_gaps'])(
+test.each(['auction', 'beliefs', 'checks', 'endurance', 'thinking', 'topic_gaps'])(
   'pytest passes test_%s.py',
   async (name) => {
     const { python } = await openSharedVenv();

@@ -11,6 +11,7 @@ const withOwnMesh = [
   'auction',
   'beliefs',
   'calls',
+  'checks',
   'crowds',
   'defined_agents',
   'endurance',
