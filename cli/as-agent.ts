@@ -15,7 +15,10 @@ import { suggest } from '../protocol/suggest.ts';
 import type { MemoryFlags } from './commands/memory-access.ts';
 import { findNodes } from './find-nodes.ts';
 
-export type AgentFlags = Omit<MemoryFlags, 'space'>;
+export type AgentFlags = Omit<MemoryFlags, 'space'> & {
+  /** An environment whose own graph the agent takes for the commons. */
+  readonly ownGraphOf?: string;
+};
 
 /** Connects as an agent, runs `act`, and disconnects. It uses a new key unless one is given. */
 export async function asAgent<Result>(
@@ -28,7 +31,8 @@ export async function asAgent<Result>(
   const nodes = findNodes(flags, speaker).map((node) => ({ url: node.agentUrl, token: node.token }));
   const agent = await connectAgent({
     nodes,
-    name: 'person',
+    name: flags.ownGraphOf ? `person~${flags.ownGraphOf}` : 'person',
+    graph: flags.ownGraphOf ? 'own' : 'common',
     key: key ?? (await createAgentKey()),
     reconnectMs,
   });

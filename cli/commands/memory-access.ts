@@ -1,7 +1,7 @@
 /** Queries a space's knowledge graph, for the commands `graph`, `traces` and `why`. */
 
 import { hash } from 'node:crypto';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -28,7 +28,7 @@ export function addMemoryFlags(command: Command): Command {
         'id of the space to use. A space is a group of agents with its own knowledge graph. All agents belong to the space "commons"',
         'commons',
       )
-      .option('--environment <name>', 'use the own graph of this environment instead of the commons')
+      .addOption(createEnvironmentOption())
       .hook('preAction', chooseEnvironment),
   );
 }
@@ -66,8 +66,21 @@ export function noteLag(explain: SpaceAnswer['explain'], cutNotice: string | fal
     );
 }
 
+export function createEnvironmentOption(): Option {
+  return new Option(
+    '--environment <name>',
+    'use the own graph of this environment instead of the commons (default: AMPMESH_ENVIRONMENT, if AMPMESH_GRAPH is "own")',
+  );
+}
+
+/** Returns the environment whose own graph a command uses, or an empty text for the commons. */
+export function readGraphEnvironment({ environment }: { readonly environment?: string }): string {
+  const { AMPMESH_GRAPH: graph, AMPMESH_ENVIRONMENT: inherited } = process.env;
+  return parseEnvironment(environment ?? (graph === 'own' ? inherited : undefined));
+}
+
 function chooseEnvironment(command: Command): void {
-  const environment = parseEnvironment(command.opts().environment);
+  const environment = readGraphEnvironment(command.opts());
   if (environment !== '' && command.opts().space === 'commons')
     command.setOptionValue(
       'space',

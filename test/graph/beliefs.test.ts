@@ -54,6 +54,18 @@ test('each case gives its belief', () =>
     expect(found).toEqual(cases.map(({ steps, get, rivals = '' }) => ({ steps, get, rivals })));
   }));
 
+test('a value with half a character is mended, also when it is repeated', () =>
+  testMesh({ nodes: 1 }, async ({ user }) => {
+    const cut = 'Ship it 🚀'.slice(0, 9);
+    for (const write of [
+      () => user.graph.set('db', 'state', cut),
+      () => claim(user, cut),
+      () => claim(user, cut),
+    ])
+      await write();
+    expect((await user.graph.get('db', 'state'))?.value).toBe(cut.toWellFormed());
+  }));
+
 test("the guide's examples are among the cases", () => {
   const page = readFileSync(new URL('../../docs/memory.md', import.meta.url), 'utf8');
   const shown = [...page.matchAll(/^\| (`a` .*) \|$/gm)].map(([, row]) => {

@@ -63,6 +63,16 @@ test('with `--graph own`, a draft’s claim stays in its environment, where the 
   expect(await run(ampmesh('graph', 'query', '--environment', 'staging'))).toContain('A test refund');
 });
 
+test('the command `graph` follows `--environment`, and the variables of a draft', async () => {
+  const variables = { AMPMESH_ENVIRONMENT: 'trial', AMPMESH_GRAPH: 'own', AMPMESH_HOME: folder };
+  await run(ampmesh('graph', 'set', 'db', 'state', 'down'), variables);
+  await run(ampmesh('graph', 'claim', 'A trial'), variables);
+
+  expect(await listLive()).toEqual([]);
+  expect(await run(ampmesh('graph', 'get', 'db', 'state', '--environment', 'trial'))).toContain('"down"');
+  expect(await run(ampmesh('graph', 'query'), variables)).toContain('A trial');
+});
+
 test('a draft moves aside for a running agent of its name, and is warned at its first write to the common graph', async () => {
   const output = await run(dev(), { TEXT: 'A shared claim' });
   expect(output).toMatch(/desk runs already, so your agents run in the environment dev-/);

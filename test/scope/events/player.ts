@@ -70,7 +70,7 @@ class Player {
   }
 
   #define({ name, skills = {}, confidence = 0.6, price, answers = ['ok'], ...handlers }: AgentRow) {
-    const { bid, ballot, offer, start } = handlers;
+    const { bid, ballot, offer, start, concurrency } = handlers;
     let runCount = 0;
     const serve = (skill: SkillName, step: Step) => async (_: unknown, self: Self, work: SkillWork) => {
       this.#holders.set(name, self.did);
@@ -82,6 +82,7 @@ class Player {
 
     return defineAgent({
       name,
+      ...(concurrency && { concurrency }),
       skills: Object.entries(skills).map(([skill, step]) =>
         skillOf(skill as SkillName).handle(serve(skill as SkillName, step)),
       ),

@@ -289,6 +289,15 @@ function tenParts(name: string, move: Step, check: Row['check']): Row {
 }
 
 const runMoves: readonly Row[] = [
+  {
+    name: 'a part that waits for a lost budget frees its place for the next attempt',
+    agents: [
+      { name: 'shop', on: 0, concurrency: 1, skills: { take: think(4, 4) } },
+      { ...lead(caught(hire(['take'], { seconds: 100, ...budget(20) }))), on: [1] },
+    ],
+    script: whileRunning(6, inTurn(onMachine('crash', 1), sleep(5), onMachine('restart', 1))),
+    check: (played) => expect(played.logs).toContainEqual(expect.stringContaining('boss: hired shop')),
+  },
   tenParts('after a crash, only the open part repeats, under its id', moves.crash, (played) => {
     expect(countOf(played, 'audit begins')).toBe(2);
     expect(played.logs).toContain('boss: hired shop; billed 9; unknown boss');

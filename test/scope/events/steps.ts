@@ -39,6 +39,7 @@ export interface AgentRow {
   readonly skills?: Partial<Record<SkillName, Step>>;
   /** `null` declines. @default 0.6 */
   readonly confidence?: number | null;
+  readonly concurrency?: number;
   readonly price?: number;
   /** The results of its runs, in turn. The last one is repeated. @default ['ok'] */
   readonly answers?: readonly string[];

@@ -4,12 +4,14 @@ import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { sleep, within } from '../../../client/connection/index.ts';
 import { checkHistory } from './check-history.ts';
 import { evaluate, type Fault, type Program, type Step } from './draw-program.ts';
-import { type Action, History, pathOf } from './history.ts';
+import { type Action, chainOf, History, pathOf } from './history.ts';
 import { Interpreter, news, skills } from './interpreter.ts';
 
 type Deployment = Awaited<ReturnType<TestMesh['deploy']>>;
 type Running = Deployment | Awaited<ReturnType<TestMesh['start']>>;
 
+/** A request ends so soon after its deadline. */
+const slackMs = 2_000;
 const jobsMsMax = 1_300_000;
 /** Longer than an unwanted reply may go on, or a thinker may wait for a lost budget. */
 const leftoverMsMax = 320_000;
@@ -74,9 +76,28 @@ async function runJob(mesh: TestMesh, history: History, interpreter: Interpreter
     // A broadcast is best effort.
     const isShortStall =
       (kind === 'freeze' || kind === 'cut') && forMs <= shortStallMs && culprit.step.op !== 'cast';
-    if (kind === undefined || isShortStall)
+    if ((kind === undefined || isShortStall) && !hasWaitedTooLong(history, culprit))
       history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${Object(culprit.error).message}`);
   }
+}
+
+/**
+ * A vote or a broadcast ends at its deadline, also if its handler is in a documented wait: behind another call with the
+ * same key, or in a broadcast that a retiring replica does not answer.
+ */
+function hasWaitedTooLong({ actions, program }: History, culprit: Action): boolean {
+  if (!['vote', 'bft', 'cast'].includes(culprit.step.op)) return false;
+  const endedAt = culprit.endedAt! - slackMs;
+  const isOpen = (one: Action) => one.startedAt < endedAt && (one.endedAt ?? Infinity) > endedAt;
+  const hasUpgrade = program.faults.some(({ kind }) => kind === 'upgrade');
+
+  function isBlocked(waiting: Action): boolean {
+    if (waiting.step.op === 'cast') return hasUpgrade;
+    const isAhead = (one: Action) =>
+      one.key === waiting.key && one.startedAt < waiting.startedAt && isOpen(one);
+    return waiting.key !== undefined && actions.some(isAhead);
+  }
+  return actions.some((one) => chainOf(one.parent).includes(culprit) && isOpen(one) && isBlocked(one));
 }
 
 async function inject(mesh: TestMesh, interpreter: Interpreter, running: readonly Running[], fault: Fault) {
