@@ -3,6 +3,7 @@
 import asyncio
 import math
 import time
+from collections import Counter
 from collections.abc import Callable
 
 from .connection import Connection
@@ -17,25 +18,27 @@ DECLINE_MARK = "amp/decline"
 DECLINING_MAX = 32
 
 
-async def list_receivers(connection: Connection) -> set[str]:
-    """The other agents that are online. It is empty if the node does not know all of them."""
+async def list_receivers(connection: Connection) -> dict[str, str]:
+    """The other agents that are online, each with its lasting DID. It is empty unless the node knows all."""
     found = await connection.request(type="query", what="agents")
     if not found.get("explain", {}).get("knowsAll"):
-        return set()
+        return {}
 
-    online = {one["did"] for one in found["items"] if one["isOnline"] and is_own_environment(one["name"])}
-    return online - {connection.did}
+    online = [one for one in found["items"] if one["isOnline"] and is_own_environment(one["name"])]
+    return {one["did"]: one.get("identity", one["did"]) for one in online if one["did"] != connection.did}
 
 
 async def await_receivers(
-    connection: Connection, inbox: asyncio.Queue[Message], receivers: set[str], seconds: Callable[[], float]
+    connection: Connection, inbox: asyncio.Queue[Message], receivers: dict[str, str], seconds: Callable[[], float]
 ) -> None:
     """Waits until all have replied or are lost, or without receivers for the whole time. Replies stay in `inbox`."""
     silent = set(receivers)
+    instance_counts = Counter(receivers.values())
     replies: list[Message] = []
 
     def on_verdict(event: Liveness) -> None:
-        if event.verdict == "lost":
+        # An instance that leaves, as in an upgrade, is not awaited if its agent has another.
+        if event.verdict == "lost" or (not event.is_online and instance_counts[receivers[event.agent]] > 1):
             inbox.put_nowait({"type": "lost", "from": event.agent})
 
     async def read() -> None:

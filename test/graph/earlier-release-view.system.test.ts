@@ -23,7 +23,8 @@ const firstSeed = Number(process.env.AMPMESH_TEST_SEED ?? 1);
 const seeds = Array.from({ length: 4 }, (_, at) => firstSeed + at);
 const places = [0, 1, 2, 3];
 
-function createHistory(seed: number) {
+/** @param votesOnValues since 0.11.0, such a vote binds no later claim, so the view of 0.6.0 would differ */
+function createHistory(seed: number, votesOnValues = true) {
   const draw = RandomStream.fromSeed(seed);
   const mesh = createDiskMesh(places.length, { seed, inMemory: [3], plain: [2] });
   const agents = places.map((at) => mesh.join(at, `agent${at}`));
@@ -56,7 +57,7 @@ function createHistory(seed: number) {
       .at(-1 - draw.below(2));
 
     if (draw.chance(0.03)) return { type: 'retract', entity: `${did}/${draw.pick(['', 'r/'])}${name()}` };
-    if (draw.chance(0.1) && conflict)
+    if (draw.chance(0.1) && conflict && (votesOnValues || conflict.kind !== 'exclusive-values'))
       return { type: 'attest', attestation: { conflict: conflict.id, keep: conflict.sides[0] } };
     if (draw.chance(0.6))
       return {
@@ -133,7 +134,7 @@ function replayWithOld(mesh: DiskMesh, at: number) {
 }
 
 test.each(seeds)('seed %i: every node has the view of 0.6.0 after partitions, crashes and a fork', (seed) => {
-  const { mesh, agents, entity, playRound, fork } = createHistory(seed);
+  const { mesh, agents, entity, playRound, fork } = createHistory(seed, false);
   const filters: Crdt.GraphFilter[] = [
     { statuses: ['fact', 'contested', 'closed'] },
     { types: ['question'], thread: 'x' },

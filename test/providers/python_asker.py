@@ -2,7 +2,7 @@
 
 from datetime import date
 
-from ampmesh import Agent, Skill
+from ampmesh import Agent, Skill, http_post
 from pydantic import BaseModel, Field
 
 
@@ -11,6 +11,8 @@ class Order(BaseModel):
     zip: str = Field(pattern=r"^\d{5}$")
 
 
+# A reply must be awaited for longer than this.
+http_post.CONNECT_SECONDS = 3
 agent = Agent("py")
 
 

@@ -1,7 +1,7 @@
 /** One table of providers' replies runs against a TypeScript, a Python and a YAML agent, on a real node. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { requestTask } from '../../client/index.ts';
 import { bin } from '../harness/command.ts';
 import { type HeldCall, type HeldServer, useScene } from '../sharing/scene.ts';
@@ -59,6 +59,22 @@ function testBill(name: string): void {
     expect(cost).toBeGreaterThan(0);
   });
 }
+
+test.for(coded)('%s waits for a reply for longer than its HTTP library would', async (name) => {
+  // Node's limits of 300 s are shortened here, and Python's in `python_asker.py`.
+  const key = Symbol.for('undici.globalDispatcher.1');
+  const usual = Reflect.get(globalThis, key);
+  const dispatch = (options: { path: string }, handler: object) => {
+    const limits = options.path.endsWith('/chat/completions') && { headersTimeout: 1, bodyTimeout: 1 };
+    return usual.dispatch({ ...limits, ...options }, handler);
+  };
+  Reflect.set(globalThis, key, { dispatch });
+  onTestFinished(() => void Reflect.set(globalThis, key, usual));
+
+  const { replies, result } = Object.values(replyCases)[0]!;
+  server.onCall = (call) => void setTimeout(() => sendReply(call, replies[0]!), 4_000);
+  expect(await ask(name, 'slow')).toBe(result);
+});
 
 describe.for([...coded, 'yaml-0'])('%s', (name) => {
   test.for(Object.entries(replyCases))('%s', async ([title, { replies, result, requestCount = 1 }]) => {

@@ -290,6 +290,17 @@ function tenParts(name: string, move: Step, check: Row['check']): Row {
 
 const runMoves: readonly Row[] = [
   {
+    name: 'a broadcast does not wait for a replica that is retiring',
+    agents: [{ name: 'shop', on: [1], skills: { take: sleep(100) }, offer: idle }],
+    script: all(
+      call('take', { seconds: 200 }),
+      inTurn(sleep(1), upgrade('shop')),
+      inTurn(sleep(10), broadcast(150), log('has its offers')),
+    ),
+    check: ({ logs }) =>
+      expect(logs.indexOf('user: has its offers')).toBeLessThan(logs.indexOf('shop: take ends')),
+  },
+  {
     name: 'a part that waits for a lost budget frees its place for the next attempt',
     agents: [
       { name: 'shop', on: 0, concurrency: 1, skills: { take: think(4, 4) } },

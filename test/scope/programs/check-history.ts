@@ -40,8 +40,19 @@ function checkDeadline(history: History, action: Action): void {
   // A suspended attempt never continues.
   if (endedAt === undefined && frame.kind === 'keep') return;
   if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));
-  else if (lateMs > slackMs + frozenMs)
+  else if (lateMs > slackMs + frozenMs && !hasAwaitedPlace(history, action))
     history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
+}
+
+/** After a wait, a handler continues when another one of its agent has left a place. A stream leaves it at its end. */
+function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): boolean {
+  const isThen = (atMs = Infinity) => Math.abs(atMs - endedAt!) < 100;
+  const rivals = actions.filter(
+    (one) => one.frame.self === frame.self && one.frame !== frame && one.frame.work,
+  );
+  return rivals.some(
+    (one) => isThen(one.idleAt) || (one.frame.kind === 'flow' && isThen(one.frame.cause?.endedAt)),
+  );
 }
 
 /** Work ends with the request that has caused it. */

@@ -81,23 +81,17 @@ async function runJob(mesh: TestMesh, history: History, interpreter: Interpreter
   }
 }
 
-/**
- * A vote or a broadcast ends at its deadline, also if its handler is in a documented wait: behind another call with the
- * same key, or in a broadcast that a retiring replica does not answer.
- */
-function hasWaitedTooLong({ actions, program }: History, culprit: Action): boolean {
+/** A vote or a broadcast ends at its deadline, also if its handler waits behind another call with the same key. */
+function hasWaitedTooLong({ actions }: History, culprit: Action): boolean {
   if (!['vote', 'bft', 'cast'].includes(culprit.step.op)) return false;
   const endedAt = culprit.endedAt! - slackMs;
-  const isOpen = (one: Action) => one.startedAt < endedAt && (one.endedAt ?? Infinity) > endedAt;
-  const hasUpgrade = program.faults.some(({ kind }) => kind === 'upgrade');
+  const calls = actions.filter(
+    (one) => one.key !== undefined && one.startedAt < endedAt && (one.endedAt ?? Infinity) > endedAt,
+  );
 
-  function isBlocked(waiting: Action): boolean {
-    if (waiting.step.op === 'cast') return hasUpgrade;
-    const isAhead = (one: Action) =>
-      one.key === waiting.key && one.startedAt < waiting.startedAt && isOpen(one);
-    return waiting.key !== undefined && actions.some(isAhead);
-  }
-  return actions.some((one) => chainOf(one.parent).includes(culprit) && isOpen(one) && isBlocked(one));
+  const isBlocked = ({ key, startedAt }: Action) =>
+    calls.some((one) => one.key === key && one.startedAt < startedAt);
+  return calls.some((one) => chainOf(one.parent).includes(culprit) && isBlocked(one));
 }
 
 async function inject(mesh: TestMesh, interpreter: Interpreter, running: readonly Running[], fault: Fault) {
