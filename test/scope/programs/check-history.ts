@@ -3,6 +3,8 @@ import { type Action, chainOf, type History, pathOf } from './history.ts';
 
 /** The time for a cancellation, a reply or an error to travel through all levels. */
 const slackMs = 3_000;
+/** The worker of a call with a key learns of a cancellation when it renews its lease. */
+const renewalMs = 2_000;
 
 export function checkHistory(history: History): void {
   checkRepeats(history);
@@ -60,9 +62,9 @@ function checkOrphan(history: History, action: Action): void {
   const { idleAt = 0, step } = action;
   const { hardFault } = history;
   const chain = chainOf(action);
-  const at = chain.findIndex(
-    (one) => one.step.of && one.endedAt! + slackMs + (hardFault?.forMs ?? 0) < idleAt,
-  );
+  const keyedCount = chain.filter(({ frame }) => frame.kind === 'keep').length;
+  const allowedMs = slackMs + keyedCount * renewalMs + (hardFault?.forMs ?? 0);
+  const at = chain.findIndex((one) => one.step.of && one.endedAt! + allowedMs < idleAt);
   if (at < 0) return;
 
   const isBesideFailure = chain.some((one) => one.step.op === 'par' && one.error !== undefined);
