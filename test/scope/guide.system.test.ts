@@ -28,12 +28,14 @@ describe.each(['handoff', 'chat', 'research', 'check'].map((name, at) => [name, 
       const child = spawn(ampmesh[0]!, [...ampmesh.slice(1), 'agent', 'dev', file], { cwd: home, env });
       onTestFinished(() => void child.kill('SIGINT'));
 
-      const missing = lines.map(squeeze).filter((line) => line !== '…');
+      const missing = lines
+        .filter((line) => line !== '…')
+        .map((line) => squeeze(extension === 'py' ? line.replace(/^\w+: /, '') : line));
       const printed: string[] = [];
       child.stderr.on('data', (text) => printed.push(String(text)));
       for await (const line of createInterface({
         input: child.stdout,
-        signal: AbortSignal.timeout(200_000),
+        signal: AbortSignal.timeout(90_000),
       })) {
         printed.push(line);
         if (squeeze(line).includes(missing[0]!)) missing.shift();

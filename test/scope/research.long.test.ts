@@ -7,6 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../harness/nodes.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
@@ -52,7 +53,7 @@ async def hold(question):
 };
 
 const readNotes = () => readFileSync(notes, 'utf8').split('\n');
-const deploy = () => deployer.run('deploy', 'research', '--replicas', '3', '--trial', '1s');
+const deploy = () => deployer.run('deploy', 'research', '--replicas', '3', '--trial', '0s');
 
 beforeAll(async () => {
   const command = join(await installPacked(folder), 'cli/ampmesh.js');
@@ -124,6 +125,12 @@ describe.each(['ts', 'py'] as const)('%s', (extension) => {
 
   test('after a new version is deployed, no finished part runs again', async () => {
     deployer.write(file, `${source}\n\n`);
-    await runThrough(`${extension}-deploy`, machines[1]!, deploy);
+    let deploying: Promise<unknown> | undefined;
+    // The replica with the held study stops only when that has ended.
+    await runThrough(`${extension}-deploy`, machines[1]!, () => {
+      deploying = deploy();
+      return Promise.race([deploying, setTimeout(45_000)]);
+    });
+    await deploying;
   });
 });
