@@ -37,7 +37,9 @@ function checkDeadline(history: History, action: Action): void {
   const { step, startedAt, endedAt, limitMs = Infinity, frame } = action;
   if (action.wasStopped ?? frame.self.signal.aborted) return;
 
-  const frozenMs = history.hardFault?.kind === 'freeze' ? history.hardFault.forMs : 0;
+  // A step of a durable run ends only when the keepers have it.
+  const { kind, forMs = 0 } = history.hardFault ?? {};
+  const frozenMs = kind === 'freeze' || (kind === 'cut' && frame.kind === 'keep') ? forMs : 0;
   const lateMs = (endedAt ?? Date.now()) - startedAt - limitMs;
   // A suspended attempt never continues.
   if (endedAt === undefined && frame.kind === 'keep') return;
@@ -53,7 +55,9 @@ function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): bool
     (one) => one.frame.self === frame.self && one.frame !== frame && one.frame.work,
   );
   return rivals.some(
-    (one) => isThen(one.idleAt) || (one.frame.kind === 'flow' && isThen(one.frame.cause?.endedAt)),
+    (one) =>
+      (one.idleAt !== undefined && isThen(one.endedAt)) ||
+      (one.frame.kind === 'flow' && isThen(one.frame.cause?.endedAt)),
   );
 }
 
