@@ -29,9 +29,10 @@ test('on 35 real nodes, a unanimous vote passes and a coalition reaches its expe
       },
     });
 
-  await mesh.start();
-  for (let count = 1; count < nodeCount; count++) await mesh.start({ bootstrap: mesh.nodes[0]!.addresses });
-  for (const [at, { agentUrl: url, agentToken: token }] of mesh.nodes.entries()) {
+  for (let at = 0; at < nodeCount; at++) {
+    const { agentUrl: url, agentToken: token } = await mesh.start({
+      bootstrap: mesh.nodes[0]?.addresses ?? [],
+    });
     const own = at === 0 ? [defineAgent({ name: 'user' }), defineWorker(at)] : [defineWorker(at)];
     agents.push(...(await startAgents(own, { nodes: [{ url, token }] })));
   }

@@ -42,17 +42,18 @@ function readCpuMs(): number {
   return threads.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1e6, 0);
 }
 
-async function measure(vote: () => Promise<unknown>): Promise<number> {
+/** @param scale multiplies the counts, so that the idle traffic stays a small share of a cheap request's cost */
+async function measure(vote: () => Promise<unknown>, scale: number): Promise<number> {
   async function repeat(count: number): Promise<void> {
     for (let done = 0; done < count; done++)
       if ((await vote()) !== 'yes') throw new Error('A vote has failed.');
     await sleep(settleMs);
   }
 
-  await repeat(counts.warmUp);
+  await repeat(scale * counts.warmUp);
   const beforeMs = readCpuMs();
-  await repeat(counts.measured);
-  return (readCpuMs() - beforeMs) / counts.measured;
+  await repeat(scale * counts.measured);
+  return (readCpuMs() - beforeMs) / (scale * counts.measured);
 }
 
 async function decide(rule: 'majority' | 'byzantine') {
@@ -81,7 +82,7 @@ try {
     : { calls: decideByCalls, majority: () => decide('majority'), byzantine: () => decide('byzantine') };
 
   const costs: Record<string, number> = {};
-  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run);
+  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run, name === 'call' ? 8 : 1);
   console.log(JSON.stringify(costs));
 } finally {
   await killSpawnedNodes();
