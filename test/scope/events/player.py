@@ -65,7 +65,7 @@ class Player:
         return {"text": "yes", "tokens": 10}
 
     def _define(self, row: dict[str, Any]) -> Agent:
-        agent = Agent(row["name"], concurrency=row.get("concurrency"))
+        agent = Agent(row["name"], at_once=row.get("concurrency"))
         answers = list(row.get("answers", ["ok"]))
         confidence = row.get("confidence", 0.6)
 
