@@ -114,7 +114,8 @@ test('coalitions of defined agents leave no word, and their requester still find
   });
   const failing = chair.formCoalition({
     goal: 'OSPREY fails',
-    parts: { OSPREY_bad: appraise.with('OSPREY fail') },
+    // Without a finished part, the input would count as the cause, and leave no record.
+    parts: { OSPREY_good: appraise.with('OSPREY input'), OSPREY_bad: appraise.with('OSPREY fail') },
   });
   await expect(failing).rejects.toMatchObject({ code: 'AMP-1407' });
   await expectNoWord(3);
