@@ -34,6 +34,9 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             confirmed.append(message["id"])
             ended.set()
 
+        async def stay(*_: object) -> None:
+            """Reserves no place, so the limiter takes one when the task runs."""
+
         connection: Any = SimpleNamespace(
             send=send,
             confirm=confirm,
@@ -42,7 +45,8 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             node=SimpleNamespace(keep=None),
             workload=SimpleNamespace(hold=nullcontext),
         )
-        tasks = Tasks(connection, work, Limiter(1))
+        overflow: Any = SimpleNamespace(await_place=stay)
+        tasks = Tasks(connection, work, Limiter(1), overflow, lambda _: False)
         for key, fields in (("a", first), ("b", second)):
             ended.clear()
             tasks.start({"type": "award", "id": key, "from": "runner", "task": "pay", "fencing": 1, **fields})
