@@ -135,7 +135,8 @@ test('a draft erases its own claim, and cannot reach one of production', () =>
   testMesh({ nodes: 2 }, async (mesh) => {
     const live = await start(mesh, 0, production, { name: 'desk' });
     const copy = await start(mesh, 1, staging, { name: 'desk' });
-    const [kept, erased] = [await live.graph.claim('Live'), await copy.graph.claim('Test')];
+    const kept = await live.graph.claim('Live');
+    const erased = await copy.graph.claim('Test');
     await mesh.sleep(3_000);
 
     const memory = openMemory(copy.agent, 'commons');

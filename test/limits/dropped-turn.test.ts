@@ -28,7 +28,8 @@ function meshWithPair(isSigningAhead = false) {
         : keys,
     }),
   });
-  const [ada, bob] = [mesh.join(0, 'ada'), mesh.join(1, 'bob')];
+  const ada = mesh.join(0, 'ada');
+  const bob = mesh.join(1, 'bob');
   mesh.run(2_000);
   return {
     mesh,

@@ -1,4 +1,4 @@
-/** The life of nested work, with the Python client. `ROW` selects rows by a regular expression. */
+/** Plays the table of events in nested work with Python agents. `ROW` selects rows by a regular expression. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

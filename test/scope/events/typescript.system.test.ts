@@ -1,4 +1,4 @@
-/** The life of nested work, with the TypeScript client. */
+/** Plays the table of events in nested work with TypeScript agents. */
 import { test } from 'vitest';
 import { playRow } from './player.ts';
 import { rows } from './rows.ts';
