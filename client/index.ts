@@ -316,6 +316,7 @@ export {
   type Topic,
   type VoteResult,
   type Waiting,
+  type WorkReceipt,
 } from './define/index.ts';
 export {
   type Attestation,

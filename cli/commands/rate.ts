@@ -6,6 +6,8 @@ import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
+import { nameRatedAgent } from '../../protocol/selection/describe-records.ts';
+import type { SkillRecord } from '../../protocol/selection/index.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { addFeedback } from '../answer-cache/own-feedback.ts';
@@ -32,6 +34,7 @@ export function addRateCommands(program: Command): void {
   ampmesh rate 0.7 --job <id>
   ampmesh rate bad --completion chatcmpl-abc    a reply of the model ampmesh:auto
   ampmesh rate --completion chatcmpl-abc --answer 42
+  ampmesh rate --reset draft --agent writer     forget the ratings that agents gave to this skill
 `,
     )
     .option(
@@ -43,6 +46,11 @@ export function addRateCommands(program: Command): void {
       'id of a completion that the model ampmesh:auto gave, to rate it instead of a job',
     )
     .option('--answer <text>', 'the right answer to that completion, instead of a score')
+    .option(
+      '--reset <name>',
+      'make this node forget the ratings so far of a skill, or of the votes with this record. "ampmesh status" lists them',
+    )
+    .option('--agent <name>', 'with --reset: forget only the ratings of this agent')
     .action(rate);
   addNodeFlags(
     program
@@ -94,6 +102,8 @@ interface RateFlags extends AgentFlags {
   readonly job?: string;
   readonly completion?: string;
   readonly answer?: string;
+  readonly reset?: string;
+  readonly agent?: string;
 }
 
 function readScore(text: string): number {
@@ -122,7 +132,23 @@ async function rateCompletion(given: string | undefined, flags: RateFlags): Prom
   print(flags.json === true ? json(taken) : `Recorded the scores: ${scores.join(', ')}.`);
 }
 
+async function resetRecords(given: string | undefined, flags: RateFlags): Promise<void> {
+  if (flags.reset === undefined || (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined)
+    throw new AmpError('AMP-1502', 'Give --reset a skill, optionally --agent, and no score.');
+
+  const done = await readView<{ reset: readonly SkillRecord[] }>(
+    findNodes(flags, 'operator')[0]!,
+    '/skill-records/reset',
+    { method: 'POST', body: JSON.stringify({ name: flags.reset, agent: flags.agent }) },
+  );
+  if (flags.json === true) return print(json(done));
+
+  const names = done.reset.map((record) => printableLine(nameRatedAgent(record))).join(', ');
+  print(`This node has forgotten the ratings of ${names} in ${flags.reset}. Other nodes keep theirs.`);
+}
+
 async function rate(given: string | undefined, flags: RateFlags): Promise<void> {
+  if ((flags.reset ?? flags.agent) !== undefined) return resetRecords(given, flags);
   if (
     (given === undefined) === (flags.answer === undefined) ||
     (flags.completion === undefined ? flags.answer : flags.job) !== undefined

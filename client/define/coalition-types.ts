@@ -1,6 +1,7 @@
 /** What `self.formCoalition` takes and returns. */
 import type { Spending } from '../../protocol/spending.ts';
 import type { Usage } from '../../protocol/thinking.ts';
+import type { WorkReceipt } from './rate-work.ts';
 
 /** A part for the agents that fit a description best. A plain text is both the description and the input. */
 export type DescribedPart =
@@ -66,4 +67,6 @@ export interface CoalitionResult<Parts> {
   readonly usage?: Usage;
   /** The sum of the prices that the winners of all attempts have bid. It is absent if none has named one. */
   readonly price?: number;
+  /** For `self.rate`, also later or in another process. It is not enumerable. */
+  readonly receipt: WorkReceipt;
 }

@@ -29,6 +29,7 @@ export const routes = {
   'GET /readyz': everybody,
   'GET /agents': ask,
   'GET /track-records': ask,
+  'GET /skill-records': ask,
   /** Each caller gets the events that it may see. */
   'GET /events': ask,
   'HEAD /blobs/:sha256': ask,
@@ -54,6 +55,7 @@ export const routes = {
   'POST /memory': operate,
   'GET /doctor': operate,
   'POST /upkeep': operate,
+  'POST /skill-records/reset': operate,
   'POST /dial': operate,
   'GET /tokens': operate,
   'POST /tokens': operate,
@@ -119,6 +121,7 @@ const edge: Record<EdgeType, Rule> = {
   receipt: ask,
   records: ask,
   judge: ask,
+  rate_work: ask,
   track_work: ask,
   report_work: ask,
   vote: ask,

@@ -22,12 +22,16 @@ export interface NodeSurroundings {
   readonly blobBytes: number;
 }
 
+/** `GET /skill-records` has all. */
+const statusRecordsMax = 50;
+
 export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings: () => NodeSurroundings) {
   return {
     status: () => {
       const { addresses, connections, blobBytes } = surroundings();
       const online = peer.local.list().filter((agent) => agent.link !== undefined);
       const avoided = peer.listAvoidedWorkers();
+      const records = peer.listSkillRecords();
       // An agent repeats its alarm once in each period.
       const looping = online.filter(
         ({ reactionAlarmAt = -Infinity }) => peer.nowMs() - reactionAlarmAt < 2 * reactionAlarm.ms,
@@ -48,6 +52,10 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         blobBytes,
         ignored: Object.fromEntries([...peer.ignoredCounts].sort()),
         ...(avoided.length > 0 && { avoided }),
+        ...(records.length > 0 && {
+          records: records.slice(0, statusRecordsMax),
+          recordCount: records.length,
+        }),
         ...(looping.length > 0 && { warnings: looping.map(({ name }) => describeReactionAlarm(name)) }),
       };
     },

@@ -39,6 +39,11 @@ export interface Candidate {
   readonly lot: number;
 }
 
+/** A candidate of which only the record is known. */
+export function toCandidate(quality: Quality, lot = 0): Candidate {
+  return { name: '', match: 0, price: 0, load: 0, reads: 0, quality, lot };
+}
+
 /** One judged question that some of the candidates answered. Both lists have an entry for each candidate. */
 export interface JudgedQuestion {
   readonly weight: number;

@@ -4,7 +4,14 @@
  * that keeps the quality, and to calibrate the confidence.
  */
 import { weightMax } from '../decisions/records.ts';
-import { type Candidate, type JudgedQuestion, judgedMin, provenMin } from './candidate.ts';
+import {
+  type Candidate,
+  type JudgedQuestion,
+  judgedMin,
+  provenMin,
+  type Quality,
+  toCandidate,
+} from './candidate.ts';
 import {
   type Choices,
   findWinner,
@@ -42,11 +49,7 @@ const callCostShare = 0.02;
 
 export const planVote: VoteRule = (candidates, judged) => {
   const labelCount = judged[0]?.labelCount;
-  const priors = listPriorWeights(candidates, Math.max(chance, 1 / (labelCount ?? Infinity))).map((mean) => ({
-    mean,
-    deviation: weightDeviation,
-    min: 0,
-  }));
+  const priors = listPriors(candidates, labelCount);
   const { weights, labels, oddsOf } =
     labelCount === undefined ? fitAnswers(candidates, judged, priors) : fitTask(judged, labelCount, priors);
   const byWeight = [...candidates.keys()]
@@ -78,6 +81,16 @@ export const planVote: VoteRule = (candidates, judged) => {
         );
   return withConfidence(plan, judged, isProven);
 };
+
+/** The weights of a vote in which every voter is asked. */
+export function weighVoters(
+  qualities: readonly Quality[],
+  judged: readonly JudgedQuestion[],
+  optionCount: number,
+): readonly number[] {
+  const candidates = qualities.map((quality) => toCandidate(quality));
+  return fitAnswers(candidates, judged, listPriors(candidates, optionCount)).weights;
+}
 
 /** Equal weights, and every voter is asked: the vote of `--vote N`. */
 export const planEqualVote: VoteRule = (candidates, judged) =>
@@ -123,6 +136,11 @@ function fitTask(judged: readonly JudgedQuestion[], labelCount: number, priors: 
     labels,
     oddsOf: (position) => new Map(shares[position]!.entries()),
   };
+}
+
+function listPriors(candidates: readonly Candidate[], optionCount = Infinity): readonly Prior[] {
+  const means = listPriorWeights(candidates, Math.max(chance, 1 / optionCount));
+  return means.map((mean) => ({ mean, deviation: weightDeviation, min: 0 }));
 }
 
 /** The log odds of each agent's own record. Once any agent is proven, copies of one model share a single weight. */

@@ -124,9 +124,11 @@ function describeBids(event: WorkEvent, requester: string): readonly Sentence[] 
   return sentences;
 }
 
-function explainBid({ reputation, passRate, price, score, handicap, timeMs, waitMs }: ReportedBid): string {
+function explainBid(bid: ReportedBid): string {
+  const { reputation, rating, passRate, price, score, handicap, timeMs, waitMs } = bid;
   return [
     reputation !== undefined && `reputation ${reputation.toFixed(2)}`,
+    rating !== undefined && `rated ${rating.toFixed(2)}`,
     passRate !== undefined && `pass rate ${passRate.toFixed(2)}`,
     price !== undefined && `price ${price}`,
     `score ${score.toFixed(2)}`,

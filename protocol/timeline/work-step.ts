@@ -36,6 +36,8 @@ const reportedBid = z.object({
   price: z.number().min(0).optional(),
   /** The expected share of its results that pass the requester's check. */
   passRate: f.share.optional(),
+  /** The expected share of its results that are rated as right. */
+  rating: f.share.optional(),
   /** The time that it promises. */
   timeMs: z.int().min(0).optional(),
   /** Set if it is busy: the time until it expects a free place. */

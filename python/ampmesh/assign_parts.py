@@ -42,7 +42,8 @@ class Bid:
     price: float | None = None
     pass_rate: float | None = None
     merit: float | None = None
-    """In a checked coalition: its worth beside the best bid's, from 0 to 1."""
+    """If the skill is checked or rated: its worth beside the best bid's, from 0 to 1."""
+    rating: float | None = None
 
     @property
     def chance(self) -> float:

@@ -2,7 +2,8 @@
 
 import itertools
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import zip_longest
 from typing import Any
 
 from .assign_parts import STRANGER_TRUST, Pair
@@ -170,18 +171,28 @@ async def read_standings(auction: Auction, skill: str, workers: Sequence[Replica
         return {}
 
     dids = [one.did for one in workers]
-    bidders = {"goal": cut_text(auction.goal, 1000), "skill": skill, "agents": dids[:PAGE_ITEMS_MAX]}
+    bidders = {
+        "goal": cut_text(auction.goal, 1000),
+        "skill": skill,
+        "auction": auction.id,
+        "agents": dids[:PAGE_ITEMS_MAX],
+    }
     found = await connection.request(
         type="query", what="health", filter={"kinds": [f"[skill:{skill}]"], "bidders": bidders}
     )
-    trusts = dict(zip(dids, found.get("explain", {}).get("trusts", []), strict=False))
-    standings = {did: Standing(trust) for did, trust in trusts.items()}
+    explain = found.get("explain", {})
+    standings = {did: Standing(trust) for did, trust in zip(dids, explain.get("trusts", []), strict=False)}
+
+    if merits := explain.get("merits"):
+        # The node has assessed only the first page of bidders. The others count as the worst of those.
+        for did, rating, merit in zip_longest(dids, explain["ratings"], merits):
+            standings[did] = replace(standings.get(did, Standing()), rating=rating, merit=merit or min(merits))
 
     for report in found["items"]:
-        trust = trusts.get(report["agent"], STRANGER_TRUST)
+        known = standings.get(report["agent"], Standing())
         # Without work, a bidder on trial could never show that it has recovered.
-        on_trial = Standing(max(STRANGER_TRUST, trust))
-        standings[report["agent"]] = Standing(trust, report["reason"]) if "reason" in report else on_trial
+        on_trial = replace(known, trust=max(STRANGER_TRUST, known.trust))
+        standings[report["agent"]] = replace(known, handicap=report["reason"]) if "reason" in report else on_trial
     return standings
 
 

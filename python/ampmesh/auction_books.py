@@ -49,6 +49,8 @@ class Schedule:
 class Standing:
     trust: float = STRANGER_TRUST
     handicap: str | None = None
+    rating: float | None = None
+    merit: float | None = None
 
 
 @dataclass(eq=False)
@@ -125,11 +127,11 @@ class BidBook:
     def standing_of(self, offer: Offer) -> Standing:
         standing = self.standings.get(offer.skill, {}).get(offer.bidder, Standing())
         if self.verdicts[offer.bidder] != "alive":
-            return Standing(standing.trust, "silent")
+            return replace(standing, handicap="silent")
 
         # A bidder with one place offers it only when its overdue task has ended.
         is_excused = standing.handicap == "overdue" and offer.pool.stated.place_count == 1
-        return Standing(standing.trust) if is_excused else standing
+        return replace(standing, handicap=None) if is_excused else standing
 
     @property
     def closes_at(self) -> float:
@@ -221,7 +223,16 @@ class TicketBook:
         handicap = "silent" if is_unanswered or at < pool.rests_until else standing.handicap
         terms = offer.terms
         return Bid(
-            offer.bidder, pool.id, capacity, terms.confidence, terms.time_ms, standing.trust, handicap, terms.price
+            offer.bidder,
+            pool.id,
+            capacity,
+            terms.confidence,
+            terms.time_ms,
+            standing.trust,
+            handicap,
+            terms.price,
+            merit=standing.merit,
+            rating=standing.rating,
         )
 
     def occupy(self, offer: Offer, at: int) -> int | None:

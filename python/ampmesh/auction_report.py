@@ -74,8 +74,10 @@ class AuctionReport:
 
         is_next_best = replaces is not None and award.because in ("best-score", "only-bid")
         facts: Message = {"because": "next-best" if is_next_best else award.because}
-        if award.winner.merit is not None:
+        if award.winner.pass_rate is not None:
             facts["rule"] = "checked"
+        elif award.winner.rating is not None:
+            facts["rule"] = "rated"
         if award.rival is not None:
             facts |= {"score": award.winner.score, "rival": award.rival.bidder, "rivalScore": award.rival.score}
         if FEATURE in self._auction.connection.features:
@@ -185,6 +187,7 @@ def _describe_bid(bid: Bid) -> Message:
         "timeMs": bid.time_ms,
         "price": bid.price,
         "passRate": bid.pass_rate,
+        "rating": bid.rating,
         "waitMs": None if bid.capacity.free_count else round(bid.capacity.wait_ms),
     }
     return without_none(described)

@@ -37,6 +37,8 @@ class Coalition:
     """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
     price: float | None = field(default=None, repr=False, metadata={"since": "0.11.0"})
     """The sum of the prices that the winners of all attempts have bid. It is `None` if none has named one."""
+    receipt: dict[str, Any] = field(default_factory=dict, repr=False, compare=False, metadata={"aside": True})
+    """For `rate`, also later or in another process."""
 
 
 @dataclass(frozen=True)

@@ -1,8 +1,8 @@
 """Puts a question to a vote. It is the counterpart of client/define/hold-vote.ts. The node closes and counts it."""
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, get_args
 
@@ -11,6 +11,7 @@ from .connection import Connection
 from .directory import Peer, list_agents
 from .liveness import FEATURE
 from .lost_voters import Round, hold_rounds, replace_voters
+from .rate_work import check_record, open_receipt, read_weights
 from .reports import TOTAL_MS
 from .texts import without_none
 from .timeline import LISTED_MAX, WorkReporter
@@ -36,6 +37,7 @@ class Vote:
     """Whether a voter that refuses is an error."""
     account: Account
     """Its id is that of all rounds."""
+    record: str | None = None
     started_at: int = field(default_factory=now_ms)
 
     @property
@@ -60,6 +62,8 @@ async def hold_vote(spaces: VoteSpaces, vote: Vote, voters: list[Peer]) -> Decis
         raise AmpError("AMP-1857", f"`tie_break` must be True or False, not {vote.tie_break!r}.")
     if not vote.tie_break and vote.rule != "byzantine" and TERMS_FEATURE not in spaces.connection.features:
         raise AmpError("AMP-1857", "`tie_break=False` needs a node of 0.10.0 or later.")
+    if vote.record is not None:
+        check_record(vote.record, vote.rule, len(voters))
 
     return await hold_rounds(spaces.connection, voters, lambda: vote.ends_at, partial(_hold_round, spaces, vote))
 
@@ -95,26 +99,43 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
     reporter = WorkReporter(connection)
 
     await _check_replies(space, vote, current)
-    if not _have_enough_joined(names, space.absent):
-        await space.await_replies((vote.ends_at - now_ms()) / 1000, lambda: _have_enough_joined(names, space.absent))
-    _require_enough(reporter, names, space.absent)
+    weights = dict.fromkeys(names, 1)
+    if vote.record is not None:
+        weights = await read_weights(connection, vote.question, len(vote.options), vote.record, [*names])
+
+    if not _have_enough_joined(weights, space.absent):
+        await space.await_replies((vote.ends_at - now_ms()) / 1000, lambda: _have_enough_joined(weights, space.absent))
+    _require_enough(reporter, weights, space.absent)
 
     invited = space.list_silent()
     refused = {did: reason for did, reason in space.absent.items() if reason != NO_ANSWER}
-    decided = await _ask_node(space, vote, current)
+    decided = await _ask_node(space, vote, current, weights)
     vote.account.unmetered.update(names[did] for did in space.unmetered)
     unreached = dict.fromkeys(decided.get("absent", []), NO_ANSWER)
     if space.is_kept:
         # Without invitations, only the vote itself shows who is absent.
-        _require_enough(reporter, names, unreached)
+        _require_enough(reporter, weights, unreached)
 
-    result = await _read_result(connection, vote, names, decided, invited, {**refused, **unreached})
+    result = await _read_result(connection, vote, names, weights, decided, invited, {**refused, **unreached})
     if result.silent_machines:
         vote.account.unreported.update(set(result.missing) - {names[did] for did in result.absent if did in names})
     if result.reason in ("too-few-joined", "too-few-machines"):
         reporter.send("undecided", cause=result.reason)
     activity(connection.name, f"the vote ends: {result.outcome}")
-    return result
+    if vote.record is None:
+        return result
+
+    by_name = {names[did]: weight for did, weight in weights.items()}
+    return replace(result, weights=by_name, receipt=_write_receipt(vote, current, result))
+
+
+def _write_receipt(vote: Vote, current: Round, result: Decision) -> Message:
+    """A voter that has abstained was neither right nor wrong."""
+    options = list(vote.options)
+    choices = {one.identity or one.did: result.ballots.get(current.names[one.did]) for one in current.voters}
+    answers = {agent: options.index(choice[0]) for agent, choice in choices.items() if choice}
+    facts = {"task": vote.account.id, "record": vote.record, "options": options, "answers": answers}
+    return {**open_receipt(vote.question), **facts}
 
 
 async def _check_replies(space: VoteSpace, vote: Vote, current: Round) -> None:
@@ -131,11 +152,12 @@ async def _check_replies(space: VoteSpace, vote: Vote, current: Round) -> None:
         raise AmpError("AMP-1857", "A replica did not answer the invitation.", facts)
 
 
-def _have_enough_joined(voters: Collection[str], absent: Mapping[str, str]) -> bool:
-    return len(voters) - len(absent) > [*absent.values()].count(NO_ANSWER)
+def _have_enough_joined(weights: Mapping[str, int], absent: Mapping[str, str]) -> bool:
+    joined = sum(weight for did, weight in weights.items() if did not in absent)
+    return joined > sum(weights.get(did, 1) for did, reason in absent.items() if reason == NO_ANSWER)
 
 
-def _require_enough(reporter: WorkReporter, voters: Collection[str], absent: Mapping[str, str]) -> None:
+def _require_enough(reporter: WorkReporter, voters: Mapping[str, int], absent: Mapping[str, str]) -> None:
     if silent := [did for did, reason in absent.items() if reason == NO_ANSWER]:
         reporter.send("absent", missing=silent[:LISTED_MAX], missingCount=len(silent))
     if _have_enough_joined(voters, absent):
@@ -146,7 +168,7 @@ def _require_enough(reporter: WorkReporter, voters: Collection[str], absent: Map
     raise AmpError("AMP-1857", what, {"absent": [*absent]})
 
 
-async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
+async def _ask_node(space: VoteSpace, vote: Vote, current: Round, weights: Mapping[str, int]) -> Message:
     asked = {
         "type": "decide",
         "decision": new_id(),
@@ -159,6 +181,8 @@ async def _ask_node(space: VoteSpace, vote: Vote, current: Round) -> Message:
         "deadlineAt": max(vote.ends_at, now_ms() + round(vote.seconds * 500)),
         **_describe_closing(space, vote),
     }
+    if vote.record is not None:
+        asked |= {"rule": "weighted" if vote.rule == "majority" else vote.rule, "weights": weights}
 
     def note_ballots(message: Message) -> None:
         if message.get("subscription") == f"decision:{asked['decision']}" and message["event"]["kind"] == "ballots":
@@ -200,8 +224,10 @@ async def _await_outcome(connection: Connection, vote: Vote, asked: Message) -> 
 def _describe_closing(space: VoteSpace, vote: Vote) -> Message:
     """The fields of `decide` that say when the vote closes, as far as the node knows them."""
     if TERMS_FEATURE in space.connection.features:
+        # A slow voter would otherwise never get a record.
+        waits_for_live = vote.timeout is not None or vote.record is not None
         return {
-            "closeEarly": {"waitForLive": vote.timeout is not None, "machinesMin": vote.machines_min},
+            "closeEarly": {"waitForLive": waits_for_live, "machinesMin": vote.machines_min},
             "extendsUntil": vote.started_at + TOTAL_MS if vote.timeout is None else None,
             "trace": vote.account.traceparent,
             "tieBreak": vote.tie_break,
@@ -219,6 +245,7 @@ async def _read_result(
     connection: Connection,
     vote: Vote,
     names: Mapping[str, str],
+    weights: Mapping[str, int],
     decided: Message,
     invited: Sequence[str],
     absent: Mapping[str, str],
@@ -235,7 +262,9 @@ async def _read_result(
 
     outcome = decided["outcome"]
     objection = None
-    if outcome != "undecided" and omitted and not _is_upheld(vote.rule, outcome, [*choices.values()], voter_count):
+    cast = [(choice, weights[did]) for did, choice in choices.items()]
+    whole_weight = sum(weights[did] for did in [*listed, *omitted])
+    if outcome != "undecided" and omitted and not _is_upheld(vote.rule, outcome, cast, whole_weight):
         objection = "too-few-joined"
     elif outcome != "undecided" and max(1, machine_count) < vote.machines_min:
         objection = "too-few-machines"
@@ -280,15 +309,15 @@ def _find_count(value: Any) -> Message:
     return next(filter(None, map(_find_count, inner)), {})
 
 
-def _is_upheld(rule: Rule, outcome: str, choices: list[list[str]], voter_count: int) -> bool:
+def _is_upheld(rule: Rule, outcome: str, cast: list[tuple[list[str], int]], whole_weight: int) -> bool:
     """The node counted only those that joined. Whether the outcome also holds among all who were meant to vote."""
-    support = choices.count([outcome])
+    support = sum(weight for choice, weight in cast if choice == [outcome])
     match rule:
         case "unanimity":
-            return support == voter_count
+            return support == whole_weight
         case "two-thirds":
-            return 3 * support >= 2 * voter_count
+            return 3 * support >= 2 * whole_weight
         case "majority" | "weighted":
-            return 2 * support > voter_count
+            return 2 * support > whole_weight
         case _:
-            return 2 * sum(map(bool, choices)) > voter_count
+            return 2 * sum(weight for choice, weight in cast if choice) > whole_weight

@@ -20,7 +20,8 @@ from .keyed import KeyedCall, KeyOptions
 from .liveness import LOST_SECONDS
 from .outgoing import Request
 from .part_records import KeyedAward, PartRecords
-from .texts import derive_id
+from .rate_work import find_author
+from .texts import derive_id, without_none
 from .wire import AmpError
 
 # No event tells that an identity has lost its last instance.
@@ -67,7 +68,9 @@ class KeyedParts:
             if earlier.award.winner == winner or not await asyncio.create_task(self._is_open(part, earlier.award)):
                 return await asyncio.shield(earlier.result)
 
-        award = KeyedAward(earlier.award.number + 1 if earlier else 1, winner, worker.name)
+        award = KeyedAward(
+            earlier.award.number + 1 if earlier else 1, winner, worker.name, find_author(worker).get("version")
+        )
         await self._records.award(part, award)
         if earlier is not None:
             self.repeats[part.key] = f"{earlier.award.name} had no replica left"
@@ -90,6 +93,7 @@ class KeyedParts:
         async def call() -> None:
             try:
                 output = await (await self._open_call(part, award)).run()
+                self._records.authors[part.key] = without_none({"agent": award.winner, "version": award.version})
                 result.set_result(KeyedOutput(output["name"], output["value"], award))
             except AmpError as error:
                 result.set_exception(error)
@@ -140,4 +144,4 @@ class KeyedParts:
 
 
 def identify_winner(worker: Replica) -> str:
-    return str(worker.listed.get("identity") or worker.did)
+    return str(find_author(worker)["agent"])

@@ -25,12 +25,15 @@ class KeyedAward:
     winner: str
     """The winner's identity, or else its DID."""
     name: str
+    version: str | None = None
 
 
 class PartRecords:
     def __init__(self, records: InnerRecords | None, account: Account, on_finished: OnFinished | None) -> None:
         self.done: dict[str, Message] = {}
         """By part: the worker's `name`, and the output as `value`."""
+        self.authors: dict[str, Message] = {}
+        """By part: the `agent` behind its latest output, and the `version` of its code."""
         self.awards: dict[str, KeyedAward] = {}
         """By part with a key: its latest award."""
         self.refused: dict[str, list[Message]] = {}
@@ -72,6 +75,7 @@ class PartRecords:
                 if result["retry"] == self.retry:
                     self._note_sums(result, budget)
                 self.done[key] = {"name": result["name"], "value": result["value"]}
+                self.authors[key] = result["author"]
                 self._on_finished(key, result["name"], result["value"])
             elif is_checked:
                 await self._load_checks(records, key, budget)
@@ -90,6 +94,7 @@ class PartRecords:
 
         if key not in self.given_up and (held := await records.read("unchecked", self.retry, key)):
             self.unchecked[key] = held
+            self.authors[key] = held["author"]
             self._note_sums(held, budget)
 
     def _note_sums(self, record: Message, budget: Mapping[str, Any]) -> None:
@@ -104,7 +109,8 @@ class PartRecords:
     async def hold(self, part: OpenPart, name: str, value: Any) -> None:
         """Keeps a result while it is checked, so that a crash repeats only the check."""
         if self._records is not None and part.key not in self.unchecked:
-            await self._records.write({"name": name, "value": value, **self._sums}, "unchecked", self.retry, part.key)
+            held = {"name": name, "value": value, "author": self.authors[part.key], **self._sums}
+            await self._records.write(held, "unchecked", self.retry, part.key)
 
     async def refuse(self, part: OpenPart, refusal: Message, is_last: bool) -> None:
         number = self._add_refusal(part.key, refusal, is_last)
@@ -141,6 +147,6 @@ class PartRecords:
         self.done[part.key] = {"name": name, "value": value}
 
         if self._records is not None and not must_repeat:
-            record = {"name": name, "value": value, **self._sums, "retry": self.retry}
+            record = {**self.done[part.key], "author": self.authors[part.key], **self._sums, "retry": self.retry}
             await self._records.write(record, "result", part.key)
         self._on_finished(part.key, name, value)

@@ -21,6 +21,7 @@ from .models import dump, json_schema
 from .moves import VACANCY_GUARANTEE, MoveScope, digest_terms
 from .overflow import MovableWork
 from .place_claim import Claim
+from .rate_work import mark_version
 from .reports import report_unknown
 from .running import call
 from .scope import Scope
@@ -271,6 +272,7 @@ class SkillHandler:
         bidding = {
             THINKING_MARK: True,
             VACANCY_GUARANTEE: True,
+            mark_version(self.version or ""): self.version,
             CALLS_GUARANTEE: not needs_mail,
             INPUT_GUARANTEE: self.options.get("bids_see_input"),
         }

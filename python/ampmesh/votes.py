@@ -81,10 +81,15 @@ class Decision:
     """By name: the reasons of the voters that abstained with one, such as the error of their handler."""
     usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
     """The voters' LLM calls. It is `None` if they made none."""
+    weights: dict[str, int] = field(default_factory=dict, repr=False, metadata={"since": "0.11.0"})
+    """With `record`: each voter's weight, by its name. The certificate has the same."""
+    receipt: Message | None = field(default=None, repr=False, compare=False, metadata={"since": "0.11.0"})
+    """With `record`: for `rate`, also later or in another process."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "ballots", ByVoter(self.ballots))
         object.__setattr__(self, "abstentions", ByVoter(self.abstentions))
+        object.__setattr__(self, "weights", ByVoter(self.weights))
 
     def __bool__(self) -> bool:
         log.warning("A decision is always true, even an undecided one. Compare its `outcome` instead.")

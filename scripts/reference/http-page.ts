@@ -15,6 +15,10 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /agents': 'The agents that this node knows.',
   'GET /track-records':
     'The estimated share of right answers of each judged agent and shared model, by subject.',
+  'GET /skill-records':
+    "Each agent's [record](../checks.md#see-and-reset-records) in each rated skill, and in each kind of rated vote.",
+  'POST /skill-records/reset':
+    'Make this node forget the ratings so far of one skill or kind of vote, as in `{ "name": "draft" }`. `agent` limits that to one agent, by its name or DID.',
   'GET /events': "The node's events. The caller gets only the events that its token is allowed to see.",
   'GET /metrics': '[Prometheus metrics](../operating.md#monitoring).',
   'GET /resources':

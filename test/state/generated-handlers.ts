@@ -55,6 +55,10 @@ export const actions: Readonly<Record<string, Action>> = {
   broadcast: async (self, label) => (await self.broadcast(label)).map(({ offer }) => offer),
   publish: (self, label) => self.publish(news, label),
   formCoalition: (self, goal) => self.formCoalition({ goal, parts: { one: check.with(goal) } }),
+  async rate(self, name) {
+    const goal = `${name} formCoalition`;
+    return self.rate(await self.formCoalition({ goal, parts: { one: check.with(goal) } }), true);
+  },
   decide: async (self, question) =>
     (await self.decide({ question, options: ['yes', 'no'], voters: ['helper'] })).ballots,
 

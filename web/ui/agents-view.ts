@@ -16,6 +16,7 @@ import { usePolled } from './parts/node-calls.ts';
 import { badge, card, div, h1, labelled, loading, pageLink, para, rowsTable, small } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
 import { Proof } from './proof.ts';
+import { SkillRecords } from './skill-records.ts';
 import { TrackRecords } from './track-records.ts';
 
 const loadBadge = ({ load }: ShownAgent) =>
@@ -75,6 +76,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
       more,
     ),
     node === null && h(Deployments, {}),
+    node === null && h(SkillRecords, { mayReset: now.me.may.includes('operate') }),
     node === null && h(Proof, {}),
     node === null && h(TrackRecords, { did: undefined }),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),
@@ -125,6 +127,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
             ? para('quiet', 'This agent announces no skills.')
             : rowsTable(['Skill', 'Rating'], skills),
         ),
+        h(SkillRecords, { agentName: agent.name, mayReset: now.me.may.includes('operate') }),
         h(TrackRecords, { did }),
         card('Recent jobs', listJobs(detail.jobs)),
       ),

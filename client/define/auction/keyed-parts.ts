@@ -3,12 +3,13 @@
  * winner's replicas. If none is left, a further auction looks for another agent, which starts afresh.
  */
 import { lostAfterMs } from '../../../protocol/liveness.ts';
-import { identityOf, makeId, sleep } from '../../connection/index.ts';
+import { makeId, sleep } from '../../connection/index.ts';
 import type { Caller } from '../call-skills.ts';
 import type { SkillReplica } from '../directory.ts';
 import { callByKey, isCallOpen } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
+import { authorOf } from '../rate-work.ts';
 import { readSurely } from '../reconnect.ts';
 import type { RunningStep } from '../scope.ts';
 import type { AuctionTerms } from './auction.ts';
@@ -49,12 +50,12 @@ export class KeyedParts {
   /** Gives the part to a winner. Resolves when it has ended, there or at an agent that has replaced this one. */
   async award(part: OpenPart, worker: SkillReplica, terms: AuctionTerms): Promise<KeyedOutput> {
     const earlier = this.#calls.get(part.key);
-    const winner = identityOf(worker);
+    const { agent: winner, version } = authorOf(worker);
     const mayReplace = earlier?.award.winner !== winner;
     if (earlier !== undefined && !(mayReplace && (await this.#isOpen(part, earlier.award))))
       return earlier.result.promise;
 
-    const award = { number: (earlier?.award.number ?? 0) + 1, winner, name: worker.name };
+    const award = { number: (earlier?.award.number ?? 0) + 1, winner, version, name: worker.name };
     await this.#init.records.award(part, award);
     if (earlier !== undefined) this.repeats.set(part.key, `${earlier.award.name} had no replica left`);
     earlier?.replaced.abort();
@@ -78,9 +79,10 @@ export class KeyedParts {
     const signal = AbortSignal.any([this.#caller.signal, this.#over.signal, replaced.signal]);
     this.#calls.set(part.key, { award, replaced, result });
 
+    const author = { agent: award.winner, ...(award.version && { version: award.version }) };
     const fail = (error: unknown) => replaced.signal.aborted || result.reject(error);
     void this.#call(part, award, terms, signal)
-      .then((output) => result.resolve({ ...output, award }), fail)
+      .then((output) => result.resolve({ ...output, author, award }), fail)
       .finally(() => ended.abort());
     // The search for a replacement rejects only when the call has ended.
     void Promise.allSettled([

@@ -6,6 +6,7 @@ import type { RefusedResult } from '../coalition-types.ts';
 import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
+import type { Author } from '../rate-work.ts';
 import type { RunningStep } from '../scope.ts';
 import type { OpenPart } from './open-part.ts';
 
@@ -13,6 +14,7 @@ export interface PartOutput {
   /** The worker. */
   readonly name: string;
   readonly value: unknown;
+  readonly author: Author;
 }
 
 /** The award of a part with a key. */
@@ -21,6 +23,7 @@ export interface KeyedAward {
   readonly number: number;
   /** The winner's identity, or else its DID. */
   readonly winner: Did;
+  readonly version?: string | undefined;
   readonly name: string;
 }
 
@@ -141,9 +144,9 @@ export class PartRecords {
   }
 
   /** Keeps a result while it is checked, so that a crash repeats only the check. */
-  async hold({ key }: OpenPart, { name, value }: PartOutput): Promise<void> {
+  async hold({ key }: OpenPart, { name, value, author }: PartOutput): Promise<void> {
     if (!this.unchecked.has(key))
-      await this.#records?.write({ name, value, ...this.#sums }, 'unchecked', this.retry, key);
+      await this.#records?.write({ name, value, author, ...this.#sums }, 'unchecked', this.retry, key);
   }
 
   async refuse({ key }: OpenPart, refusal: RefusedResult, isLast: boolean): Promise<void> {
@@ -160,17 +163,17 @@ export class PartRecords {
   }
 
   /** @param mustRepeat the part is not recorded, so a later attempt runs it again */
-  async finish({ key }: OpenPart, { name, value }: PartOutput, mustRepeat = false): Promise<void> {
+  async finish({ key }: OpenPart, { name, value, author }: PartOutput, mustRepeat = false): Promise<void> {
     if (this.done.has(key)) return;
-    this.done.set(key, { name, value });
+    this.done.set(key, { name, value, author });
 
-    const record = { name, value, ...this.#sums, retry: this.retry };
+    const record = { name, value, author, ...this.#sums, retry: this.retry };
     if (!mustRepeat) await this.#records?.write(record, 'result', key);
     this.#onFinished?.(key, name, value);
   }
 
-  #add(key: string, { name, value }: PartOutput): void {
-    this.done.set(key, { name, value });
+  #add(key: string, { name, value, author }: PartOutput): void {
+    this.done.set(key, { name, value, author });
     this.#onFinished?.(key, name, value);
   }
 }

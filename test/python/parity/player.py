@@ -81,6 +81,12 @@ async def form_coalition() -> Any:
     return team.results["one"]
 
 
+async def rate() -> Any:
+    team = await lead.form_coalition("Ship it", {"one": weigh.with_input(parcel)})
+    await lead.rate(team, {"one": team.results["one"] == "next"})
+    return team.results["one"]
+
+
 async def decide() -> str:
     rule = row.get("rule", "majority")
     vote = await lead.decide("Go?", ["yes", "no"], voters=["lead", "best", "next"], rule=rule, timeout=None if row.get("isThinking") else 10)
@@ -124,6 +130,7 @@ USES: dict[str, Callable[[], Awaitable[object]]] = {
     "broadcast": lambda: join(lead.broadcast("Who weighs a parcel?"), lambda one: one.name),
     "publish": lambda: lead.publish(news, "rain"),
     "formCoalition": form_coalition,
+    "rate": rate,
     "decide": decide,
     "graph.claim": claim,
     "graph.set": report,

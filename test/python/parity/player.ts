@@ -90,6 +90,11 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
       const { results } = await self.formCoalition({ goal: 'Ship it', parts: { one: weigh.with(parcel) } });
       return results.one;
     },
+    async rate() {
+      const team = await self.formCoalition({ goal: 'Ship it', parts: { one: weigh.with(parcel) } });
+      await self.rate(team, { one: team.results.one === 'next' });
+      return team.results.one;
+    },
     async decide() {
       const { outcome, ballots } = await self.decide({
         question: 'Go?',

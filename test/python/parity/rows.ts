@@ -86,6 +86,7 @@ const calls: readonly Row[] = [
 
 const coalitions: readonly Row[] = [
   { name: 'a coalition', uses: times(2, 'formCoalition'), expected: /^best best$/ },
+  { name: 'rated coalitions', uses: times(5, 'rate'), expected: /^best( best)*( next){2,}$/ },
   { name: 'a coalition of 300 kB', uses: ['formCoalition'], inputChars: 300_000, expected: /^best$/ },
   { name: 'a coalition whose winner freezes', uses: ['formCoalition'], fault: 'freeze', expected: /^next$/ },
   { name: 'a coalition whose winner crashes', uses: ['formCoalition'], fault: 'crash', expected: /^next$/ },

@@ -47,6 +47,7 @@ class Player:
         self._holders: dict[str, Agent] = {}
         """By agent: the replica that has last begun a skill."""
         mesh.llm = self._answer
+        self._unrated: list[str] = []
 
     async def play(self) -> None:
         async def start(agent: dict[str, Any]) -> None:
@@ -96,7 +97,7 @@ class Player:
             agent.skill(skill_of(skill))(serve(skill))
         agent.on_bid(reply("bid", confidence and TimedBid(confidence, price=row.get("price"))))
         if "ballot" in row:
-            agent.on_ballot(reply("ballot", "yes"))
+            agent.on_ballot(reply("ballot", row.get("choice", "yes")))
         if "offer" in row:
             agent.on_broadcast(reply("offer", Offer("I can", 1)))
         if "start" in row:
@@ -158,6 +159,9 @@ class Player:
             case "upgrade":
                 row = next(one for one in self._row["agents"] if one["name"] == step["agent"])
                 await self._deployments[step["agent"]].upgrade(lambda: self._define(row))
+            case "rateLate":
+                while self._unrated:
+                    await agent.rate(*json.loads(self._unrated.pop(0)))
             case "crashReplica":
                 await self._deployments[step["agent"]].crash(self._holders[step["agent"]])
             case fault:
@@ -181,8 +185,12 @@ class Player:
             terms["check"] = check
 
         if step["op"] == "vote":
-            vote = await agent.decide("Ship?", ["yes", "no"], voters=step["voters"], **terms)
-            self._log(agent, vote.outcome + describe_bill(vote.usage))
+            vote = await agent.decide("Ship?", ["yes", "no"], voters=step["voters"], record=step.get("record"), **terms)
+            if not vote.weights:
+                return self._log(agent, vote.outcome + describe_bill(vote.usage))
+
+            await agent.rate(vote, "yes")
+            self._log(agent, f"{vote.outcome} by {json.dumps(vote.weights)}")
         elif step["op"] == "hire":
             parts = {
                 f"p{at}": skill_of(one).with_input("", key=step.get("key")) for at, one in enumerate(step["parts"])
@@ -190,6 +198,12 @@ class Player:
             listener = on_part if step.get("logsParts") else None
             team = await agent.form_coalition("Fill the order", parts, on_part=listener, **terms)
             self._log(agent, f"hired {team.workers['p0']}{describe_bill(team.usage)}{describe_checks(vars(team))}")
+
+            scores = {key: one == "ok" for key, one in team.results.items()}
+            if step.get("rates") == "now":
+                await agent.rate(team, scores)
+            if step.get("rates") == "late":
+                self._unrated.append(json.dumps([team.receipt, scores]))
         else:
             if "key" in step:
                 terms["key"] = step["key"]

@@ -7,6 +7,7 @@ import {
   type Self,
   type SkillWork,
   type Usage,
+  type WorkReceipt,
 } from 'ampmesh/client';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { sleep } from '../../../client/connection/index.ts';
@@ -46,6 +47,8 @@ class Player {
   readonly #deployments = new Map<string, Deployment>();
   /** By agent: the replica that has last begun a skill. */
   readonly #holders = new Map<string, string>();
+  /** As JSON: the receipts that wait for their scores. */
+  readonly #unrated: string[] = [];
   #mesh!: TestMesh;
 
   constructor(row: Row) {
@@ -70,7 +73,7 @@ class Player {
   }
 
   #define({ name, skills = {}, confidence = 0.6, price, answers = ['ok'], ...handlers }: AgentRow) {
-    const { bid, ballot, offer, start, concurrency } = handlers;
+    const { bid, ballot, offer, start, concurrency, choice = 'yes' } = handlers;
     let runCount = 0;
     const serve = (skill: SkillName, step: Step) => async (_: unknown, self: Self, work: SkillWork) => {
       this.#holders.set(name, self.did);
@@ -90,7 +93,7 @@ class Player {
         if (bid) await this.#handle('bid', bid, self);
         return confidence === null ? undefined : { confidence, price };
       },
-      ...(ballot && { onBallot: (_, self) => this.#handle('ballot', ballot, self).then(() => 'yes') }),
+      ...(ballot && { onBallot: (_, self) => this.#handle('ballot', ballot, self).then(() => choice) }),
       ...(offer && {
         onBroadcast: (_, self) =>
           this.#handle('offer', offer, self).then(() => ({ offer: 'I can', confidence: 1 })),
@@ -157,6 +160,10 @@ class Player {
       case 'hire':
       case 'vote':
         return this.#request(step, self, signal);
+      case 'rateLate':
+        for (const text of this.#unrated.splice(0))
+          await self.rate(...(JSON.parse(text) as [WorkReceipt, Record<string, boolean>]));
+        return;
       case 'upgrade':
       case 'crashReplica':
         return this.#replace(step.op, step.agent);
@@ -175,8 +182,12 @@ class Player {
         options: ['yes', 'no'],
         voters: step.voters,
         ...terms,
+        ...(step.record && { record: step.record }),
       });
-      return this.#log(self, vote.outcome + describeBill(vote.usage));
+      if (vote.weights === undefined) return this.#log(self, vote.outcome + describeBill(vote.usage));
+
+      await self.rate(vote, 'yes');
+      return this.#log(self, `${vote.outcome} by ${JSON.stringify(vote.weights)}`);
     }
     if (step.op !== 'hire') {
       const onUsage = (usage: Usage) => this.#log(self, `called${describeBill(usage)}`);
@@ -198,7 +209,7 @@ class Player {
     const parts = step.parts.map(
       (skill, at) => [`p${at}`, skillOf(skill).with('', key ? { key } : undefined)] as const,
     );
-    const { workers, usage, price } = await self.formCoalition({
+    const { results, workers, usage, price, receipt } = await self.formCoalition({
       goal: 'Fill the order',
       parts: Object.fromEntries(parts),
       ...terms,
@@ -209,6 +220,10 @@ class Player {
       ...(signal && { signal }),
     });
     this.#log(self, `hired ${workers.p0}${describeBill(usage)}${describeChecks({ price })}`);
+
+    const scores = Object.fromEntries(Object.entries(results).map(([part, one]) => [part, one === 'ok']));
+    if (step.rates === 'now') await self.rate(receipt, scores);
+    if (step.rates === 'late') this.#unrated.push(JSON.stringify([receipt, scores]));
   }
 
   #replace(op: 'upgrade' | 'crashReplica', name: string): Promise<unknown> {

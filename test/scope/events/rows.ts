@@ -1,6 +1,7 @@
 /** What happens to nested work at each event of its life. Both clients play every row, as requester and as worker. */
 import { expect } from 'vitest';
 import { checkRows } from './check-rows.ts';
+import { rateRows } from './rate-rows.ts';
 import {
   type AgentRow,
   all,
@@ -501,4 +502,5 @@ export const rows: readonly Row[] = [
   ...partsWithKeys,
   ...budgetsAndAttempts,
   ...checkRows,
+  ...rateRows,
 ];

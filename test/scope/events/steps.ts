@@ -17,6 +17,13 @@ interface HireInit extends RequestInit {
   /** Runs as the handler `check`, which then passes `ok`, throws at `short`, and refuses anything else. */
   readonly check?: Step;
   readonly prefer?: 'price';
+  /** Rates each result as right if it is `ok`: at once, or at the step `rateLate` from a receipt that was JSON. */
+  readonly rates?: 'now' | 'late';
+}
+
+interface VoteInit extends RequestInit {
+  /** The vote is then rated with `yes` as the right option, and logs its weights. */
+  readonly record?: string;
 }
 
 export type Step =
@@ -27,7 +34,8 @@ export type Step =
   | { readonly op: 'cancel'; readonly seconds: number; readonly of: readonly Step[] }
   | ({ readonly op: 'call' | 'submit'; readonly skill: SkillName } & RequestInit)
   | ({ readonly op: 'hire'; readonly parts: readonly SkillName[] } & HireInit)
-  | ({ readonly op: 'vote'; readonly voters: readonly string[] } & RequestInit)
+  | ({ readonly op: 'vote'; readonly voters: readonly string[] } & VoteInit)
+  | { readonly op: 'rateLate' }
   | { readonly op: 'crash' | 'restart' | 'freeze' | 'thaw'; readonly machine: number }
   | { readonly op: 'upgrade' | 'crashReplica'; readonly agent: string };
 
@@ -43,6 +51,8 @@ export interface AgentRow {
   readonly price?: number;
   /** The results of its runs, in turn. The last one is repeated. @default ['ok'] */
   readonly answers?: readonly string[];
+  /** @default yes */
+  readonly choice?: 'no';
   /** These log as skills do, under the names `bid`, `ballot` and `offer`. */
   readonly bid?: Step;
   readonly ballot?: Step;
@@ -86,7 +96,8 @@ export const cancelAfter = (seconds: number, step: Step): Step => ({ op: 'cancel
 export const call = (skill: SkillName, init?: RequestInit): Step => ({ op: 'call', skill, ...init });
 export const submit = (skill: SkillName): Step => ({ op: 'submit', skill, key: 'a' });
 export const hire = (parts: SkillName[], init?: HireInit): Step => ({ op: 'hire', parts, ...init });
-export const vote = (voters: string[], init?: RequestInit): Step => ({ op: 'vote', voters, ...init });
+export const vote = (voters: string[], init?: VoteInit): Step => ({ op: 'vote', voters, ...init });
+export const rateLate: Step = { op: 'rateLate' };
 export const broadcast = (seconds: number): Step => ({ op: 'broadcast', seconds });
 export const onMachine = (op: 'crash' | 'restart' | 'freeze' | 'thaw', machine: number): Step => ({
   op,

@@ -1,0 +1,9 @@
+/** Names the records of rated skills for people. It imports no schema, because `ampmesh status` must start quickly. */
+import type { SkillRecord } from './rated-work.ts';
+
+/** The name under which an operator resets it, such as `draft~staging`. */
+export function nameRecord({ name, environment }: SkillRecord): string {
+  return environment === '' ? name : `${name}~${environment}`;
+}
+
+export const nameRatedAgent = ({ agent, agentName }: SkillRecord) => agentName ?? `…${agent.slice(-8)}`;
