@@ -11,7 +11,7 @@ const guide = ['teams', 'checks'].map((page) => readFileSync(fromRoot(`docs/${pa
 const outputs = [...guide.matchAll(/```text\n([\s\S]*?)```/g)].map(([, text]) => text!.trim().split('\n'));
 const squeeze = (line: string) => line.replace(/\s+/g, ' ').trim();
 
-describe.each(['handoff', 'chat', 'research', 'check'].map((name, at) => [name, outputs[at]!] as const))(
+describe.each(['handoff', 'chat', 'research', 'check', 'rate'].map((name, at) => [name, outputs[at]!] as const))(
   '%s',
   (name, lines) => {
     test.each(['ts', 'py'])('%s', async (extension) => {
