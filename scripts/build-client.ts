@@ -1,6 +1,6 @@
 /**
- * Builds `ampmesh-client`, the small npm package with `ampmesh/client` and `ampmesh/testing`. A project installs it
- * under the name `ampmesh`, so its imports are the same as with the whole package.
+ * Builds `ampmesh-client`, the small npm package with `ampmesh`, `ampmesh/client` and `ampmesh/testing`. A project
+ * installs it under the name `ampmesh`, so its imports are the same as with the whole package.
  *
  * Usage: node scripts/build-client.ts FILE.tgz
  */
@@ -12,9 +12,10 @@ import { build } from 'esbuild';
 import { packTarball } from '../cli/agent/dev/archives.ts';
 import { readPackageInfo } from '../node/package-info.ts';
 import { describeBundle } from './describe-bundle.ts';
+import { entryPoints } from './entry-points.ts';
 
 const { root } = readPackageInfo();
-const entries = ['client', 'testing'];
+const entries = entryPoints.filter(({ bundle, isForBrowsers }) => isForBrowsers || bundle === 'testing');
 /** Programs pass their own schemas and documents to the client, so these libraries are shared with them. */
 const shared = ['yjs', 'zod'];
 
@@ -34,7 +35,7 @@ try {
 async function bundleCode(): Promise<void> {
   const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: entries.map((name) => ({ in: `${name}/index.ts`, out: name })),
+    entryPoints: entries.map(({ source, bundle }) => ({ in: `${source}.ts`, out: bundle })),
     outdir: join(folder, 'lib'),
     metafile: true,
     bundle: true,
@@ -64,9 +65,9 @@ async function bundleCode(): Promise<void> {
     description: 'The client and the test mesh of ampmesh, a peer-to-peer mesh for AI agents',
     ...{ version, license, engines, type: 'module', sideEffects: false },
     exports: Object.fromEntries(
-      entries.map((name) => [
-        `./${name}`,
-        { types: `./types/${name}/index.d.ts`, default: `./lib/${name}.js` },
+      entries.map(({ subpath, source, bundle }) => [
+        subpath,
+        { types: `./types/${source}.d.ts`, default: `./lib/${bundle}.js` },
       ]),
     ),
     dependencies: Object.fromEntries(shared.map((name) => [name, dependencies[name]])),
@@ -81,7 +82,7 @@ function writeTypes(): readonly string[] {
     cwd: root,
     stdio: 'inherit',
   });
-  const reached = new Set(entries.map((name) => join('types', name, 'index.d.ts')));
+  const reached = new Set(entries.map(({ source }) => join('types', `${source}.d.ts`)));
   for (const file of reached)
     for (const [, target] of readFileSync(join(folder, file), 'utf8').matchAll(
       /["'](\.[^"']+)\.[jt]s["']/g,

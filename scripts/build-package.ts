@@ -7,6 +7,7 @@ import { globSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { browserFolders } from './browser-folders.ts';
+import { entryPoints } from './entry-points.ts';
 import { isGlobalGitInstall, prepareGlobalGitInstall } from './global-git-install.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -27,7 +28,7 @@ async function buildPackage(): Promise<void> {
   const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.build.json'];
   execFileSync(process.execPath, tsc, { cwd: root, stdio: 'inherit' });
   // Only the client also runs unbundled: in browsers and in the simulator. The other layers keep their types.
-  for (const file of globSync('dist/**/*.js', { cwd: root }))
+  for (const file of globSync('dist/*/**/*.js', { cwd: root }))
     if (!browserFolders.some((folder) => file.replaceAll('\\', '/').startsWith(`dist/${folder}/`)))
       rmSync(join(root, file));
   const { buildCommand, copyAssets } = await import('./build-command.ts');
@@ -40,19 +41,18 @@ async function buildPackage(): Promise<void> {
 }
 
 async function leadExports(to: 'source' | 'built'): Promise<void> {
-  const { libraries } = await import('./build-command.ts');
   const file = join(root, 'package.json');
   const manifest = JSON.parse(readFileSync(file, 'utf8'));
-  for (const name of libraries)
-    manifest.exports[`./${name}`] =
+  for (const { subpath, bundle, source, isForBrowsers } of entryPoints)
+    manifest.exports[subpath] =
       to === 'source'
-        ? `./${name}/index.ts`
+        ? `./${source}.ts`
         : {
-            types: `./dist/${name}/index.d.ts`,
+            types: `./dist/${source}.d.ts`,
             // Bundlers read `module`, and Node.js does not.
-            ...(name === 'client' && { module: './dist/client/index.js' }),
-            node: `./dist/lib/${name}.js`,
-            default: name === 'client' ? './dist/client/index.js' : `./dist/lib/${name}.js`,
+            ...(isForBrowsers && { module: `./dist/${source}.js` }),
+            node: `./dist/lib/${bundle}.js`,
+            default: isForBrowsers ? `./dist/${source}.js` : `./dist/lib/${bundle}.js`,
           };
   // npm runs `prepare` in a folder that a project links to, but the packed package has no sources to build.
   if (['pack', 'publish'].includes(command))

@@ -42,7 +42,7 @@ test('the first program runs with one command, outside a project and without a n
 });
 
 test('claims become facts on the temporary node, and a failed call without `await` ends no agent', async () => {
-  const source = `import { defineAgent } from 'ampmesh/client';
+  const source = `import { defineAgent } from 'ampmesh';
 export const checkers = ['a', 'b'].map((name) => defineAgent({ name, onClaim: () => 'support' }));
 export const author = defineAgent({
   name: 'author',
@@ -62,7 +62,7 @@ export const author = defineAgent({
 test('an edit replaces the agents, and one that does not load leaves them running', async () => {
   mkdirSync(inFolder('edited'));
   const write = (name: string, text: string) => writeFileSync(inFolder(`edited/${name}`), text);
-  const source = `import { defineAgent, defineSkill } from 'ampmesh/client';
+  const source = `import { defineAgent, defineSkill } from 'ampmesh';
 import { word } from './word.ts';
 export const a = defineAgent({ name: 'teller', skills: [defineSkill({ name: 'tell', description: 'Tells' }).handle(() => word)] });`;
   write('package.json', '{ "type": "commonjs" }');
@@ -98,7 +98,7 @@ test('edits are noticed in a folder that was deleted and created again', async (
     writeFileSync(inFolder('branch/lib/words/word.ts'), `export const word = '${word}';`);
   }
   write('one');
-  const source = `import { defineAgent } from 'ampmesh/client';
+  const source = `import { defineAgent } from 'ampmesh';
 import { word } from './lib/words/word.ts';
 export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word) });`;
   writeFileSync(inFolder('branch/speaker.ts'), source);

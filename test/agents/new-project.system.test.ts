@@ -38,10 +38,12 @@ test('a TypeScript project installs at most 60 MB, and passes its tests and thos
   expect(await inClone('find', 'node_modules', '-name', '*.node')).toBe('');
   expect(writeGuideFiles('ts', project)).toHaveLength(4);
   expect(await inClone('npm', 'test')).toMatch(/pass 4\n.*fail 0/);
-  const exported = `console.log(JSON.stringify(Object.keys(await import('ampmesh/client'))))`;
-  expect(JSON.parse(await inClone(process.execPath, '--input-type=module', '-e', exported))).toEqual(
-    Object.keys(await import('../../client/index.ts')).sort(),
-  );
+  for (const entry of ['ampmesh', 'ampmesh/client']) {
+    const exported = `console.log(JSON.stringify(Object.keys(await import('${entry}'))))`;
+    expect(JSON.parse(await inClone(process.execPath, '--input-type=module', '-e', exported))).toEqual(
+      Object.keys(await import(entry)).sort(),
+    );
+  }
 }, 300_000);
 
 test('a Python project passes its test, and does not hide the package `agents`', async () => {

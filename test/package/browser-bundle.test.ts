@@ -1,6 +1,8 @@
-/** What a bundler keeps of `ampmesh/client` for an agent that uses only the core. */
+/** What a bundler keeps of `ampmesh` and `ampmesh/client` for an agent that uses only the core. */
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
+import * as client from '../../client/index.ts';
+import * as root from '../../index.ts';
 
 async function listBundled(names: string): Promise<string[]> {
   const { metafile } = await build({
@@ -17,4 +19,22 @@ test('a plain agent’s browser bundle has no application code', async () => {
   expect(plain).toContain('client/define/define-agent.ts');
   expect(plain.filter(isApplication)).toEqual([]);
   expect((await listBundled('ask')).some(isApplication)).toBe(true);
+});
+
+test('the root exports at most 25 values, which `ampmesh/client` has too', () => {
+  expect(Object.keys(root).length).toBeLessThanOrEqual(25);
+  expect(Object.entries(client).filter(([name]) => name in root)).toEqual(Object.entries(root));
+});
+
+test('the root loads in a browser, and imports no application even without tree shaking', async () => {
+  const { metafile } = await build({
+    stdin: { contents: "export * from 'ampmesh';", resolveDir: import.meta.dirname },
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: 'esm',
+    platform: 'browser',
+  });
+  const folders = Object.keys(metafile.inputs).flatMap((path) => /^\w+(?=\/)/.exec(path) ?? []);
+  expect(new Set(folders)).toEqual(new Set(['client', 'crdt', 'node_modules', 'protocol']));
 });

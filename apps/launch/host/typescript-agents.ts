@@ -6,9 +6,11 @@ import { listExportedAgents } from '../../../protocol/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
 
 const isBuilt = import.meta.url.endsWith('.js');
-const ownClient = new URL(isBuilt ? '../../../lib/client.js' : '../../../client/index.ts', import.meta.url)
-  .href;
 const ownRoot = new URL('../../../', import.meta.url).href;
+const ownEntryPoints = new Map([
+  ['ampmesh', ownRoot + (isBuilt ? 'lib/index.js' : 'index.ts')],
+  ['ampmesh/client', ownRoot + (isBuilt ? 'lib/client.js' : 'client/index.ts')],
+]);
 const files = new Set<string>();
 
 /** The error, with the frames of its stack that are in the user's files. */
@@ -26,7 +28,8 @@ function describe(error: unknown): string {
 function useOwnLibraries(): void {
   registerHooks({
     resolve(specifier, context, next) {
-      if (specifier === 'ampmesh/client') return { url: ownClient, shortCircuit: true };
+      const url = ownEntryPoints.get(specifier);
+      if (url !== undefined) return { url, shortCircuit: true };
       try {
         return next(specifier, context);
       } catch (error) {
@@ -48,7 +51,7 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
   let running: readonly RunningAgent[] = [];
   let isOnTrial = false;
 
-  await import(ownClient);
+  for (const url of ownEntryPoints.values()) await import(url);
   useOwnLibraries();
 
   return {

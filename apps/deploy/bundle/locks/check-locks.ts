@@ -60,7 +60,7 @@ export function checkLocks(files: readonly BundleFile[], member = '.'): readonly
     warnings.push(...checkLock(lock));
   }
 
-  // A host supplies its own `ampmesh/client`.
+  // A host supplies its own client.
   const { dependencies } = readManifest(readIn(member), 'package.json', packageJson);
   for (const [name, source] of Object.entries(dependencies))
     if (name !== 'ampmesh' && /^(file|link):/.test(String(source)))
