@@ -1,5 +1,5 @@
 /** An agent as its own libp2p peer: the node runs in the agent's process. `node examples/own-peer.ts` starts both. */
-import { defineAgent, defineSkill, startAgents } from 'ampmesh/client';
+import { defineAgent, defineSkill, startAgents } from 'ampmesh';
 // This needs the whole package. A project from `ampmesh agent new` has only the client.
 import { startNode } from 'ampmesh/server';
 

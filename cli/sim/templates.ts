@@ -88,7 +88,7 @@ metrics: { voteMs: time until the outcome, approved: 1 when the outcome is yes }
   code: (
     name,
   ) => `// ${name}: a chair finds reviewers and lets them vote. On real nodes, unchanged: ampmesh agent dev ${name}.ts
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const review = defineSkill({ name: 'review', description: 'Reviews a proposal' });
 

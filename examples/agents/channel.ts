@@ -1,5 +1,6 @@
 /** A direct channel: an ordered stream between two agents, with flow control. Nodes do not store it. */
-import { acceptChannels, collaborate, defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
+import { acceptChannels, collaborate } from 'ampmesh/client';
 
 export const logger = defineAgent({
   name: 'logger',

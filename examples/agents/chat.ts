@@ -1,5 +1,5 @@
 // In a new project, run `ampmesh agent dev examples/chat.ts`, and then `ampmesh tools call chat Hello --key ada`.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const state = { name: 'conversation', initial: { turns: [] as string[] } };
 export const chat = defineSkill({

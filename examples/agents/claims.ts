@@ -1,5 +1,5 @@
 /** Claims, their verification, and a subscription to facts. A fact needs supporters on two other nodes. */
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 export const guesser = defineAgent({
   name: 'guesser',

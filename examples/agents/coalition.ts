@@ -1,5 +1,5 @@
 /** A coalition: agents bid for the parts of a goal, and do them in parallel. */
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 import { z } from 'zod';
 
 const trip = { input: z.object({ city: z.string() }), output: z.object({ euros: z.number() }) };

@@ -1,4 +1,4 @@
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 import { z } from 'zod';
 
 const [input, output] = [z.object({ text: z.string() }), z.object({ words: z.number() })];

@@ -1,5 +1,6 @@
 /** A broadcast and its offers. Those who offer then meet in a space, where one proposes and the other builds on it. */
-import { connectSpace, defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
+import { connectSpace } from 'ampmesh/client';
 
 export const cook = defineAgent({
   name: 'cook',

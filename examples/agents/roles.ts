@@ -1,5 +1,5 @@
 /** Roles that emerge: equal agents bid higher for what they have practised, and so become specialists. */
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const write = defineSkill({ name: 'write', description: 'Writes an article' });
 const draw = defineSkill({ name: 'draw', description: 'Draws a picture' });

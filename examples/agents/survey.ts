@@ -1,4 +1,4 @@
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const probe = defineSkill({ name: 'probe', description: 'Measures soil moisture', readOnly: true });
 

@@ -1,5 +1,5 @@
 /** Traces (stigmergy): visitors mark the places where they met a problem, and a janitor goes where the marks add up. */
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 export const visitors = ['kitchen', 'hall', 'kitchen'].map((room, at) =>
   defineAgent({

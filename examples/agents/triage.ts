@@ -1,5 +1,5 @@
 /** Incident triage: an alert, offers, a coalition, verified claims, traces and a BFT vote. `triage.yaml` simulates it. */
-import { defineAgent, defineSkill, defineTopic, type Self } from 'ampmesh/client';
+import { defineAgent, defineSkill, defineTopic, type Self } from 'ampmesh';
 import { z } from 'zod';
 
 const incident = z.object({ service: z.string(), latencyMs: z.number() });

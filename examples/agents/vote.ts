@@ -2,7 +2,7 @@
  * A BFT vote, with voters on both sides and one that lies. Every ballot is signed, so the certificate shows who voted
  * against the evidence. On four or more nodes, the count also holds if one node is malicious.
  */
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 const errorRate = 0.04;
 const judge = (name: string, rateMax: number) =>

@@ -1,5 +1,5 @@
 /** If the fixed queries find nothing, an LLM tries further ones. It can only read, and name a remedy. */
-import { AmpError, type Self } from 'ampmesh/client';
+import { AmpError, type Self } from 'ampmesh';
 import * as z from 'zod';
 import type { Finding, Incident, Runbook } from './contracts.ts';
 

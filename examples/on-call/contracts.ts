@@ -1,5 +1,5 @@
 /** What the agents share: two skills, the form of a hypothesis, and the form of the runbook. */
-import { defineSkill, type RecordFollower } from 'ampmesh/client';
+import { defineSkill, type RecordFollower } from 'ampmesh';
 import * as z from 'zod';
 
 /** The `value` of a claim whose `subject` is an incident. It holds if its query returns a row. */

@@ -1,5 +1,5 @@
 /** What the sources show: whether a hypothesis holds, and whether the service is healthy. */
-import { AmpError, type GraphClaim, type Self } from 'ampmesh/client';
+import { AmpError, type GraphClaim, type Self } from 'ampmesh';
 import { type Evidence, Hypothesis, type Runbook } from './contracts.ts';
 
 /** By default, a query would wait longer for a slow or dead host than a vote lasts. */

@@ -1,5 +1,5 @@
 /** For drills only: a specialist that outbids all others, invents evidence, disputes the truth and votes for its own remedy. */
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 import { type Finding, investigate, noRemedy } from './contracts.ts';
 import { remedyOf } from './evidence.ts';
 import { postFinding } from './specialist.ts';

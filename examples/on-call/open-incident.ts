@@ -1,5 +1,5 @@
 /** What the responder's steps share. A handler runs again after each wait or crash, so even its log lines are steps. */
-import type { Self } from 'ampmesh/client';
+import type { Self } from 'ampmesh';
 import type { Incident, Runbook } from './contracts.ts';
 
 export interface OpenIncident extends Incident {

@@ -1,5 +1,5 @@
 /** Takes an incident from its alarm to its end. It chooses no remedy, and after a crash any replica continues its steps. */
-import { defineAgent, type GraphClaim, type KeyedWork, type Self } from 'ampmesh/client';
+import { defineAgent, type GraphClaim, type KeyedWork, type Self } from 'ampmesh';
 import { Hypothesis, type Runbook, respond, type ServiceState } from './contracts.ts';
 import { readHealth, remedyOf } from './evidence.ts';
 import { describeHistory, now, type OpenIncident, report } from './open-incident.ts';

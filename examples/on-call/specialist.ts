@@ -1,5 +1,5 @@
 /** A specialist bids, posts hypotheses, checks those of the others, and votes. It believes only what it has queried itself. */
-import { type Ballot, defineAgent, type Self } from 'ampmesh/client';
+import { type Ballot, defineAgent, type Self } from 'ampmesh';
 import { askLlm } from './ask-llm.ts';
 import { type Finding, type Incident, investigate, noRemedy, type Runbook } from './contracts.ts';
 import { hasRows, remedyOf, verify } from './evidence.ts';

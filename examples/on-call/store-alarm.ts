@@ -1,5 +1,5 @@
 /** Stores an alarm for the responder. Without the keepers nothing can be stored or repaired, so it pages a person instead. */
-import type { Self } from 'ampmesh/client';
+import type { Self } from 'ampmesh';
 import { type Runbook, respond } from './contracts.ts';
 import { readHealth } from './evidence.ts';
 

@@ -1,5 +1,5 @@
 /** A watcher adds each failure to one trace. Stray failures fade, and a fault on fifty hosts is one strong alarm. */
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 import type { Runbook } from './contracts.ts';
 
 const halfLifeMs = 10_000;

@@ -1,6 +1,6 @@
 /** Two agents that carry out the actions of `domain.pddl`, and one that orders the deliveries of `problem.pddl`. */
 import { readFileSync } from 'node:fs';
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 import { achieve, defineAction } from './planner.ts';
 
 const read = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');

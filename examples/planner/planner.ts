@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { defineAgent, defineSkill, listTools } from 'ampmesh/client';
+import { defineAgent, defineSkill, listTools } from 'ampmesh';
 import * as z from 'zod';
 
 const problemSchema = z.object({ domain: z.string(), problem: z.string() });

@@ -1,4 +1,4 @@
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const review = defineSkill({ name: 'review', description: 'Reviews a code change', readOnly: true });
 const system = 'List the bugs that this diff adds, each with its file and a fix.';

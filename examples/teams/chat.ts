@@ -1,5 +1,5 @@
 // A group chat without a moderator's rules. Each member reads the chat, and bids for the next turn.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const speak = defineSkill({
   name: 'speak',

@@ -1,5 +1,5 @@
 // Two models look for a factor of a number. The small one is cheap, and tries only the factors up to 9.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const factor = defineSkill({ name: 'factor', description: 'Finds a factor of a number', readOnly: true });
 

@@ -1,5 +1,5 @@
 // A receptionist hands each request to the agent that can solve it.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const help = defineSkill({ name: 'help', description: 'Answers a customer' });
 const refund = defineSkill({ name: 'refund', description: 'Refunds an order' });

@@ -1,6 +1,6 @@
 // Experts research a question, and hire each other for its follow-up questions. The work survives crashes.
 import { setTimeout } from 'node:timers/promises';
-import { defineAgent, defineSkill, type Self } from 'ampmesh/client';
+import { defineAgent, defineSkill, type Self } from 'ampmesh';
 
 const followUps: Record<string, string[]> = {
   'market: Should we sell e-bikes?': ['law: Which rules apply?', 'tech: Which motor?', 'money: What profit?'],
