@@ -128,7 +128,7 @@ function addDevCommand(agent: Command): void {
       'TypeScript or Python files that define agents, or folders with such files (default: this folder)',
     )
     .summary(
-      'run your own agents, reload them on edits, and print the timeline and their messages. Starts a node if none is running',
+      'run your own agents, reload them on edits, and print the timeline, their calls and their logs. Starts a node if none is running',
     )
     .addHelpText(
       'before',
@@ -136,7 +136,8 @@ function addDevCommand(agent: Command): void {
     )
     .option('--node <name|url>', 'name or URL of the node to connect to (env: AMPMESH_NODE)')
     .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
-    .option('--timeline', 'print the timeline and what the agents log, but not each message')
+    .option('--messages', 'also print each raw message that the agents send and receive')
+    .option('--timeline', 'print only the timeline and what the agents log')
     .option('--quiet', 'print only what the agents log, and their errors')
     .option(
       '--environment <name>',

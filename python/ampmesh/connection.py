@@ -212,7 +212,8 @@ class Connection:
             said = next(
                 (message[one] for one in ("content", "query", "offer", "goal", "reason") if one in message), None
             )
-            activity(self.name, f"{direction} {message['type']}{'' if said is None else f': {as_text(said)[:120]}'}")
+            quote = "" if said is None else f": {as_text(said)[:120]}"
+            activity(self.name, f"{direction} {message['type']}{quote}", is_detail=True)
 
     async def request(self, **message: Any) -> Message:
         """Send a request to the node. A deposit is never resent, since it would count twice."""

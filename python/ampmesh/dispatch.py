@@ -48,7 +48,7 @@ async def take_call(
         return await serve_tool(handlers, request)
     if name.startswith("amp:"):
         raise Refusal("unsupported", "it takes this call only as an `award`")
-    activity(connection.name, f"← {frame.get('name')} call {name}")
+    activity(connection.name, f"← {frame.get('name')} call {name}", caller=frame.get("name"))
     if name not in names:
         has = f"It has {', '.join(names) or 'no typed skills'}"
         raise Refusal("no-skill", f"{connection.name} has no skill {name}.{suggest(name, names)} {has}")

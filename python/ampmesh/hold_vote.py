@@ -113,7 +113,7 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
         vote.account.unreported.update(set(result.missing) - {names[did] for did in result.absent if did in names})
     if result.reason in ("too-few-joined", "too-few-machines"):
         reporter.send("undecided", cause=result.reason)
-    activity(connection.name, f"the vote ends: {result.outcome}")
+    activity(connection.name, f"the vote ends: {result.outcome}", is_detail=True)
     return result
 
 

@@ -72,7 +72,8 @@ class OwnClaims:
             self._entries.remember(name, json.dumps([id, claim, expires_at]))
         else:
             id = planned.same["id"]
-        activity(self._connection.name, f"{'has already claimed' if planned.same else 'claims'} …{id[-6:]}")
+        verb = "has already claimed" if planned.same else "claims"
+        activity(self._connection.name, f"{verb} …{id[-6:]}", is_detail=not planned.same)
 
         for known in own:
             if known["id"] != id:

@@ -124,7 +124,7 @@ class StateWorker:
             ending = json.loads(records[UNDO_BEGUN])["value"]
         journal = _open_journal(handler, attempt, call, RecordedSteps(records), ending is not None)
         live = LiveWriter(attempt)
-        activity(connection.name, f"← {call['name']} call {call['skill']} for {claimed['key']}")
+        activity(connection.name, f"← {call['name']} call {call['skill']} for {claimed['key']}", caller=call["name"])
 
         # Only other skills can fill the places of a call that this replica has claimed.
         may_move = handler.limiter.is_shared and ending is None and not call.get("isPinned")

@@ -187,7 +187,7 @@ async def answer_ballot(connection: Connection, message: Message, function: Call
             log.exception("abstains", extra={"agent": connection.name})
             choice = []
             reason = " ".join(mask_secrets(describe_error(error)["message"]).split())[:200] or type(error).__name__
-        activity(connection.name, f"votes {', '.join(map(str, choice))}" if choice else "abstains")
+        activity(connection.name, f"votes {', '.join(map(str, choice))}" if choice else "abstains", is_detail=True)
         try:
             await connection.decision(
                 {"type": "vote", "decision": message["decision"], "choice": choice, "opinion": reason}, GRACE_SECONDS

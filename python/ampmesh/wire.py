@@ -44,9 +44,10 @@ def suggest(given: str, known: Iterable[str]) -> str:
     return "".join(f' Did you mean "{one}"?' for one in difflib.get_close_matches(given, list(known), 1))
 
 
-def activity(agent: str, line: str) -> None:
-    """A line that `ampmesh agent dev` prints."""
-    log.debug("%s", line, extra={"agent": agent})
+def activity(agent: str, line: str, *, is_detail: bool = False, caller: str | None = None) -> None:
+    """A line for `ampmesh agent dev`. client/define/activity.ts explains the facts by which it chooses lines."""
+    facts: Message = {"isDetail": is_detail} if caller is None else {"caller": caller}
+    log.debug("%s", line, extra={"agent": agent, "facts": facts})
 
 
 def now_ms() -> int:

@@ -38,7 +38,27 @@ test('the first program runs with one command, outside a project and without a n
   );
   expect([code, stdout], stderr).toEqual([0, 'reader: counter {"words":3}\n']);
   expect(stderr).toMatch(/^Loading first.ts…\nStarting a node…\n/);
-  expect(stderr).toContain('reader → call count');
+  expect(stderr.match(/.* call count/g)).toEqual(['  reader → call count']);
+});
+
+test('each event is printed once, and raw messages only on request', async () => {
+  cpSync(example('agents/survey.ts'), inFolder('survey.ts'));
+  const command = [...ampmesh, 'agent', 'dev', 'survey.ts'];
+  const plain = launch(command, alone('survey'));
+  await until(() => plain.said.stderr.includes('gets the outcome') && plain.said.stdout.includes('water'));
+  plain.child.kill('SIGTERM');
+
+  const { stderr } = await plain.ended;
+  expect(stderr.match(/^ +[a-z].*/gm)).toBeNull();
+  expect(stderr.match(/for bids|claims|votes yes/g)).toEqual([
+    'for bids',
+    'claims',
+    'votes yes',
+    'votes yes',
+  ]);
+
+  const raw = await runUntil([...command, '--messages'], 'water', alone('survey-raw'));
+  expect(raw.stderr).toMatch(/drone ← grower call probe.*grower → drone invite: Water it\?/s);
 });
 
 test('claims become facts on the temporary node, and a failed call without `await` ends no agent', async () => {

@@ -2,7 +2,9 @@
  * What a launcher and an agent host send each other, as lines of JSON. `agent-host.ts` and `python/ampmesh/__main__.py`
  * implement it. After an upgrade in place, a launcher of the previous release starts these programs, so only add to it.
  */
+
 import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
+import type { ActivityFacts } from '../../../client/internal.ts';
 import type { NodeAccess } from '../../../node/internal.ts';
 import type { LlmUsage, SkillReport, WorkCounts } from '../../../protocol/work/work-report.ts';
 
@@ -94,7 +96,8 @@ export type HostEvent =
   | { readonly kind: 'warning'; readonly text: string }
   /** The process ends after an error that `isFatal`. */
   | { readonly kind: 'error'; readonly name: string; readonly text: string; readonly isFatal?: boolean }
-  | { readonly kind: 'log' | 'activity'; readonly name: string; readonly text: string };
+  | { readonly kind: 'log'; readonly name: string; readonly text: string }
+  | ({ readonly kind: 'activity'; readonly name: string; readonly text: string } & ActivityFacts);
 
 export type Loaded = Extract<HostEvent, { kind: 'loaded' }>;
 export type Emit = (event: HostEvent | 'pong') => Promise<void>;

@@ -89,7 +89,9 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
         environment,
         isOnTrial: () => isOnTrial,
         onLog: (name, text) => emit({ kind: 'log', name, text }),
-        ...(replica === undefined && { onActivity: (name, text) => emit({ kind: 'activity', name, text }) }),
+        ...(replica === undefined && {
+          onActivity: (name, text, facts) => emit({ kind: 'activity', name, text, ...facts }),
+        }),
         onWarning: (text) => emit({ kind: 'warning', text }),
         async onError(name, error) {
           const isFatal = running.length > 0 && running.every(({ signal }) => signal.aborted);

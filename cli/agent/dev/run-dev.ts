@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { type HostOutput, type HostProcess, startHost } from '../../../apps/launch/host/host-process.ts';
 import type { Language, Loaded } from '../../../apps/launch/host/host-protocol.ts';
 import { reasonOf } from '../../../client/connection/index.ts';
+import type { ActivityFacts } from '../../../client/define/index.ts';
 import { isSupervised } from '../../../node/local/follow-supervisor.ts';
 import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes.ts';
 import { parseEnvironment, parseGraphChoice } from '../../../protocol/environment.ts';
@@ -15,17 +16,15 @@ import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
+import { type ActivityFlags, isActivityShown } from './choose-activity.ts';
 import { describeEnvironment, findCommonWrite, findTwin, ownEnvironment } from './choose-environment.ts';
 import { followTimeline } from './follow-timeline.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
-export interface DevInit extends NodeChoice {
+export interface DevInit extends NodeChoice, ActivityFlags {
   readonly watch: boolean;
   readonly environment?: string;
   readonly graph?: string;
-  readonly quiet?: boolean;
-  /** Prints the timeline without the agents' single messages. */
-  readonly timeline?: boolean;
   /** Ends the run once the running handlers have finished. */
   readonly signal: AbortSignal;
   readonly force: AbortSignal;
@@ -116,10 +115,12 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
     (file) => groups.find(({ language }) => language === (languageOf(file) ?? 'typescript'))?.changed(file),
     note,
   );
+  // Without a timeline, the agents' own lines are the only record.
+  const flags = isAdded && !init.quiet ? { messages: true } : init;
+  const listNames = (): readonly string[] => groups.flatMap((group) => group.listNames());
   const groups = languages.map((language) =>
     superviseAgents(language, paths, {
-      ...init,
-      quiet: init.quiet === true || init.timeline === true,
+      isShown: (facts) => isActivityShown(facts, flags, listNames()),
       nodeReady,
       chooseEnvironment,
       checkWrites,
@@ -148,7 +149,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
 }
 
 interface GroupInit {
-  readonly quiet?: boolean;
+  readonly isShown: (activity: ActivityFacts) => boolean;
   readonly nodeReady: Promise<unknown>;
   readonly watch: ((files: readonly string[]) => void) | undefined;
   readonly chooseEnvironment: (loaded: Loaded, isRunning: boolean) => Promise<string>;
@@ -161,7 +162,7 @@ interface GroupInit {
 function superviseAgents(
   language: Language,
   paths: readonly string[],
-  { quiet, nodeReady, watch, chooseEnvironment, checkWrites, fail }: GroupInit,
+  { isShown, nodeReady, watch, chooseEnvironment, checkWrites, fail }: GroupInit,
 ) {
   const hosts = new Set<HostProcess>();
   const sources = new Set<string>();
@@ -180,7 +181,7 @@ function superviseAgents(
     onText: (line, stream) => (stream === 'stdout' ? print : note)(block(line)),
     onEvent(event) {
       if (event.kind === 'log') print(block(`${event.name}: ${event.text}`));
-      if (event.kind === 'activity' && !quiet) note(`  ${event.name} ${event.text}`);
+      if (event.kind === 'activity' && isShown(event)) note(`  ${event.name} ${event.text}`);
       if (event.kind === 'warning') note(block(event.text));
       if (event.kind !== 'error') return;
       hasFailed = true;
@@ -261,6 +262,7 @@ function superviseAgents(
     language,
     reload,
     hasFailed: () => hasFailed,
+    listNames: () => started?.loaded.names ?? [],
     changed(file: string): void {
       // After a failed load, the missing piece may be any source file.
       const isWanted =
