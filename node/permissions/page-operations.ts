@@ -25,6 +25,8 @@ export const pageFileRoutes = {
 export const pageRoutes = {
   'GET /page/now': look,
   'GET /page/timeline': ask,
+  'GET /page/start': ask,
+  'GET /page/certificates/:id': operate,
   'GET /page/chats': ask,
   'GET /page/chats/:id': ask,
   'POST /page/chats': ask,

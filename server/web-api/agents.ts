@@ -11,7 +11,7 @@ import { loadOfAgent } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 import type { Traffic } from './traffic.ts';
 
-const listPublic = ({ peer }: Observability) =>
+export const listPublic = ({ peer }: Observability) =>
   [...peer.capabilities.index.records()]
     .map(({ body }) => body)
     .filter(({ audience }) => audience === 'mesh');

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import type { Known } from '../../client/graph/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
+import type { SpaceId } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import * as f from '../../protocol/message-fields.ts';
@@ -23,9 +24,16 @@ const itemsMax = 100;
 const searchedMax = 30;
 
 export function listMemories({ peer, journal }: Observability, viewer: PageViewer) {
+  const withVotes = new Set(peer.decisions.list().flatMap((vote) => ('space' in vote ? vote.space : [])));
+  const isOnlyForVotes = (id: SpaceId) =>
+    withVotes.has(id) &&
+    journal.find(id) === undefined &&
+    !peer.memory.storedSpace(id)?.graph.view.nodes.size;
+
   const spaces = peer.spaces
     .list()
-    .filter((id) => authorize(viewer.access, 'POST /memory').ok || viewer.isMember(id));
+    .filter((id) => authorize(viewer.access, 'POST /memory').ok || viewer.isMember(id))
+    .filter((id) => !isOnlyForVotes(id));
   return spaces
     .toSorted()
     .reverse()

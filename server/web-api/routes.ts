@@ -48,8 +48,9 @@ import {
 } from './search.ts';
 import { listFolders, listToolServers } from './shared.ts';
 import { operateAs, sourcesBodySchema } from './sources.ts';
+import { chooseStartPage } from './start-page.ts';
 import { listSearches, showSwarm } from './swarms.ts';
-import { showTimeline } from './timeline.ts';
+import { readCertificate, showTimeline } from './timeline.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
 
@@ -73,6 +74,8 @@ export function openPageIntegration(
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
     'GET /page/timeline': (viewer) => showTimeline(observability, viewer),
+    'GET /page/start': (viewer) => chooseStartPage(host, viewer),
+    'GET /page/certificates/:id': (_, { params }) => readCertificate(observability, String(params.id)),
     'GET /page/chats': ({ person }, { query }) =>
       person!.chats.list(typeof query.q === 'string' ? query.q : ''),
     'GET /page/chats/:id': (viewer, { params, res }) =>

@@ -1,8 +1,10 @@
 /** The node's recent timeline, as far as the viewer may see its events. */
 import type { Observability } from '../../node/observability/index.ts';
-import { maySeeEvent } from '../../node/permissions/index.ts';
+import { authorize, maySeeEvent } from '../../node/permissions/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import { presentEvent } from '../../node/runtime/present-event.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { JsonObject } from '../../protocol/json.ts';
 import { createDescriber, isRoutine, type TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { ShownTimeline } from './browser/api-types.ts';
 import type { PageViewer } from './person.ts';
@@ -19,8 +21,18 @@ export function showTimeline({ peer }: Observability, viewer: PageViewer): Shown
   const events = peer.events.since(peer.events.lastSeq - eventsMax, eventsMax);
   // The page Now has the node's problems, with their remedies.
   const entries = events.flatMap(toEntries).filter((entry) => !isRoutine(entry) && entry.kind !== 'problem');
-  return {
-    entries: entries.slice(-entriesMax),
-    isCut: events.length === eventsMax || entries.length > entriesMax,
-  };
+  const shown = entries.slice(-entriesMax);
+
+  const mayDownload = authorize(viewer.access, 'GET /page/certificates/:id').ok;
+  const certified = shown.flatMap(({ kind, topic = '' }) =>
+    mayDownload && kind === 'outcome' && peer.decisions.find(topic) !== undefined ? topic : [],
+  );
+  return { entries: shown, isCut: events.length === eventsMax || entries.length > entriesMax, certified };
+}
+
+/** The file for `ampmesh certificate verify`. @throws AmpError AMP-1502 */
+export function readCertificate({ peer }: Observability, vote: string): JsonObject {
+  const outcome = peer.decisions.find(vote);
+  if (outcome === undefined) throw new AmpError('AMP-1502', 'This node has no certificate of that vote.');
+  return outcome.certificate;
 }

@@ -315,7 +315,7 @@ test.runIf(hasSandbox && hasChromium)(
     const browser = await launchBrowser();
     atEnd(() => browser.close());
     const page = await browser.newPage();
-    await page.goto(await linkOf(node));
+    await page.goto(`${await linkOf(node)}&page=chat`);
     await page.getByLabel('Your question', { exact: true }).fill('/build a file');
     await page.keyboard.press('Enter');
     const slowly = { timeout: 150_000 };

@@ -130,7 +130,7 @@ test.runIf(hasChromium)(
     const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
     page.setDefaultTimeout(60_000);
     const faults = watchFaults(page, node.httpUrl);
-    await page.goto(await linkOf(node));
+    await page.goto(`${await linkOf(node)}&page=chat`);
     await page.getByLabel('Your question').waitFor();
     await page.goto(`${node.httpUrl}/#/jobs`);
     await page.getByLabel('Your question').fill(designRequest);

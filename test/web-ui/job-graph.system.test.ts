@@ -59,7 +59,7 @@ test.runIf(hasChromium)(
     const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
     page.setDefaultTimeout(60_000);
     const faults = watchFaults(page, node.httpUrl);
-    await page.goto(await linkOf(node));
+    await page.goto(`${await linkOf(node)}&page=chat`);
     await page.getByLabel('Your question').waitFor();
     await page.goto(`${node.httpUrl}/#/jobs`);
     await page.getByLabel('Your question').fill(question);
@@ -108,7 +108,7 @@ test.runIf(hasChromium)('without an LLM, the page has the chain of records and t
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   page.setDefaultTimeout(60_000);
   const faults = watchFaults(page, node.httpUrl);
-  await page.goto(await linkOf(node));
+  await page.goto(`${await linkOf(node)}&page=chat`);
   await page.getByLabel('Your question').waitFor();
   await page.goto(`${node.httpUrl}/#/jobs`);
   await page.getByLabel('Your question').fill('Why did ord-58213 fail?');

@@ -26,6 +26,7 @@ import {
 } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
 import { SwarmsCard } from './swarm/swarm-page.ts';
+import { TeamworkCard } from './teamwork-card.ts';
 
 const ends = new Map<string | undefined, readonly [Tone, string]>([
   [undefined, ['busy', 'Running']],
@@ -87,6 +88,7 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
   return [
     h1('', 'Jobs'),
     card('Ask the mesh', h(AskForm, null)),
+    h(TeamworkCard, null),
     h(SwarmsCard, null),
     now.me.may.includes('join') && h(BoardsCard, null),
     now.me.may.includes('operate') && h(FlowsCard, { of: 'flows' }),

@@ -27,6 +27,7 @@ import { button, card, div, failure, h1, labelled, loading, para, pre, tag } fro
 import { ActForm, Contained, textIn } from './parts/widgets.ts';
 import { SharedView } from './shared-view.ts';
 import { applyTheme, pageRights, Sidebar } from './sidebar.ts';
+import { StartView } from './start-page.ts';
 import { nodePageStyle } from './style.ts';
 import { SwarmPage } from './swarm/swarm-page.ts';
 import { TimelineView, timelineStyle } from './timeline-view.ts';
@@ -51,7 +52,7 @@ function Shell({ place }: { readonly place: string }) {
   }, [path]);
   if (now === undefined) return tag('main')('entrance', loading(error));
   const mayOpen = (name: string) => pageRights[name] === undefined || now.me.may.includes(pageRights[name]);
-  const section = [named ?? 'chat', 'chat', 'now'].find(mayOpen)!;
+  const section = [named ?? 'start', 'chat', 'now'].find(mayOpen)!;
   const onSignOut = () =>
     void signOut().catch(({ message }: Error) => setLeaveError(`Not signed out. ${message}`));
   const onHide = () => setSideOpen(false);
@@ -87,6 +88,7 @@ function Shell({ place }: { readonly place: string }) {
 }
 
 function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
+  if (section === 'start') return h(StartView, null);
   if (section === 'chat') return id ? h(ChatView, { now, id }) : h(NewChat, { now });
   if (section === 'shared') return h(SharedView, { now });
   if ((section === 'flows' || section === 'calls') && id) return h(FlowRunView, { id, of: section });
@@ -95,7 +97,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if (section === 'search') return h(ExplorePage, { query, me: now.me.did });
   if (section === 'assistants') return h(AssistantsView, {});
   if (section === 'access') return h(AccessView, {});
-  if (section === 'timeline') return h(TimelineView, { now });
+  if (section === 'timeline') return h(TimelineView, { now, topic: id && decodeURIComponent(id) });
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
   if (section === 'agents')

@@ -21,6 +21,7 @@ export const pageRights: Readonly<Record<string, Right>> = {
   ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
   ...{
     assistants: 'ask',
+    start: 'ask',
     timeline: 'ask',
     boards: 'join',
     swarms: 'ask',
@@ -80,7 +81,7 @@ export function Sidebar({
     ),
     may('ask') ? h(ChatList, { current: section === 'chat' ? id : undefined }) : div('history'),
     tag('details')(
-      { class: 'more', open: isMonitor || undefined },
+      { class: 'more', open: isMonitor || section === 'timeline' || undefined },
       tag('summary')('', 'Behind the scenes'),
       tag('nav')(
         { 'aria-label': 'Monitoring' },

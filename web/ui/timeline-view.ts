@@ -1,20 +1,24 @@
-/** The page Timeline: a card for each goal and what followed it, the latest first, beside the machines. */
+/** The page Timeline: a card for each goal and what followed it, the latest first, beside the machines and agents. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { ShownAgents, ShownNow, ShownTimeline } from '../../server/web-api/browser/api-types.ts';
+import { useNames } from './claims.ts';
 import { drawMesh } from './mesh-picture.ts';
+import { saveAs } from './parts/agent-files.ts';
 import { momentText } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { callNode, usePolled } from './parts/node-calls.ts';
 import {
   badge,
   button,
   card,
   checkable,
   div,
+  failure,
   h1,
   li,
   loading,
+  pageLink,
   para,
   small,
   span,
@@ -23,6 +27,7 @@ import {
   tag,
 } from './parts/tags.ts';
 import { AtWidth } from './parts/widgets.ts';
+import { ValuesTable } from './values-table.ts';
 
 export const timelineStyle = `
 @media (min-width: 70rem) { .split.with-timeline { grid-template-columns: minmax(0, 1fr) 18rem } }
@@ -31,6 +36,8 @@ export const timelineStyle = `
 .timeline .badge { justify-self: start }
 .timeline small { font-variant-numeric: tabular-nums }
 .timeline .reason { display: block }
+@media (max-width: 34rem) { .timeline li { gap: 0 .6rem } .timeline li > :last-child { grid-column: 1 / -1 } }
+.certificate { margin-top: .6rem }
 `;
 
 const machineEntriesMax = 8;
@@ -45,7 +52,14 @@ const tones: { readonly [Kind in TimelineEntry['kind']]?: Tone } = {
   replacement: 'warning',
 };
 
-export function TimelineView({ now: { nodes, node, me } }: { readonly now: ShownNow }) {
+interface TimelineProps {
+  readonly now: ShownNow;
+  /** Shows only the card of this coalition or vote. */
+  readonly topic: string | undefined;
+}
+
+export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps) {
+  const nameOf = useNames();
   const { value: live, error } = usePolled<ShownTimeline>('page/timeline', 2_000);
   const { value: known = { agents: [], talk: [] } } = usePolled<ShownAgents>('page/agents', 3_000);
   const [paused, pause] = useState<ShownTimeline>();
@@ -53,7 +67,9 @@ export function TimelineView({ now: { nodes, node, me } }: { readonly now: Shown
   const timeline = paused ?? live;
   if (timeline === undefined) return loading(error);
 
-  const groups = groupEntries(timeline.entries).filter((group) => !isFaultsOnly || group.some(isTrouble));
+  const groups = groupEntries(timeline.entries)
+    .filter((group) => topic === undefined || group.some((entry) => entry.topic === topic))
+    .filter((group) => !isFaultsOnly || group.some(isTrouble));
   const machines = timeline.entries.filter(({ kind }) => kind === 'machine').slice(-machineEntriesMax);
   const onChange = () => setFaultsOnly(!isFaultsOnly);
   return [
@@ -72,15 +88,21 @@ export function TimelineView({ now: { nodes, node, me } }: { readonly now: Shown
       'split with-timeline',
       div(
         'stack',
+        topic === undefined
+          ? h(ValuesTable, { nameOf, isBrief: true })
+          : pageLink('timeline', 'Show the whole timeline'),
         groups.length === 0 &&
-          para('', 'Nothing yet. Bids and awards appear on the node of the agent that calls for bids.'),
-        groups
-          .reverse()
-          .map((group) => div(group.some(isTrouble) ? 'card warning' : 'card', drawEntries(group))),
+          para(
+            '',
+            topic === undefined
+              ? 'Nothing yet. Bids and awards appear on the node of the agent that calls for bids.'
+              : 'This card is not among the latest entries.',
+          ),
+        groups.reverse().map((group) => drawCard(group, timeline.certified)),
         timeline.isCut && para('quiet', '“ampmesh events” prints the earlier entries.'),
       ),
       card(
-        'Machines',
+        'Machines and agents',
         h(AtWidth, { draw: (width) => drawMesh(nodes, { ...known, talk: [] }, width) }),
         machines.reverse().map((entry) => para('', small(momentText(entry.atMs)), ' ', drawSentence(entry))),
       ),
@@ -108,6 +130,35 @@ function startsCard({ kind, atMs }: TimelineEntry, latest: readonly TimelineEntr
   if (latest === undefined || kind === 'goal') return true;
   if (kind === 'question' && latest.some((entry) => entry.kind === 'question')) return true;
   return latest.length >= cardMax.entries || atMs - latest.at(-1)!.atMs > cardMax.pauseMs;
+}
+
+function drawCard(entries: readonly TimelineEntry[], certified: readonly string[]) {
+  const votes = new Set(entries.flatMap(({ topic = '' }) => (certified.includes(topic) ? topic : [])));
+  return div(
+    entries.some(isTrouble) ? 'card warning' : 'card',
+    drawEntries(entries),
+    [...votes].map((vote) => h(CertificateButton, { key: vote, vote })),
+  );
+}
+
+function CertificateButton({ vote }: { readonly vote: string }) {
+  const [error, setError] = useState<string>();
+  const file = `certificate-${vote.slice(-8)}.json`;
+
+  async function download(): Promise<void> {
+    setError(undefined);
+    saveAs(file, await (await callNode(`page/certificates/${vote}`)).text());
+  }
+
+  return div(
+    'row certificate',
+    button(
+      'Download the certificate',
+      () => void download().catch(({ message }: Error) => setError(message)),
+    ),
+    small(`“ampmesh certificate verify ${file}” checks it without a node.`),
+    failure(error),
+  );
 }
 
 function drawEntries(entries: readonly TimelineEntry[]) {

@@ -12,9 +12,16 @@ const valuesMax = 100;
 
 const valueText = (value: unknown) => shortly(JSON.stringify(value), 80);
 
-export function ValuesTable({ nameOf }: { readonly nameOf: NameOf }) {
+interface ValuesProps {
+  readonly nameOf: NameOf;
+  /** Shows few rows at first, and no empty table. */
+  readonly isBrief?: boolean;
+}
+
+export function ValuesTable({ nameOf, isBrief }: ValuesProps) {
   const { value: beliefs, error } = useMemory<CountedBelief>({ what: 'beliefs', filter: { space } });
-  const [shown, more] = useFirst(beliefs ?? [], 20);
+  const [shown, more] = useFirst(beliefs ?? [], isBrief ? 5 : 20);
+  if (isBrief && shown.length === 0) return null;
 
   function listNames(dids: readonly string[]): string {
     const rest = dids.length - namedMax;

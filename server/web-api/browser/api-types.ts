@@ -45,6 +45,12 @@ export interface ShownTimeline {
   /** The oldest first. */
   readonly entries: readonly TimelineEntry[];
   readonly isCut: boolean;
+  /** The ids of the votes whose certificate the viewer may download. */
+  readonly certified: readonly string[];
+}
+
+export interface StartPage {
+  readonly page: 'chat' | 'timeline';
 }
 
 export interface Attention {
