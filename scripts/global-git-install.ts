@@ -2,9 +2,12 @@
  * Makes `npm install --global git+…` work. To prepare a clone, npm runs a second `npm install` in it, which inherits
  * `--global`. So that one installs no build tools. Instead it replaces the folder that the first npm is filling with a link
  * to the temporary clone.
+ *
+ * Dependencies that the first npm unpacked meanwhile would be lost, with a warning for each file. But npm unpacks a package
+ * that has `bundleDependencies` before all others. That is the only reason why package.json bundles one small library.
  */
 import { execSync } from 'node:child_process';
-import { cpSync, lstatSync, mkdirSync, readlinkSync, realpathSync, rmSync, unlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, readlinkSync, realpathSync, unlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 const {
@@ -29,18 +32,9 @@ export async function prepareGlobalGitInstall(clone: string, build: () => Promis
     mkdirSync(target, { recursive: true });
     return;
   }
-  const npm = (words: string) =>
-    execSync(
-      `npm ${words} --global=false --location=project --prefix=. --ignore-scripts --no-audit --no-fund`,
-      { cwd: clone, stdio: 'inherit' },
-    );
-  npm('ci --include=dev');
+  execSync(
+    'npm ci --include=dev --global=false --location=project --prefix=. --ignore-scripts --no-audit --no-fund',
+    { cwd: clone, stdio: 'inherit' },
+  );
   await build();
-  // The dependencies that the first npm had unpacked were deleted with their folder.
-  npm('prune --omit=dev');
-  rmSync(join(target, 'node_modules'), { recursive: true, force: true, maxRetries: 3 });
-  cpSync(join(clone, 'node_modules'), join(target, 'node_modules'), {
-    recursive: true,
-    verbatimSymlinks: true,
-  });
 }
