@@ -16,7 +16,7 @@ if (tier === 'check') {
   const ends = await Promise.all(checks.map((child) => once(child, 'exit')));
   if (ends.some(([code]) => code !== 0)) process.exit(1);
 }
-const env = { ...process.env, AMPMESH_TEST_TIER: { check: 'quick', gate: 'system' }[tier] ?? tier };
+const env = { ...process.env, AMPMESH_TEST_TIER: tier === 'check' ? 'quick' : tier };
 const files = tier === 'gate' ? gateFiles : [];
 const tests = spawn(process.execPath, [vitest, 'run', ...files, ...words], { env, stdio: 'inherit' });
 process.on('SIGTERM', () => tests.kill());

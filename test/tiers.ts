@@ -5,6 +5,7 @@
  * - `system` (`npm run test:system`): every `*.system.test.ts`. These kill processes, move large files, install packages or call a real LLM.
  * - `long` (`npm run test:long -- FILTER`): all files, including `*.long.test.ts`, at their full sizes. This takes hours.
  *
+ * The value `gate` (`npm run test:gate`) is the system tier, but only with the files of `gate-files.ts`.
  * `tier-lists.ts` moves slow files to the system tier, and reproductions and most demos to the long tier.
  */
 const tiers = ['quick', 'system', 'long'] as const;
@@ -12,6 +13,8 @@ export type Tier = (typeof tiers)[number];
 
 export const tier: Tier = readTier();
 export const isLong = tier === 'long';
+/** The gate skips slow cases whose feature has another test there. `.ci/run all` runs them. */
+export const isGate = process.env.AMPMESH_TEST_TIER === 'gate';
 
 /** The first seed of a seeded test. Set `AMPMESH_TEST_SEED` to start at a seed that failed. */
 export function readFirstSeed(usual: number): number {
@@ -26,6 +29,8 @@ export function reportMissing(what: string): void {
 
 function readTier(): Tier {
   const name = process.env.AMPMESH_TEST_TIER ?? 'quick';
+  if (name === 'gate') return 'system';
+
   const found = tiers.find((one) => one === name);
   if (found === undefined)
     throw new Error(`AMPMESH_TEST_TIER must be one of ${tiers.join(', ')}, not "${name}".`);

@@ -7,6 +7,7 @@ import { connectAgent, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { ownPortFlags } from '../service/service-machine.ts';
+import { isGate } from '../tiers.ts';
 
 const { mesh, launch } = useIntegrationMesh();
 const example = (name: string) => fromRoot(`examples/${name}`);
@@ -138,24 +139,27 @@ export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word
   await ended;
 });
 
-test('the service keeps a file’s agents running, and adding it again runs its edit', async () => {
-  cpSync(example('agents/first.ts'), inFolder('agents.ts'));
-  const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
-  const { stderr } = await run('up', ...(await ownPortFlags()));
-  try {
-    expect(stderr).toMatch(/^Starting/);
-    expect((await run('add', 'agents.ts')).code).toBe(0);
-    await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
-    const source = readFileSync(inFolder('agents.ts'), 'utf8');
-    writeFileSync(inFolder('agents.ts'), `${source}(`);
-    expect((await run('add', 'agents.ts')).stderr).toContain('its earlier code keeps running');
-    writeFileSync(inFolder('agents.ts'), source.replace('one two three', 'one two'));
-    expect((await run('add', 'agents.ts')).stderr).toContain('Restarted agents');
-    await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":2}'));
-  } finally {
-    await run('down');
-  }
-});
+test.skipIf(isGate)(
+  'the service keeps a file’s agents running, and adding it again runs its edit',
+  async () => {
+    cpSync(example('agents/first.ts'), inFolder('agents.ts'));
+    const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
+    const { stderr } = await run('up', ...(await ownPortFlags()));
+    try {
+      expect(stderr).toMatch(/^Starting/);
+      expect((await run('add', 'agents.ts')).code).toBe(0);
+      await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
+      const source = readFileSync(inFolder('agents.ts'), 'utf8');
+      writeFileSync(inFolder('agents.ts'), `${source}(`);
+      expect((await run('add', 'agents.ts')).stderr).toContain('its earlier code keeps running');
+      writeFileSync(inFolder('agents.ts'), source.replace('one two three', 'one two'));
+      expect((await run('add', 'agents.ts')).stderr).toContain('Restarted agents');
+      await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":2}'));
+    } finally {
+      await run('down');
+    }
+  },
+);
 
 test.each([
   ['triage.ts', 'commander: checkout: roll back, by 4 ballots'],

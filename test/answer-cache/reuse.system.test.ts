@@ -1,4 +1,5 @@
 /** What the agents did decides whether an answer is reused: in every language, and through every interface. */
+
 import { beforeAll, expect, test, vi } from 'vitest';
 import { recallAnswer } from '../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { isGate } from '../tiers.ts';
 
 const { mesh, atEnd, launch, carryJobs } = useIntegrationMesh();
 let asker: Agent;
@@ -123,7 +125,7 @@ test.each([false, true])('a command is cached only if it is declared pure: %s', 
   expect((await ask('Is the build green?')).remembered !== undefined).toBe(pure);
 });
 
-test('MCP, A2A, Python and the web UI follow the same rule', async () => {
+test.skipIf(isGate)('MCP, A2A, Python and the web UI follow the same rule', async () => {
   carryJobs();
   const { httpUrl, token } = mesh.nodes[0]!;
   async function post(path: string, body: object) {

@@ -1,4 +1,5 @@
 /** Hosts that share what a profile describes: through real OpenSSH, and with the command of the DaemonSet. */
+
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, readFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { modelSocket } from '../../node/adapters/embedders/release-models.ts';
 import { sentenceModels } from '../../node/adapters/embedders/sentence-model.ts';
 import { ServiceMachine } from '../service/service-machine.ts';
+import { isGate } from '../tiers.ts';
 import { configureServices, hasClusterServices } from './hosts/cluster-services.ts';
 import { cutOff, type Namespace, TestNetwork, whyNoHosts } from './hosts/network.ts';
 
@@ -140,16 +142,19 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     expect(Math.max(...priorities)).toBeGreaterThanOrEqual(5);
   });
 
-  test('a host that is cut off is named as missing, and a pod that has ended is not', async () => {
-    const reconnect = cutOff(hosts.get('web01')!);
-    await head.untilOutput(
-      /(log on web01|web01 \([^)]*log\)) was not searched.*1 of 2 machines answered/s,
-      ...ask(),
-    );
-    reconnect();
+  test.skipIf(isGate)(
+    'a host that is cut off is named as missing, and a pod that has ended is not',
+    async () => {
+      const reconnect = cutOff(hosts.get('web01')!);
+      await head.untilOutput(
+        /(log on web01|web01 \([^)]*log\)) was not searched.*1 of 2 machines answered/s,
+        ...ask(),
+      );
+      reconnect();
 
-    container.kill();
-    await once(container, 'exit');
-    expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('worker7');
-  });
+      container.kill();
+      await once(container, 'exit');
+      expect(await head.untilOutput(/loaded config/, ...ask())).not.toContain('worker7');
+    },
+  );
 });

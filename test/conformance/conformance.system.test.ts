@@ -1,4 +1,5 @@
 /** `ampmesh conformance`, as a third party runs it, and whether an agent that passes it can work in a real team. */
+
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -8,6 +9,7 @@ import { openLlm } from '../../server/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
+import { isGate } from '../tiers.ts';
 
 const member = join(import.meta.dirname, 'member.ts');
 const example = (name: string) => join(import.meta.dirname, '../../examples', name);
@@ -45,7 +47,7 @@ test.each([
   expect(report).toMatchObject({ code: 0, ok: true, role, untested: [] });
 });
 
-test.each([
+test.skipIf(isGate).each([
   ['skips-grant', 'B1'],
   ['overspends', 'B3'],
   ['no-heartbeat', 'W3'],

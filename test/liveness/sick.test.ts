@@ -1,7 +1,7 @@
 /** A mesh with one sick worker nearly equals that mesh without it. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { testMesh } from '../../testing/index.ts';
-import { isLong, readFirstSeed } from '../tiers.ts';
+import { isGate, isLong, readFirstSeed } from '../tiers.ts';
 import { inFlowWorld } from '../workflows/flow-world.ts';
 import { pause } from './scene.ts';
 import { applyLoad, sicknesses, type Way, ways } from './sick-scene.ts';
@@ -39,7 +39,7 @@ const measures = [
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
-describe.each(measures)('%s', (name, measure) => {
+describe.each(measures.filter(([name]) => !isGate || !/ask|contract/.test(name)))('%s', (name, measure) => {
   // Signed messages cost far more to simulate than calls. The failures come at the start, so their limit stays.
   const count = isLong || /call|queue|ask/.test(name) ? 240 : 24;
   let healthy: ReturnType<typeof measure> | undefined;

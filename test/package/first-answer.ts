@@ -1,4 +1,5 @@
 /** A user who has only a provider's key gets a cited answer with `up`, two `add` and `ask`. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { type ProviderName, startProvider } from '../providers/loopback-providers.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { isGate } from '../tiers.ts';
 
 /** The scripted model reads seven annexes for this, which do not fit into 8,192 tokens. */
 const question = 'How much notice does the Acme contract need?';
@@ -28,7 +30,8 @@ export async function expectFirstAnswers(installed: string): Promise<void> {
 
   await machine.run('up', ...(await ownPortFlags()));
   await machine.run('add', 'contracts');
-  for (const name of ['openai', 'anthropic', 'gemini'] as const) await expectCitedAnswer(machine, name);
+  const providers: readonly ProviderName[] = isGate ? ['openai'] : ['openai', 'anthropic', 'gemini'];
+  for (const name of providers) await expectCitedAnswer(machine, name);
   await expectAdvice(machine);
 
   const git = (...words: string[]) =>

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { whyNoHosts } from '../cluster/hosts/network.ts';
-import { isLong } from '../tiers.ts';
+import { isGate, isLong } from '../tiers.ts';
 import { expectFirstAnswers } from './first-answer.ts';
 import { installPacked } from './install-packed.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
@@ -38,7 +38,19 @@ function run(command: string, args: readonly string[], cwd = home): Promise<stri
   });
 }
 
-beforeAll(() => installPacked(folder).then(() => undefined), 900_000);
+const resolved = join(folder, 'resolved');
+let resolving: Promise<unknown>;
+
+beforeAll(async () => {
+  await installPacked(folder);
+
+  // This mostly waits for the registry, so it runs beside the other tests. The last one reports its failure.
+  mkdirSync(resolved);
+  writeFileSync(join(resolved, 'package.json'), '{}');
+  const [packed] = globSync(join(folder, '*.tgz'));
+  resolving = run('npm', ['install', '--package-lock-only', '--no-audit', packed!], resolved);
+  resolving.catch(() => undefined);
+}, 900_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
@@ -75,28 +87,6 @@ test('table queries and Parquet files need no further installation', async () =>
     await runInstalled('down');
   }
 });
-
-test('npm chooses the tested network libraries, and one copy of their interface', async () => {
-  const empty = join(folder, 'resolved');
-  mkdirSync(empty);
-  writeFileSync(join(empty, 'package.json'), '{}');
-  await run(
-    'npm',
-    ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!],
-    empty,
-  );
-  function listLibraries(where: string): string[] {
-    const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
-    return Object.entries<{ version: string; dev?: boolean }>(packages)
-      .filter(([, { dev }]) => dev !== true)
-      .map(([path, { version }]) => `${path.split('node_modules/').at(-1)} ${version}`)
-      .filter((one) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(one))
-      .sort();
-  }
-  const chosen = listLibraries(empty);
-  expect(chosen).toEqual(listLibraries(root));
-  expect(chosen.filter((one) => one.startsWith('@libp2p/interface '))).toHaveLength(1);
-}, 600_000);
 
 test(
   'the exports of 0.5.0 remain, and its running service survives an upgrade in place',
@@ -151,7 +141,7 @@ const runInstalled = (...args: string[]) =>
   run(process.execPath, [join(modules, 'ampmesh/cli/ampmesh.js'), ...args]);
 
 test('the installed command loads its benchmarks, simulation models and replications', async () => {
-  for (const name of isLong ? ['ws', 'ask'] : ['ask'])
+  for (const name of [...(isLong ? ['ws'] : []), ...(isGate ? [] : ['ask'])])
     expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
   expect(JSON.parse(await runInstalled('bench', 'citations', '--json')).figures.answers).toBe(100);
   expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');
@@ -190,7 +180,10 @@ test.runIf(isLong).each(['the packed file', 'a git URL'])(
   async (source) => {
     const prefix = mkdtempSync(join(folder, 'global-'));
     const from = source === 'a git URL' ? `git+file://${root}` : globSync(join(folder, '*.tgz'))[0]!;
-    await run('npm', ['install', '--global', '--prefer-offline', '--prefix', prefix, from], folder);
+    const install = ['install', '--global', '--prefer-offline', '--loglevel=warn', '--prefix', prefix, from];
+    expect(await run('sh', ['-c', 'npm "$@" 2>&1', 'sh', ...install], folder)).not.toContain(
+      'TAR_ENTRY_ERROR',
+    );
     expect(await run(join(prefix, 'bin/ampmesh'), ['--version'])).toMatch(/^\d+\.\d+/);
     await expectOnDemandFeatures(join(prefix, 'lib/node_modules/ampmesh'));
     if (source === 'a git URL') await expectReadmeWorks(join(prefix, 'lib/node_modules/ampmesh'));
@@ -232,3 +225,18 @@ test('a program starts a complete node from the installed package: web UI, MCP a
     isAnswered: true,
   });
 });
+
+test('npm chooses the tested network libraries, and one copy of their interface', async () => {
+  await resolving;
+  function listLibraries(where: string): string[] {
+    const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
+    return Object.entries<{ version: string; dev?: boolean }>(packages)
+      .filter(([, { dev }]) => dev !== true)
+      .map(([path, { version }]) => `${path.split('node_modules/').at(-1)} ${version}`)
+      .filter((one) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(one))
+      .sort();
+  }
+  const chosen = listLibraries(resolved);
+  expect(chosen).toEqual(listLibraries(root));
+  expect(chosen.filter((one) => one.startsWith('@libp2p/interface '))).toHaveLength(1);
+}, 600_000);

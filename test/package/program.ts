@@ -1,5 +1,6 @@
 /** A program as users write it, by the names of the package alone: a node, and an agent that is found and asked. */
-import { type Agent, AmpError, connectAgent, createAgentKey, type Did, fromStore } from 'ampmesh/client';
+import { type Agent, AmpError, connectAgent, createAgentKey, type Did } from 'ampmesh';
+import { fromStore } from 'ampmesh/client';
 import { createSimilarity, openSqliteStore, type RunningNode, startNode } from 'ampmesh/node';
 
 const data = process.argv[2] ?? 'own-node';

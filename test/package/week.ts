@@ -17,6 +17,7 @@ import { type MockWindow, openMockWindow, untilText } from '../assistants/mock-w
 import { pitfall, projectOf } from '../assistants/two-machines.ts';
 import { type Person, startTeam, type Team, teamFacts } from '../harness/team.ts';
 import type { ServiceMachine } from '../service/service-machine.ts';
+import { isGate } from '../tiers.ts';
 
 const { handbook, payroll } = teamFacts;
 /** In the private sources, in a credential of a log and of a lesson, and in Olga's state. None may reach Dana. */
@@ -24,7 +25,7 @@ const markers = /91000 euros|zqlog7x|zqlesson7x|zqstate|zqbank/;
 
 const state = { name: 'cases', initial: { notes: [] as string[] } };
 const file = defineSkill({ name: 'file', description: 'Files a note', state, audience: ['olga'] });
-const writeDesk = (version: number) => `import { defineAgent, defineSkill } from 'ampmesh/client';
+const writeDesk = (version: number) => `import { defineAgent, defineSkill } from 'ampmesh';
 const file = defineSkill(${JSON.stringify(file)});
 export const desk = defineAgent({ name: 'desk', skills: [file.handle((text, _, { state }) => 'v${version} note ' + state.notes.push(text))] });`;
 const spareAgent = `import { defineAgent } from 'ampmesh/client';
@@ -137,32 +138,36 @@ export function testWeek(command: string): void {
     await endDay();
   });
 
-  test('Wednesday night: agents roll back a bad release once, after an approval', async () => {
-    const { office, gpu } = team;
-    const shop = await startShop(join(gpu.home, 'web'));
-    onTestFinished(shop.stop);
-    await gpu.run('add', 'web');
+  test.skipIf(isGate)(
+    'Wednesday night: agents roll back a bad release once, after an approval',
+    async () => {
+      const { office, gpu } = team;
+      const shop = await startShop(join(gpu.home, 'web'));
+      onTestFinished(shop.stop);
+      await gpu.run('add', 'web');
 
-    cpSync(join(command, '../../examples/on-call'), join(office.home, 'on-call'), { recursive: true });
-    const runbook = readFileSync(join(office.home, 'on-call/runbook.ts'), 'utf8');
-    office.write('on-call/runbook.ts', runbook.replace('role=web', 'gpu'));
-    office.env.OPS_URL = shop.url;
-    await office.run('deploy', 'on-call', '--env', 'OPS_URL', '--trial', '1s');
+      cpSync(join(command, '../../examples/on-call'), join(office.home, 'on-call'), { recursive: true });
+      const runbook = readFileSync(join(office.home, 'on-call/runbook.ts'), 'utf8');
+      office.write('on-call/runbook.ts', runbook.replace('role=web', 'gpu'));
+      office.env.OPS_URL = shop.url;
+      await office.run('deploy', 'on-call', '--env', 'OPS_URL', '--trial', '1s');
 
-    shop.deployBadRelease();
-    const [{ id }] = JSON.parse(
-      await office.untilOutput(/roll-back.*A release went out/, 'approvals', '--json'),
-    );
-    expect(await shop.visit()).toBe(500);
-    await office.run('approvals', 'approve', id);
-    await office.untilOutput(/repaired/, 'logs', 'on-call');
-    expect(await shop.visit()).toBe(200);
-    expect(shop.listActions().filter((action) => action !== 'page')).toEqual(['roll-back']);
+      shop.deployBadRelease();
+      const [{ id }] = JSON.parse(
+        await office.untilOutput(/roll-back.*A release went out/, 'approvals', '--json'),
+      );
+      expect(await shop.visit()).toBe(500);
+      await office.run('approvals', 'approve', id);
+      await office.untilOutput(/repaired/, 'logs', 'on-call');
+      expect(await shop.visit()).toBe(200);
+      expect(shop.listActions().filter((action) => action !== 'page')).toEqual(['roll-back']);
 
-    await office.run('deploy', 'remove', 'on-call');
-    await gpu.run('remove', 'web');
-    await endDay();
-  }, 600_000);
+      await office.run('deploy', 'remove', 'on-call');
+      await gpu.run('remove', 'web');
+      await endDay();
+    },
+    600_000,
+  );
 
   test('Thursday: the upgraded agent keeps its state, and a dropped one is named', async () => {
     team.office.write('desk/agents.ts', writeDesk(2));

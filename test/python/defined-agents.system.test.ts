@@ -15,7 +15,7 @@ import {
 import { writeGuideFiles } from '../agents/guide.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
-import { isLong } from '../tiers.ts';
+import { isGate, isLong } from '../tiers.ts';
 import { copySource, openSharedVenv } from './venv.ts';
 
 const { mesh, launch, atEnd } = useIntegrationMesh();
@@ -159,7 +159,7 @@ test('a new project, the guide’s programs and the package’s own tests pass w
     'source/tests/test_calls.py',
     'source/tests/test_state.py',
     'source/tests/test_runs.py',
-    'source/tests/test_liveness.py',
+    ...(isGate ? [] : ['source/tests/test_liveness.py']),
     // Python has no virtual time, so a long pause of a busy machine would fail it.
     ...(isLong ? ['source/tests/test_crowds.py'] : []),
   ];

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
-import { tier } from '../tiers.ts';
+import { isGate, tier } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
@@ -40,7 +40,7 @@ async function search(page: Page, text: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
-test.skipIf(!hasChromium)(
+test.skipIf(!hasChromium || isGate)(
   'a spike leads to its hosts, its first line and its commit, and a link grants nothing',
   async () => {
     const { page, browser, laptop, mesh, sources, share, faults, press, see, inspect } = await openExplore();

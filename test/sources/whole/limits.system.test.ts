@@ -1,8 +1,10 @@
 /** Differing types, copies, masks, limits and malformed replies. All data is invented. */
+
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { connectSources } from '../../../client/index.ts';
 import type { QueryResult, Rows } from '../../../protocol/sources/index.ts';
+import { isGate } from '../../tiers.ts';
 import { toAccessLine } from '../central-copy.ts';
 import { openOracle, startOwners } from './one-database.ts';
 
@@ -10,7 +12,7 @@ const listGaps = ({ coverage }: QueryResult) =>
   coverage.gaps.map(({ severity, source = '' }) => `${severity} ${source}`.trim());
 const complete = (...rows: unknown[][]) => ({ rows, coverage: { isComplete: true } });
 
-test('files with other types, names and columns form one table', async () => {
+test.skipIf(isGate)('files with other types, names and columns form one table', async () => {
   const { share, whole, sources } = await startOwners();
   const log = toAccessLine({ second: 1, customer: 1, path: '/', status: 200, ms: 5 });
   await share('web1', {
@@ -170,24 +172,30 @@ test('a malformed part is a gap of its source, and a large one is computed or re
   expect(listGaps(await whole('SELECT sum(v) FROM t'))).toEqual(['failed odd']);
 });
 
-test('one source may use the bytes that others leave, and a long query does not fail a short one', async () => {
-  const { share, sources, asker } = await startOwners();
-  await share('large', { 'big.csv': 'n\n3000\n', 'app.log': '2026-03-09T08:00:00Z started\n' });
-  await share('small', { 'tiny.csv': 'n\n1\n' });
-  const others = Array.from({ length: 7 }, (_, at) => [`other${at}`, 'FROM tiny']);
-  const sql = { wide: "SELECT unnest(range(n)), repeat('x', 1000) FROM big", ...Object.fromEntries(others) };
-  expect(await sources.query({ sql, merge: 'SELECT count(*) FROM wide' })).toMatchObject(complete([3000]));
+test.skipIf(isGate)(
+  'one source may use the bytes that others leave, and a long query does not fail a short one',
+  async () => {
+    const { share, sources, asker } = await startOwners();
+    await share('large', { 'big.csv': 'n\n3000\n', 'app.log': '2026-03-09T08:00:00Z started\n' });
+    await share('small', { 'tiny.csv': 'n\n1\n' });
+    const others = Array.from({ length: 7 }, (_, at) => [`other${at}`, 'FROM tiny']);
+    const sql = {
+      wide: "SELECT unnest(range(n)), repeat('x', 1000) FROM big",
+      ...Object.fromEntries(others),
+    };
+    expect(await sources.query({ sql, merge: 'SELECT count(*) FROM wide' })).toMatchObject(complete([3000]));
 
-  const stop = new AbortController();
-  const endless = {
-    sql: 'SELECT sum(hash(range, text)) FROM lines, range(1e14::BIGINT)',
-    timeoutMs: 240_000,
-  };
-  const long = connectSources(asker, { signal: stop.signal }).query(endless);
-  for (let count = 0; count < 2; count += 1)
-    expect(await sources.query({ sql: 'SELECT count(*) FROM lines', whole: true })).toMatchObject(
-      complete([1]),
-    );
-  stop.abort();
-  await Promise.allSettled([long]);
-});
+    const stop = new AbortController();
+    const endless = {
+      sql: 'SELECT sum(hash(range, text)) FROM lines, range(1e14::BIGINT)',
+      timeoutMs: 240_000,
+    };
+    const long = connectSources(asker, { signal: stop.signal }).query(endless);
+    for (let count = 0; count < 2; count += 1)
+      expect(await sources.query({ sql: 'SELECT count(*) FROM lines', whole: true })).toMatchObject(
+        complete([1]),
+      );
+    stop.abort();
+    await Promise.allSettled([long]);
+  },
+);
