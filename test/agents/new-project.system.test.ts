@@ -1,6 +1,6 @@
 /** A project from `ampmesh agent new`, as a colleague gets it: cloned into an empty home folder, without the author's files. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -26,6 +26,9 @@ async function cloneNewProject(language: string, ...prepare: readonly string[][]
   await run(home, ['git', 'clone', own, 'project']);
   rmSync(own, { recursive: true });
   const project = join(home, 'project');
+  const notes = readFileSync(join(project, 'AGENTS.md'), 'utf8');
+  const named = [...notes.matchAll(/`([\w./]+\.(?:ts|py))`/g)].map(([, name]) => name!);
+  expect(named.map((name) => existsSync(join(project, name)))).toEqual([true, true]);
   for (const name of readdirSync(project).filter((one) => /\.(json|txt)$/.test(one)))
     expect(readFileSync(join(project, name), 'utf8')).not.toMatch(/file:(\/|\.\.)|^\//m);
   return { project, inClone: (...command: string[]) => run(project, command, { HOME: home }) };

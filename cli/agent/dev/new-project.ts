@@ -5,6 +5,7 @@ import type { Language } from '../../../apps/launch/host/host-protocol.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { command, print } from '../../screen.ts';
+import { writeAssistantNotes } from './assistant-notes.ts';
 import { buildWheel, listPythonPins, readClientTarball } from './client-packages.ts';
 
 const pythonLibraries = ['pydantic', 'cryptography', 'pytest', 'time-machine'];
@@ -50,7 +51,9 @@ export function writeNewProject(names: readonly string[], language: Language): v
           'tsconfig.json': json({ compilerOptions }),
           '.gitignore': 'node_modules\nampmesh-out\n',
         };
-  const all = { ...files, [vendored]: client };
+  // A folder's own notes for assistants stay.
+  const notes = !existsSync(join(folder, 'AGENTS.md')) && { 'AGENTS.md': writeAssistantNotes(language) };
+  const all = { ...files, ...notes, [vendored]: client };
   const taken = Object.keys(all).find((name) => existsSync(join(folder, name)));
   if (taken !== undefined)
     throw new AmpError('AMP-1502', `${join(folder, taken)} already exists. Choose another folder.`);
