@@ -1,5 +1,5 @@
 // Two agents forecast the weather. Only the next day shows who was right, so no check could tell.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const forecast = defineSkill({ name: 'forecast', description: 'Forecasts the weather', readOnly: true });
 

@@ -7,6 +7,7 @@ import { connectAgent, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { ownPortFlags } from '../service/service-machine.ts';
+import { isGate } from '../tiers.ts';
 
 const { mesh, launch } = useIntegrationMesh();
 const example = (name: string) => fromRoot(`examples/${name}`);
@@ -38,11 +39,31 @@ test('the first program runs with one command, outside a project and without a n
   );
   expect([code, stdout], stderr).toEqual([0, 'reader: counter {"words":3}\n']);
   expect(stderr).toMatch(/^Loading first.ts…\nStarting a node…\n/);
-  expect(stderr).toContain('reader → call count');
+  expect(stderr.match(/.* call count/g)).toEqual(['  reader → call count']);
+});
+
+test('each event is printed once, and raw messages only on request', async () => {
+  cpSync(example('agents/survey.ts'), inFolder('survey.ts'));
+  const command = [...ampmesh, 'agent', 'dev', 'survey.ts'];
+  const plain = launch(command, alone('survey'));
+  await until(() => plain.said.stderr.includes('gets the outcome') && plain.said.stdout.includes('water'));
+  plain.child.kill('SIGTERM');
+
+  const { stderr } = await plain.ended;
+  expect(stderr.match(/^ +[a-z].*/gm)).toBeNull();
+  expect(stderr.match(/for bids|claims|votes yes/g)).toEqual([
+    'for bids',
+    'claims',
+    'votes yes',
+    'votes yes',
+  ]);
+
+  const raw = await runUntil([...command, '--messages'], 'water', alone('survey-raw'));
+  expect(raw.stderr).toMatch(/drone ← grower call probe.*grower → drone invite: Water it\?/s);
 });
 
 test('claims become facts on the temporary node, and a failed call without `await` ends no agent', async () => {
-  const source = `import { defineAgent } from 'ampmesh/client';
+  const source = `import { defineAgent } from 'ampmesh';
 export const checkers = ['a', 'b'].map((name) => defineAgent({ name, onClaim: () => 'support' }));
 export const author = defineAgent({
   name: 'author',
@@ -62,7 +83,7 @@ export const author = defineAgent({
 test('an edit replaces the agents, and one that does not load leaves them running', async () => {
   mkdirSync(inFolder('edited'));
   const write = (name: string, text: string) => writeFileSync(inFolder(`edited/${name}`), text);
-  const source = `import { defineAgent, defineSkill } from 'ampmesh/client';
+  const source = `import { defineAgent, defineSkill } from 'ampmesh';
 import { word } from './word.ts';
 export const a = defineAgent({ name: 'teller', skills: [defineSkill({ name: 'tell', description: 'Tells' }).handle(() => word)] });`;
   write('package.json', '{ "type": "commonjs" }');
@@ -98,7 +119,7 @@ test('edits are noticed in a folder that was deleted and created again', async (
     writeFileSync(inFolder('branch/lib/words/word.ts'), `export const word = '${word}';`);
   }
   write('one');
-  const source = `import { defineAgent } from 'ampmesh/client';
+  const source = `import { defineAgent } from 'ampmesh';
 import { word } from './lib/words/word.ts';
 export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word) });`;
   writeFileSync(inFolder('branch/speaker.ts'), source);
@@ -118,24 +139,27 @@ export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word
   await ended;
 });
 
-test('the service keeps a file’s agents running, and adding it again runs its edit', async () => {
-  cpSync(example('agents/first.ts'), inFolder('agents.ts'));
-  const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
-  const { stderr } = await run('up', ...(await ownPortFlags()));
-  try {
-    expect(stderr).toMatch(/^Starting/);
-    expect((await run('add', 'agents.ts')).code).toBe(0);
-    await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
-    const source = readFileSync(inFolder('agents.ts'), 'utf8');
-    writeFileSync(inFolder('agents.ts'), `${source}(`);
-    expect((await run('add', 'agents.ts')).stderr).toContain('its earlier code keeps running');
-    writeFileSync(inFolder('agents.ts'), source.replace('one two three', 'one two'));
-    expect((await run('add', 'agents.ts')).stderr).toContain('Restarted agents');
-    await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":2}'));
-  } finally {
-    await run('down');
-  }
-});
+test.skipIf(isGate)(
+  'the service keeps a file’s agents running, and adding it again runs its edit',
+  async () => {
+    cpSync(example('agents/first.ts'), inFolder('agents.ts'));
+    const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
+    const { stderr } = await run('up', ...(await ownPortFlags()));
+    try {
+      expect(stderr).toMatch(/^Starting/);
+      expect((await run('add', 'agents.ts')).code).toBe(0);
+      await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
+      const source = readFileSync(inFolder('agents.ts'), 'utf8');
+      writeFileSync(inFolder('agents.ts'), `${source}(`);
+      expect((await run('add', 'agents.ts')).stderr).toContain('its earlier code keeps running');
+      writeFileSync(inFolder('agents.ts'), source.replace('one two three', 'one two'));
+      expect((await run('add', 'agents.ts')).stderr).toContain('Restarted agents');
+      await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":2}'));
+    } finally {
+      await run('down');
+    }
+  },
+);
 
 test.each([
   ['triage.ts', 'commander: checkout: roll back, by 4 ballots'],

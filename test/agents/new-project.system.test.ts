@@ -1,6 +1,6 @@
 /** A project from `ampmesh agent new`, as a colleague gets it: cloned into an empty home folder, without the author's files. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -26,6 +26,9 @@ async function cloneNewProject(language: string, ...prepare: readonly string[][]
   await run(home, ['git', 'clone', own, 'project']);
   rmSync(own, { recursive: true });
   const project = join(home, 'project');
+  const notes = readFileSync(join(project, 'AGENTS.md'), 'utf8');
+  const named = [...notes.matchAll(/`([\w./]+\.(?:ts|py))`/g)].map(([, name]) => name!);
+  expect(named.map((name) => existsSync(join(project, name)))).toEqual([true, true]);
   for (const name of readdirSync(project).filter((one) => /\.(json|txt)$/.test(one)))
     expect(readFileSync(join(project, name), 'utf8')).not.toMatch(/file:(\/|\.\.)|^\//m);
   return { project, inClone: (...command: string[]) => run(project, command, { HOME: home }) };
@@ -38,10 +41,12 @@ test('a TypeScript project installs at most 60 MB, and passes its tests and thos
   expect(await inClone('find', 'node_modules', '-name', '*.node')).toBe('');
   expect(writeGuideFiles('ts', project)).toHaveLength(4);
   expect(await inClone('npm', 'test')).toMatch(/pass 4\n.*fail 0/);
-  const exported = `console.log(JSON.stringify(Object.keys(await import('ampmesh/client'))))`;
-  expect(JSON.parse(await inClone(process.execPath, '--input-type=module', '-e', exported))).toEqual(
-    Object.keys(await import('../../client/index.ts')).sort(),
-  );
+  for (const entry of ['ampmesh', 'ampmesh/client']) {
+    const exported = `console.log(JSON.stringify(Object.keys(await import('${entry}'))))`;
+    expect(JSON.parse(await inClone(process.execPath, '--input-type=module', '-e', exported))).toEqual(
+      Object.keys(await import(entry)).sort(),
+    );
+  }
 }, 300_000);
 
 test('a Python project passes its test, and does not hide the package `agents`', async () => {
