@@ -121,8 +121,7 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
         vote.account.unreported.update(set(result.missing) - {names[did] for did in result.absent if did in names})
     if result.reason in ("too-few-joined", "too-few-machines"):
         reporter.send("undecided", cause=result.reason)
-<<<<<<< HEAD
-    activity(connection.name, f"the vote ends: {result.outcome}")
+    activity(connection.name, f"the vote ends: {result.outcome}", is_detail=True)
     if vote.record is None:
         return result
 
@@ -137,10 +136,6 @@ def _write_receipt(vote: Vote, current: Round, result: Decision) -> Message:
     answers = {agent: options.index(choice[0]) for agent, choice in choices.items() if choice}
     facts = {"task": vote.account.id, "record": vote.record, "options": options, "answers": answers}
     return {**open_receipt(vote.question), **facts}
-=======
-    activity(connection.name, f"the vote ends: {result.outcome}", is_detail=True)
-    return result
->>>>>>> ui
 
 
 async def _check_replies(space: VoteSpace, vote: Vote, current: Round) -> None:
