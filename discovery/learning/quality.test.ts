@@ -118,3 +118,12 @@ test('known answers last for as long as their agent is unchanged', () => {
     teamRecordAgeMaxMs,
   ]);
 });
+
+test('a decline that only another node reports does not erase this node’s ratings', () => {
+  const own = grades(200, 0.9, { rater: 'own' });
+  for (const count of [7, 8, 30])
+    expect(
+      estimate([...own, ...grades(count, 0, { node: 'other', rater: 'other' })]).overall,
+    ).toBeGreaterThan(0.75);
+  expect(estimate([...own, ...grades(30, 0, { rater: 'own' })]).overall).toBeLessThan(0.2);
+});

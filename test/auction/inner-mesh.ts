@@ -61,6 +61,6 @@ export function onInnerMesh(
     return createMeshPeer(ports, { ...init, ...settings[meters.push(meter) - 1] });
   };
 
-  const init = { nodes: settings.length, seed: 1, timeLimitMs: 600_000, peers: { createPeer } };
+  const init = { nodes: settings.length, seed: 1, timeLimitMs: 3_600_000, peers: { createPeer } };
   return runVirtually(init, async (virtual) => play(await openMesh(virtual, meters)));
 }

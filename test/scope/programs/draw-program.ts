@@ -50,6 +50,8 @@ export interface Step {
   /** In LLM calls. */
   readonly budget?: number | undefined;
   readonly bidMs?: number | undefined;
+  /** The check of a coalition refuses each part so often. It first asks an LLM, if it has `ms`. */
+  readonly check?: { readonly refusalCount: number; readonly ms: number | undefined };
   readonly voters?: readonly number[];
   /** The voter or listener that runs the inner step. */
   readonly by?: number;
@@ -185,6 +187,17 @@ class Draw {
     return { ...head, ...(hasKeys && { skill: 'keep' }), bidMs, of };
   }
 
+  /** Gives some coalitions a check. Only an idempotent part gets another attempt. */
+  addChecks(step: Step): Step {
+    if (step.of === undefined) return step;
+
+    const of = step.of.map((inner) => this.addChecks(inner));
+    if (step.op !== 'team' || !this.chance(0.6)) return { ...step, of };
+
+    const refusalCount = step.skill === 'read' ? this.below(3) : 0;
+    return { ...step, of, check: { refusalCount, ms: this.pick([undefined, 200, 2500]) } };
+  }
+
   #leaf(): Step {
     const op = this.pick([
       'work',
@@ -205,11 +218,12 @@ class Draw {
 
 export function drawProgram(seed: number, profile: Profile): Program {
   const draw = new Draw(seed, profile);
+  const checks = new Draw(-seed, profile);
   const agents = times(agentCount, (at) => draw.agent(at));
   const jobCount = profile === 'tight' ? 6 : profile === 'slow' ? 2 : 4;
   const jobs = times(jobCount, () => ({
     atMs: 2500 + draw.below(4) * 700,
-    body: draw.step(depthMax, false),
+    body: checks.addChecks(draw.step(depthMax, false)),
   }));
 
   const isUpgrade = profile.includes('upgrade');

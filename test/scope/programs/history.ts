@@ -5,7 +5,7 @@ import type { Fault, Program, Step } from './draw-program.ts';
 /** One run of a handler, or of a job of the test's user. */
 export interface Frame {
   readonly id: string;
-  readonly kind: 'job' | 'act' | 'read' | 'flow' | 'keep' | 'bid' | 'ballot' | 'offer';
+  readonly kind: 'job' | 'act' | 'read' | 'flow' | 'keep' | 'bid' | 'ballot' | 'offer' | 'check';
   readonly self: Self;
   /** The action that has requested it. */
   readonly cause?: Action | undefined;

@@ -39,6 +39,8 @@ export class Interpreter {
   /** The deadline of calls, if the default is too short. */
   readonly #longMs: number | undefined;
   readonly #busy = new Set<Action>();
+  /** By the id of a part's order: how often its check has returned. */
+  readonly #verdictCounts = new Map<string, number>();
   #frameCount = 0;
 
   constructor(history: History) {
@@ -299,14 +301,38 @@ export class Interpreter {
         goal,
         parts: keyed,
         ...budgetOf(step),
+        ...(step.check && { check: (_, { key }, self) => this.#check(action, String(key), self) }),
       });
       action.usage = usage;
+
+      const hasPassed = (key: string) => this.#countVerdicts(action, key) > step.check!.refusalCount;
+      if (step.check && !Object.keys(results).every(hasPassed))
+        this.#history.breach('a result has not passed its check', pathOf(action));
       return `team(${Object.values(results)})`;
     } catch (error) {
       if (error instanceof AmpError && error.facts.missing)
         action.usage = (error.facts.usage as Usage) ?? noUsage;
       throw error;
     }
+  }
+
+  #countVerdicts({ id }: Action, key: string): number {
+    return this.#verdictCounts.get(id + key) ?? 0;
+  }
+
+  async #check(action: Action, key: string, self: Self): Promise<boolean> {
+    const { refusalCount, ms } = action.step.check!;
+    if (ms !== undefined)
+      await this.#handle(this.#order(action, { op: 'llm', count: 1, ms }, 'c'), self, 'check');
+
+    const count = this.#countVerdicts(action, key) + 1;
+    this.#verdictCounts.set(action.id + key, count);
+    if (
+      count > this.#history.orders.get(action.id + key)!.runs.length &&
+      !this.#history.program.faults.length
+    )
+      this.#history.breach('a result is checked twice', pathOf(action));
+    return count > refusalCount;
   }
 
   async #decide(action: Action): Promise<string> {
