@@ -5,9 +5,8 @@ import sys
 from dataclasses import dataclass
 from functools import partial
 
-from sentences import check_sentence, list_tasks, write
-
 from ampmesh import Agent, AmpError
+from sentences import check_sentence, list_tasks, write
 
 ATTEMPTS = 3
 SECONDS = 300

@@ -4,9 +4,8 @@ import json
 import sys
 from urllib.request import Request, urlopen
 
-from sentences import write
-
 from ampmesh import Agent, Bill, TimedBid
+from sentences import write
 
 name, url, model, price = sys.argv[1:]
 worker = Agent(name, at_once=1)

@@ -49,7 +49,8 @@ test("the guide's example runs", async () => {
 
 describe('with the development tools', () => {
   beforeAll(async () => {
-    cpSync(fromRoot('examples/model-pool'), join(mesh.folder, 'model-pool'), { recursive: true });
+    for (const name of ['model-pool', 'checked-pool'])
+      cpSync(fromRoot(`examples/${name}`), join(mesh.folder, name), { recursive: true });
     const [, listed] = /^dev = (.*)$/m.exec(readFileSync(fromRoot('python/pyproject.toml'), 'utf8'))!;
     await Promise.all([venv.install(...JSON.parse(listed!)), startChatTeam({ mesh, atEnd })]);
   }, 300_000);
@@ -58,7 +59,7 @@ describe('with the development tools', () => {
   test.concurrent.each([
     'ruff check source/ampmesh source/tests',
     'ruff format --check source/ampmesh source/tests',
-    'ruff check --line-length 120 model-pool',
+    'ruff check --line-length 120 model-pool checked-pool',
     'mypy --strict --cache-dir example-cache example.py',
     'mypy --strict source/ampmesh',
     `pytest -q source/tests ${withOwnMesh.map((name) => `--ignore source/tests/test_${name}.py`).join(' ')}`,
