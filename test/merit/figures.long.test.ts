@@ -44,9 +44,11 @@ async function playVotes(mesh: TestMesh, shares: readonly number[], hasRecord: b
   const voters = shares.map((share, at) =>
     defineAgent({
       name: `v${at}`,
-      onBallot() {
-        if (Math.random() < share) return 'right';
-        return Math.random() < 0.5 ? 'tempting' : options[2 + Math.floor(2 * Math.random())];
+      onBallot(ballot) {
+        const mistake = Math.random() < 0.5 ? 'tempting' : options[2 + Math.floor(2 * Math.random())]!;
+        const choice = Math.random() < share ? 'right' : mistake;
+        // A tie-break has fewer options.
+        return ballot.options.includes(choice) ? choice : ballot.options.at(-1);
       },
     }),
   );

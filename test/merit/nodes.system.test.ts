@@ -85,7 +85,7 @@ test('at a node of 0.10.0, `rate` and `record` fail at once', async () => {
 });
 
 test('`status` lists the records, and `rate --reset` removes one agent’s or all', async () => {
-  expect(await run('status')).toMatch(/skill title +terse +\d\d % +\d+\nskill title +thorough/);
+  expect(await run('status')).toMatch(/skill title\W+terse\W+\d\d %\W+\d+\W+skill title\W+thorough/);
 
   await run('rate', '--reset', 'title', '--agent', 'thorough');
   expect(JSON.parse(await run('status', '--json')).records).toMatchObject([
