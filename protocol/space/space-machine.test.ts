@@ -4,7 +4,8 @@ import type { Did, NodeId, SpaceId } from '../brand.ts';
 import type { Members } from '../records.ts';
 import type { Verified } from '../signing.ts';
 import { entryKeyOf, type SpaceEntry } from './space-content.ts';
-import { type SpaceEffect, SpaceMachine } from './space-machine.ts';
+import type { SpaceEffect } from './space-io.ts';
+import { SpaceMachine } from './space-machine.ts';
 
 const space = '01890a5d-ac96-774b-bcce-b302099a8057' as SpaceId;
 const owner = 'owner' as Did;
