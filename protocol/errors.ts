@@ -21,7 +21,7 @@ export class AmpError extends Error {
     what: string,
     facts: Readonly<Record<string, unknown>> = {},
     cause?: unknown,
-    todo: string = errorTable[code].todo,
+    todo: string = adviceFor(code, facts.path),
   ) {
     super(`${code} ${what} ${todo}`, cause === undefined ? undefined : { cause });
     this.name = 'AmpError';
@@ -29,6 +29,16 @@ export class AmpError extends Error {
     this.what = what;
     this.facts = facts;
   }
+}
+
+/** A vote takes no files, so the usual advice for AMP-1002 does not help. `python/ampmesh/well_formed.py` has it too. */
+const adviceOnLongVote =
+  'Keep the question and its options short, and let the voters get long material by calling a skill.';
+
+/** What to do about an error. @param path the field that was refused */
+export function adviceFor(code: ErrorCode, path?: unknown): string {
+  const isLongVote = code === 'AMP-1002' && /^(question|options)\b/.test(String(path));
+  return isLongVote ? adviceOnLongVote : errorTable[code].todo;
 }
 
 /** A remote peer's or agent's fault, as a value: decoders and validators answer with it and never throw. */

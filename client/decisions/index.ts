@@ -9,6 +9,7 @@ export {
   type QueuedQuestion,
 } from './approvals.ts';
 export { type AskPersonInit, askPerson, gate } from './ask-person.ts';
+export { checkVoteOptions } from './check-options.ts';
 export {
   type Answer,
   abstainFor,

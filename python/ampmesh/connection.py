@@ -20,7 +20,7 @@ from .keys import Key
 from .node import Node, home
 from .own_entries import OwnEntries
 from .running import Workload
-from .well_formed import find_largest, write_frame
+from .well_formed import ADVICE_ON_LONG_VOTE, find_largest, write_frame
 from .wire import AmpError, Message, activity, as_text, log, new_id, now_ms, remember
 
 if TYPE_CHECKING:
@@ -238,8 +238,10 @@ class Connection:
         fields = {name: value for name, value in message.items() if value is not None}
         text = write_frame(fields)
         if len(text.encode()) > MESSAGE_BYTES_MAX:
-            what = f"A message can have at most {MESSAGE_BYTES_MAX} bytes, and `{find_largest(fields)}` is too large."
-            raise AmpError("AMP-1002", f"{what} Send more as a file.")
+            largest = find_largest(fields)
+            what = f"A message can have at most {MESSAGE_BYTES_MAX} bytes, and `{largest}` is too large."
+            todo = ADVICE_ON_LONG_VOTE if largest == "question" else "Send more as a file."
+            raise AmpError("AMP-1002", f"{what} {todo}")
         answer: asyncio.Future[Message] = self.loop.create_future()
         self._waiting[key] = (answer, text if is_repeatable else None)
         try:

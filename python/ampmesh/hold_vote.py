@@ -19,7 +19,7 @@ from .values import to_json
 from .vote_machines import judge_machines
 from .vote_spaces import NO_ANSWER, TERMS_FEATURE, VoteSpace, VoteSpaces
 from .votes import GRACE_SECONDS, VOTE_MARK, VOTE_ONLY, Decision, Rule
-from .well_formed import check_length
+from .well_formed import check_options, check_question
 from .wire import AmpError, Message, activity, log, new_id, now_ms
 
 VOTE_SECONDS = 10
@@ -53,9 +53,10 @@ class Vote:
 
 async def hold_vote(spaces: VoteSpaces, vote: Vote, voters: list[Peer]) -> Decision:
     if isinstance(vote.question, str):
-        check_length("question", vote.question)
+        check_question(vote.question)
     if isinstance(vote.options, str):
         raise AmpError("AMP-1857", '`options` must be a list, such as ["yes", "no"].')
+    check_options(vote.options)
     if vote.rule not in get_args(Rule):
         raise AmpError("AMP-1857", f"`rule` must be one of {get_args(Rule)}, not {vote.rule!r}.")
     if not isinstance(vote.tie_break, bool):

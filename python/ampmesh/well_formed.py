@@ -1,9 +1,15 @@
 """Cuts and mends texts, as protocol/cut-text.ts and mend-texts.ts do. Half a surrogate pair cannot be signed."""
 
 import json
+from collections.abc import Sequence
 from typing import Any
 
 from .wire import AmpError, Message
+
+# A vote takes no files. protocol/errors.ts has the same advice.
+ADVICE_ON_LONG_VOTE = (
+    "Keep the question and its options short, and let the voters get long material by calling a skill."
+)
 
 
 def mend_text(text: str) -> str:
@@ -17,12 +23,25 @@ def cut_text(text: str, length_max: int) -> str:
     return units[: 2 * length_max].decode("utf-16-le", "ignore")
 
 
-def check_length(field: str, text: str, length_max: int = 65_536) -> None:
+def count_units(text: str) -> int:
+    """The length of a text as a node counts it."""
+    return len(text.encode("utf-16-le", "surrogatepass")) // 2
+
+
+def check_question(question: str, length_max: int = 65_536) -> None:
     """Names the caller's own field, which has another name in the message that a node would refuse."""
-    length = len(text.encode("utf-16-le", "surrogatepass")) // 2
-    if length > length_max:
-        what = f"`{field}`: The text has {length} characters; the limit is {length_max}."
-        raise AmpError("AMP-1002", what, {"path": field})
+    if (length := count_units(question)) > length_max:
+        what = f"`question`: The text has {length} characters; the limit is {length_max}."
+        raise AmpError("AMP-1002", f"{what} {ADVICE_ON_LONG_VOTE}", {"path": "question"})
+
+
+def check_options(options: Sequence[object]) -> None:
+    """Signing would mend half a character, and the outcome would then equal none of the options."""
+    for at, option in enumerate(options):
+        if isinstance(option, str) and mend_text(option) != option:
+            what = f"`options[{at}]` holds half a character: a surrogate code point."
+            todo = 'Mend it with `.encode(errors="replace").decode()`.'
+            raise AmpError("AMP-1001", f"{what} {todo}", {"path": f"options[{at}]"})
 
 
 def find_largest(fields: Message) -> str:

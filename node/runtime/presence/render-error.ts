@@ -1,6 +1,6 @@
 /** Serializes an `error` message for an agent, including the advice for its error code. */
 import { cutText } from '../../../protocol/cut-text.ts';
-import { type ErrorCode, errorTable, type Refusal } from '../../../protocol/errors.ts';
+import { adviceFor, type ErrorCode, type Refusal } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 
 /** The errors about the form or size of one field. */
@@ -23,7 +23,7 @@ export function renderError(
   // Clients show only the message, so it must name the field too.
   const lacksField = fieldCodes.has(code) && path !== '' && !refusal.message.includes(`\`${path}\``);
   const field = lacksField ? `\`${cutText(path, limits.keyLengthMax)}\`: ` : '';
-  const message = `${field}${refusal.message} ${errorTable[code].todo}`;
+  const message = `${field}${refusal.message} ${adviceFor(code, path)}`;
   return JSON.stringify({
     type: 'error',
     code: refusal.code,
