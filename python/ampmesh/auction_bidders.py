@@ -105,7 +105,11 @@ class Bidders:
         # An agent that would refuse this requester must not get its inputs.
         if candidate.sees_input and worker.has_tag(AUDIENCE_TAG) and await link.request_bids(parts, []) is None:
             return "busy"
-        answer = await link.request_bids(parts, [one.input for one in parts] if candidate.sees_input else None)
+        shown = {one.bid_key: one for one in parts}
+        if candidate.sees_input:
+            answer = await link.request_bids([*shown.values()], [one.input for one in shown.values()])
+        else:
+            answer = await link.request_bids(parts, None)
         if answer is None:
             return "busy"
 
@@ -114,9 +118,9 @@ class Bidders:
         may_repeat = skill.is_idempotent and (worker.is_idempotent or not worker.has_tag(CALLS_TAG))
         candidate.is_cheap = answer.is_cheap
 
-        bids = answer.bids if candidate.sees_input else answer.bids[:1] * len(parts)
-        for lot, terms in zip(dict.fromkeys(one.lot for one in parts), bids, strict=False):
-            if terms is not None:
+        bids = dict(zip(shown, answer.bids if candidate.sees_input else answer.bids[:1] * len(shown), strict=False))
+        for lot, bid_key in {one.lot: one.bid_key for one in parts}.items():
+            if (terms := bids.get(bid_key)) is not None:
                 book.offers[lot][worker.did] = Offer(worker.did, skill.name, lot, pool, terms, may_repeat, read_clock())
         for part in answer.declined:
             self._machine.note_declined(part, worker.did)

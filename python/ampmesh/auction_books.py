@@ -170,6 +170,15 @@ class TicketBook:
         self._answer_ms = REPLY_MS + travel_ms
         self._ids = itertools.count()
 
+    def describe_waiting(self) -> dict[str, str]:
+        """By lot: its tickets and their states as one text, unless one of them holds a place."""
+        holding = {one.offer.lot for one in self.open.values() if one.state == "held"}
+        waiting: dict[str, str] = {}
+        for ticket in self.open.values():
+            if (lot := ticket.offer.lot) not in holding:
+                waiting[lot] = f"{waiting.get(lot, '')}{ticket.id} {ticket.state},"
+        return waiting
+
     def note_queued(self, ticket: Ticket, wait_ms: float, at: int, ahead_count: int = 0) -> None:
         if ticket.id in self.open:
             has_lost_race = ticket.offer.pool.free_count > 0

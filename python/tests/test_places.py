@@ -291,3 +291,49 @@ async def test_the_order_of_parts_decides_no_winner(mesh: Mesh) -> None:
         "Translate", {one: translate.with_input(one) for one in names}, timeout=HOUR
     )
     assert coalition.results == {one: one[:2] for one in names}
+
+
+async def test_parts_with_equal_inputs_share_their_bids(mesh: Mesh) -> None:
+    read: Skill[Any, Any] = Skill("read", "Reads a letter", bids_see_input=True)
+    asked_for: list[str] = []
+
+    def make_expert(name: str) -> Agent:
+        agent = Agent(name, at_once=1)
+
+        @agent.on_bid
+        def bid(asked: Any) -> float:
+            asked_for.append(asked.input)
+            return 0.9 if asked.input == name else 0.3
+
+        @agent.skill(read)
+        async def work(_: str) -> str:
+            await asyncio.sleep(0.2)
+            return name
+
+        return agent
+
+    names = [f"e{at}" for at in range(8)]
+    await mesh.start(*map(make_expert, names))
+    inputs = {f"{name} {at}": name for name in names for at in range(5)}
+    coalition = await mesh.user.form_coalition("Read", {key: read.with_input(one) for key, one in inputs.items()})
+    assert coalition.results == inputs
+    # Each expert bids once for each input, and renews its bid when a part has waited for it.
+    assert len(asked_for) <= len(names) ** 2 + 2 * len(inputs)
+
+
+@pytest.mark.parametrize("way", ["call", "coalition"])
+async def test_callers_that_start_at_once_spread_out(mesh: Mesh, way: str) -> None:
+    pool = Pool()
+    workers = [pool.make(f"w{at}") for at in range(18)]
+    callers = [Agent(f"c{at}") for at in range(18)]
+    for at, worker in enumerate(workers):
+        worker.on_bid(lambda _, at=at: 0.5 + at / 100)
+    await asyncio.gather(mesh.start_on(1, *workers), mesh.start_on(0, *callers))
+
+    parts = {"one": report.with_input("2")}
+    ends, seconds = await settle(
+        one.call(report, "2") if way == "call" else one.form_coalition("Write", parts) for one in callers
+    )
+    assert ends == {"ok": 18}
+    assert len(pool.counts) >= 9
+    assert seconds < 4.8

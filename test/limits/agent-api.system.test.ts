@@ -10,7 +10,14 @@ import { bin } from '../harness/command.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { makeFolder } from '../sources/local-share.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
-import { type ApiCase, type ApiEnd, boundaryCases, drawApiCase, judgeApiCase } from './api-cases.ts';
+import {
+  type ApiCase,
+  type ApiEnd,
+  boundaryCases,
+  drawApiCase,
+  halfCharacterCases,
+  judgeApiCase,
+} from './api-cases.ts';
 import { onLargeMesh, range } from './large-mesh.ts';
 import { playApiCases } from './play-api-cases.ts';
 
@@ -28,26 +35,26 @@ function toBatches(cases: readonly ApiCase[]): ApiCase[][] {
 
 const draw = (count: number, firstSeed: number) =>
   range(count, (at) => drawApiCase(readFirstSeed(firstSeed) + at));
-const judge = (cases: readonly ApiCase[], ends: readonly ApiEnd[]) =>
-  cases.flatMap((one, at) => judgeApiCase(one, ends[at]!));
+const judge = (cases: readonly ApiCase[], ends: readonly ApiEnd[], language: 'TypeScript' | 'Python') =>
+  cases.flatMap((one, at) => judgeApiCase(one, ends[at]!, language));
+const fixedCases = [...boundaryCases, ...halfCharacterCases];
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
 test('in TypeScript, each text works or is refused at once', async () => {
-  for (const cases of toBatches([...boundaryCases, ...draw(isLong ? 700 : 50, 1)])) {
+  for (const cases of toBatches([...fixedCases, ...draw(isLong ? 700 : 50, 1)])) {
     const ends = await testMesh({ nodes: 4, timeLimitMs: 1e8, index: 'auto' }, (mesh) =>
       playApiCases(mesh, cases),
     );
-    expect.soft(judge(cases, ends)).toEqual([]);
+    expect.soft(judge(cases, ends, 'TypeScript')).toEqual([]);
   }
 });
 
 test('in Python, each text works or is refused at once', async () => {
-  // A Python skill without a model takes no object, and the key of a part has no limit there.
+  // A Python skill without a model takes no object.
   // A refused offer is an error of its handler, which ends a Python test.
-  const cases = [...boundaryCases, ...draw(isLong ? 400 : 25, 100_001)].filter(
-    ({ place, text }) =>
-      place !== 'inputKey' && place !== 'partKey' && (place !== 'offer' || text.length < 40_000),
+  const cases = [...fixedCases, ...draw(isLong ? 400 : 25, 100_001)].filter(
+    ({ place, text }) => place !== 'inputKey' && (place !== 'offer' || text.length < 40_000),
   );
   const batches = toBatches(cases);
   const cwd = makeFolder({ 'cases.json': JSON.stringify(batches) });
@@ -59,8 +66,10 @@ test('in Python, each text works or is refused at once', async () => {
   const ended = await promisify(execFile)(python, words, { cwd }).catch((error) => error);
   expect.soft(ended.code, ended.stdout).toBeUndefined();
 
-  for (const [number, batch] of batches.entries())
-    expect.soft(judge(batch, JSON.parse(readFileSync(join(cwd, `ends-${number}.json`), 'utf8')))).toEqual([]);
+  for (const [number, batch] of batches.entries()) {
+    const ends = JSON.parse(readFileSync(join(cwd, `ends-${number}.json`), 'utf8'));
+    expect.soft(judge(batch, ends, 'Python')).toEqual([]);
+  }
 });
 
 test('a goal whose 64th character is an emoji gives a team record', () =>

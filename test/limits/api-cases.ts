@@ -69,14 +69,26 @@ export const boundaryCases: readonly ApiCase[] = places.flatMap((place) => {
   return lengths.map((length) => ({ place, kind: 'plain', text: textKinds.plain(length) }));
 });
 
+/** Half a character at the end of a short text. */
+export const halfCharacterCases: readonly ApiCase[] = (['option', 'partKey'] as const).map((place) => ({
+  place,
+  kind: 'cutEmoji',
+  text: textKinds.cutEmoji(20),
+}));
+
 /** A refusal may take a few round trips, and no timeout is that short. */
 const refusalMsMax = 1_000;
 /** A broadcast waits 2 s for offers, and an agent's start takes 3 s. */
 const workMsMax = 7_000;
 
 /** Returns what is wrong with the end of a case, if anything. */
-export function judgeApiCase({ place, kind, text }: ApiCase, { end, ms, message }: ApiEnd): string[] {
-  const limit = limitOf(place);
+export function judgeApiCase(
+  { place, kind, text }: ApiCase,
+  { end, ms, message }: ApiEnd,
+  language: 'TypeScript' | 'Python',
+): string[] {
+  // Released Python programs may use any text as the key of a part.
+  const limit = language === 'Python' && place === 'partKey' ? undefined : limitOf(place);
   const isPlain = kind === 'plain';
   const problems = [
     end === 'wrong' && 'its text was lost',
@@ -87,6 +99,7 @@ export function judgeApiCase({ place, kind, text }: ApiCase, { end, ms, message 
       : [
           !/^AMP-\d{4}/.test(message) && 'the error has no code',
           !new RegExp(apiPlaces[place].field).test(message) && 'the error names no field',
+          /question|option/i.test(place) && /\bfile\b/.test(message) && 'a vote takes no file',
           isPlain && text.length <= (limit ?? 30_000) && 'it is within its limit',
           isPlain &&
             limit !== undefined &&

@@ -65,7 +65,7 @@ export async function playApiCases(mesh: TestMesh, cases: readonly ApiCase[]): P
 
   async function vote(question: string, option: string, rule: 'majority' | 'byzantine') {
     const { outcome, missing } = await user.decide({ question, options: [option, 'no'], voters, rule });
-    return isSame(outcome, option) && missing.length === 0 && arrives(question);
+    return outcome === option && missing.length === 0 && arrives(question);
   }
 
   /** Whether the caller gets the start of the worker's error. */

@@ -67,7 +67,7 @@ class Player:
 
     async def vote(self, question: str, option: str, rule: Any = "majority") -> bool:
         result = await self.user.decide(question, [option, "no"], voters=VOTERS, rule=rule)
-        return is_same(result.outcome, option) and not result.missing and await self.arrives(question)
+        return result.outcome == option and not result.missing and await self.arrives(question)
 
     async def fails_with(self, text: str, work: Awaitable[object]) -> bool:
         self.reply["result"] = text
@@ -87,6 +87,10 @@ class Player:
     async def team(self, goal: str, given: str) -> bool:
         done = await self.user.form_coalition(goal, {"a": echo.with_input(given), "b": echo.with_input("y")})
         return is_same(done.results["a"], given) and await self.arrives(goal)
+
+    async def part_key(self, key: str) -> bool:
+        done = await self.user.form_coalition("Review", {key: echo.with_input("x"), "other": echo.with_input("y")})
+        return done.results == {key: "x", "other": "y"}
 
     async def claim(self, **about: Any) -> bool:
         text = f"Claim {next(self.serials)}"
@@ -124,6 +128,7 @@ class Player:
             "bftQuestion": lambda text: self.vote(text, "yes", "byzantine"),
             "option": lambda text: self.vote("Go?", text),
             "goal": lambda text: self.team(text, "x"),
+            "partKey": self.part_key,
             "partInput": lambda text: self.team("Review", text),
             "partError": lambda text: self.fails_with(text, user.form_coalition("Test", failing_parts)),
             "input": lambda text: self.returns(text, text),
