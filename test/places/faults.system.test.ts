@@ -1,8 +1,9 @@
 /**
  * No call runs twice, and none is lost. Each seed draws calls, cancellations, stops and crashes, while the frames of calls
- * are dropped and delayed. The handlers' own record is the oracle.
+ * are dropped and delayed. The handlers' own record is the oracle. `play_faults.py` is the same test for Python.
  */
 import { beforeEach, expect, test, vi } from 'vitest';
+import type { RunningAgent } from '../../client/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { interceptFrames, play, range, report, type Scene, sleep, tally } from './scene.ts';
 
@@ -28,22 +29,38 @@ function disturbFrames(next: () => number): () => number {
   return () => movedCount;
 }
 
-/** Ends two of four workers, each in one of three ways, and adds one. */
-async function disturbWorkers(scene: Scene, workers: Awaited<ReturnType<Scene['pool']>>, next: () => number) {
-  const ending = workers.slice(0, 2).map(async (worker) => {
+/**
+ * Ends two of four workers, each in one of four ways, and adds one. Those two have the machines 2 and 3 to themselves.
+ * @returns whether a machine has crashed
+ */
+async function disturbWorkers(scene: Scene, ending: readonly RunningAgent[], next: () => number) {
+  const { mesh } = scene;
+  let hasCrash = false;
+  const ends = ending.map(async (worker, at) => {
+    const ways = [
+      () => worker.agent.close(),
+      () => worker.stop(4_000 * next()),
+      () => worker.retire(),
+      () => {
+        hasCrash = true;
+        return mesh.crash(2 + at);
+      },
+    ];
     await sleep(15_000 * next());
-    const way = next();
-    if (way < 1 / 3) worker.agent.close();
-    else await (way < 2 / 3 ? worker.stop(4_000 * next()) : worker.retire());
+    await ways[Math.floor(ways.length * next())]!();
   });
-  await Promise.all([...ending, sleep(10_000 * next()).then(() => scene.mesh.start(scene.worker('added')))]);
+  await Promise.all([...ends, sleep(10_000 * next()).then(() => mesh.startOn(1, scene.worker('added')))]);
+  return hasCrash;
 }
 
 test.each(seeds)('seed %i', (seed) =>
-  play({ seed }, async (scene) => {
+  play({ seed, nodes: 4 }, async (scene) => {
     const next = createRandom(seed);
-    const workers = await scene.pool(4);
-    const callers = await scene.callers(4);
+    const [callers, , ...ending] = await Promise.all([
+      scene.callers(4),
+      scene.pool(2),
+      ...[2, 3].map((node) => scene.mesh.startOn(node, scene.worker(`w${node}`))),
+    ]);
     const countMoves = disturbFrames(next);
     const hasFaults = seed % 3 !== 0;
 
@@ -60,9 +77,9 @@ test.each(seeds)('seed %i', (seed) =>
       return { input, outcome, isDurable: terms.durable, tookMs: Date.now() - startedAt };
     }
 
-    const [ends] = await Promise.all([
+    const [ends, hasCrash] = await Promise.all([
       Promise.all(range(callCount, call)),
-      hasFaults && disturbWorkers(scene, workers, next),
+      hasFaults && disturbWorkers(scene, ending.flat(), next),
     ]);
     await sleep(10_000);
     const runCounts = tally(scene.runs.map(({ input }) => input));
@@ -72,9 +89,10 @@ test.each(seeds)('seed %i', (seed) =>
     expect(ends.filter(({ input, outcome }) => outcome === 'ok' && !runCounts[input])).toEqual([]);
 
     // Healthy replicas remain, so only the end of a worker can fail a call, and its caller learns that before the deadline.
+    // A silent machine may return, so its calls wait until then.
     const failed = ends.filter(({ outcome }) => outcome !== 'ok' && outcome !== 'cancelled');
     const isExplained = ({ outcome, isDurable, tookMs }: (typeof ends)[number]) =>
-      hasFaults && (isDurable ? outcome !== 'not-started' : outcome === 'unknown' && tookMs < timeoutMs);
+      hasFaults && (isDurable ? outcome !== 'not-started' : outcome === 'unknown' && (hasCrash || tookMs < timeoutMs));
     expect(failed.filter((one) => !isExplained(one))).toEqual([]);
     expect(failed.length).toBeLessThan(callCount / 4);
   }),

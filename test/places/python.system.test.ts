@@ -4,13 +4,22 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
+import { range } from './scene.ts';
 
-test('pytest passes test_places.py', { timeout: 900_000 }, async () => {
+async function runPytest(file: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
   const { python, folder } = await openSharedVenv();
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-  const words = ['-B', '-m', 'pytest', '-q', '-p', 'no:cacheprovider', command];
-  const file = fromRoot('python/tests/test_places.py');
+  const words = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command, fromRoot(file)];
 
-  const ended = await promisify(execFile)(python, [...words, file], { cwd: folder }).catch((error) => error);
+  const options = { cwd: folder, env: { ...process.env, ...env } };
+  const ended = await promisify(execFile)(python, words, options).catch((error) => error);
   expect(ended.code, ended.stdout).toBeUndefined();
+}
+
+test('pytest passes test_places.py', { timeout: 900_000 }, () => runPytest('python/tests/test_places.py'));
+
+test('among faults, no call runs twice and none is lost', { timeout: 3_600_000 }, () => {
+  const seeds = range(isLong ? 100 : 3, (at) => readFirstSeed(1) + at);
+  return runPytest('test/places/play_faults.py', { SEEDS: JSON.stringify(seeds) });
 });
