@@ -10,7 +10,7 @@ import {
   startAgents,
 } from '../../client/index.ts';
 import { createMeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
-import type { Transport } from '../../protocol/ports.ts';
+import type { Store, Transport } from '../../protocol/ports.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { isAboutToSwitch, runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
 import { pause } from '../liveness/scene.ts';
@@ -32,6 +32,8 @@ export interface Traffic {
   bytes: number;
   /** By the kind of packet, such as `mail` or `decision/ballot`. */
   readonly packets: Map<string, number>;
+  /** By bucket: the bytes that all nodes have written to their stores. */
+  readonly written: Map<string, number>;
   /** Packets of this kind do not arrive. */
   lostKind?: string | undefined;
 }
@@ -52,12 +54,13 @@ export function onLargeMesh<Value>(
   play: (mesh: LargeMesh) => Promise<Value>,
 ): Promise<Value> {
   const { nodes, seed = 1, index, createOdd = createMeshPeer } = init;
-  const traffic: Traffic = { bytes: 0, packets: new Map() };
+  const traffic: Traffic = { bytes: 0, packets: new Map(), written: new Map() };
   const link = { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } } as const;
 
   const createPeer: typeof createMeshPeer = (ports, settings) => {
     const node = Number(settings.nodeName.slice(1));
     countTraffic(ports.transport, traffic);
+    countWrites(ports.store, traffic);
     return (node % 2 === 1 ? createOdd : createMeshPeer)(ports, { ...settings, ...init.settingsOf?.(node) });
   };
   return runVirtually(
@@ -96,12 +99,20 @@ async function openLargeMesh(virtual: VirtualWorld, traffic: Traffic) {
   async function measure<Value>(work: () => Promise<Value>, settleMs = 5_000) {
     traffic.bytes = 0;
     traffic.packets.clear();
+    traffic.written.clear();
     const startedAt = Date.now();
     const value = await work();
     const ms = Date.now() - startedAt;
 
     await pause(settleMs);
-    return { value, ms, megabytes: traffic.bytes / 1e6, packets: Object.fromEntries(traffic.packets) };
+    const packets = Object.fromEntries(traffic.packets);
+    return {
+      value,
+      ms,
+      megabytes: traffic.bytes / 1e6,
+      packets,
+      written: Object.fromEntries(traffic.written),
+    };
   }
 
   return {
@@ -129,6 +140,15 @@ function countTraffic(transport: Transport, traffic: Traffic): void {
       }
       listener(event);
     }, policy);
+}
+
+function countWrites(store: Store, { written }: Traffic): void {
+  const commit = store.commit.bind(store);
+  store.commit = (writes) => {
+    for (const { bucket, key, value } of writes)
+      written.set(bucket, (written.get(bucket) ?? 0) + key.length + (value?.length ?? 0));
+    commit(writes);
+  };
 }
 
 function kindOf(bytes: Uint8Array): string {

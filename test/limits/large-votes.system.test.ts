@@ -47,12 +47,15 @@ test('a vote of 100 on 30 nodes takes at most 7 MB, and 20 MB with BFT', async (
       await onLargeMesh({ nodes: 30 }, async (mesh) => {
         const voters = await startVoters(mesh, count);
 
-        const { value, megabytes, ms } = await mesh.measure(() =>
+        const { value, megabytes, ms, written } = await mesh.measure(() =>
           mesh.user.decide({ ...asked, voters, rule }),
         );
-        if (isLong) console.log({ count, rule, megabytes, ms });
+        const writtenMegabytes = Object.values(written).reduce((sum, bytes) => sum + bytes) / 1e6;
+        if (isLong) console.log({ count, rule, megabytes, ms, writtenMegabytes, written });
         expect(value).toMatchObject({ outcome: 'yes', missing: [] });
         expect(megabytes).toBeLessThan(rule === 'majority' ? 7 : 20);
+        // Release 0.10.0 wrote 55 and 69 MB.
+        expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 46 : 60);
       });
 });
 
