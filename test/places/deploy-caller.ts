@@ -1,4 +1,4 @@
-/** The caller of `deploy.system.test.ts`. Each line on stdin lists skills. It calls all at once, and prints how they end. */
+/** The caller of `deploy.system.test.ts`. Each line on stdin lists skills or descriptions. It calls all at once, and prints how they end. */
 import { createInterface } from 'node:readline';
 import { defineAgent, defineSkill } from '../../client/define/index.ts';
 import { startAgents } from '../../client/define/start-agents.ts';
@@ -12,8 +12,12 @@ export interface CallEnd {
 const [self] = await startAgents([defineAgent({ name: 'caller' })], { onWarning: console.error });
 
 function call(skill: string): Promise<CallEnd> {
-  return self!.call(defineSkill({ name: skill, description: skill }), '', { timeoutMs: 3_600_000 }).then(
-    (answer) => ({ skill, answer }),
+  const terms = { timeoutMs: 3_600_000 };
+  const calling = skill.includes(' ')
+    ? self!.call(skill, 'plates', terms)
+    : self!.call(defineSkill({ name: skill, description: skill }), '', terms);
+  return calling.then(
+    (answer) => ({ skill, answer: String(answer) }),
     (error) => ({ skill, error: String(error) }),
   );
 }

@@ -1,9 +1,9 @@
-/** `ampmesh deploy` on a real service, during a backlog of slow calls in each language. The tests are one story. */
+/** `ampmesh deploy` on a real service, during a backlog of slow calls in each language and of a YAML agent. The tests are one story. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { survey } from '../deploy/scene.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
@@ -13,12 +13,14 @@ import { range } from './scene.ts';
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-backlog-'));
 const machine = new ServiceMachine(join(folder, 'host'));
 const skills = ['bake', 'brew'];
+/** The description of the YAML agent, which has no skill. */
+const washing = 'Washes the dishes';
 const gate = join(folder, 'gate');
 let caller: ReturnType<typeof machine.spawnProgram>;
 let ends: AsyncIterator<string>;
 
-/** A call takes 4 s while the gate file exists. Each answer has the version, the process, and two times. */
-function writeProject({ isBroken = false } = {}): void {
+/** A call takes 4 s while the gate file exists. Each answer has the version and the process, and that of a skill also two times. */
+function writeProject({ broken = '' } = {}): void {
   machine.write(
     'shop/baker.ts',
     `import { existsSync } from 'node:fs';
@@ -26,7 +28,7 @@ import { defineAgent, defineSkill } from 'ampmesh/client';
 const bake = defineSkill({ name: 'bake', description: 'Bakes bread', llm: 'allow' });
 let readyAt = 0;
 async function work() {
-  if (${isBroken}) throw new Error('no flour');
+  if (${broken === 'bake'}) throw new Error('no flour');
   const answer = [process.env.AMPMESH_AGENT_VERSION, process.pid, readyAt, Date.now()].join(' ');
   if (existsSync(${JSON.stringify(gate)})) await new Promise((done) => setTimeout(done, 4000));
   return answer;
@@ -44,12 +46,16 @@ ready_at = [0]
 brewer.on_start(lambda: ready_at.append(round(1000 * time.time())))
 @brewer.skill(Skill("brew", "Brews tea", llm="allow"))
 async def work(_: str) -> str:
+    if ${broken === 'brew' ? 'True' : 'False'}:
+        raise RuntimeError("no water")
     answer = f"{os.environ['AMPMESH_AGENT_VERSION']} {os.getpid()} {ready_at[-1]} {round(1000 * time.time())}"
     if os.path.exists(${JSON.stringify(gate)}):
         await asyncio.sleep(4)
     return answer
 `,
   );
+  const script = `if test -e '${gate}'; then sleep 4; fi; echo $(cat VERSION) $PPID`;
+  machine.write('shop/washer.yaml', JSON.stringify({ can: washing, run: ['sh', '-c', script] }));
 }
 
 async function callAll(names: readonly string[]): Promise<CallEnd[]> {
@@ -58,15 +64,15 @@ async function callAll(names: readonly string[]): Promise<CallEnd[]> {
 }
 
 /** Keeps the calls slow until `action` has ended. Returns the answers of each skill. */
-async function duringBacklog(action: () => Promise<unknown>) {
+async function duringBacklog(action: () => Promise<unknown>, names = skills) {
   machine.write('../gate', '');
-  const ending = callAll(skills.flatMap((skill) => range(80, () => skill)));
+  const ending = callAll(names.flatMap((skill) => range(80, () => skill)));
   await action();
   rmSync(gate);
 
   const all = await ending;
   expect(all.filter(({ error }) => error !== undefined)).toEqual([]);
-  return skills.map((skill) =>
+  return names.map((skill) =>
     all
       .filter((one) => one.skill === skill)
       .map(({ answer }) => answer!.split(' ').map(Number) as [number, number, number, number])
@@ -79,12 +85,13 @@ beforeAll(async () => {
   await machine.run('up', '--name', 'host', ...(await ownPortFlags()));
   await machine.run('deploy', 'allow');
   writeProject();
+  machine.write('shop/VERSION', '1');
   await machine.run('deploy', 'shop');
 
   const program = join(import.meta.dirname, 'deploy-caller.ts');
   caller = machine.spawnProgram([process.execPath, program], { stdio: ['pipe', 'pipe', 'inherit'] });
   ends = createInterface({ input: caller.stdout! })[Symbol.asyncIterator]();
-  await callAll(skills);
+  await callAll([...skills, washing]);
 });
 
 afterAll(async () => {
@@ -94,8 +101,9 @@ afterAll(async () => {
 });
 
 test('an upgrade fails none of the waiting calls, and the new version runs most of them', async () => {
-  machine.write('shop/NOTES', 'The second version');
-  for (const answers of await duringBacklog(() => machine.run('deploy', 'shop', '--trial', '2s')))
+  machine.write('shop/VERSION', '2');
+  const upgrade = () => machine.run('deploy', 'shop', '--trial', '2s');
+  for (const answers of await duringBacklog(upgrade, [...skills, washing]))
     expect(answers.filter(({ version }) => version === 2).length).toBeGreaterThan(40);
 });
 
@@ -113,14 +121,26 @@ test('an added replica takes waiting calls within five seconds', async () => {
   }
 });
 
-test('a version that always fails passes a trial without calls, and is rolled back after its first calls', async () => {
-  await machine.run('deploy', 'shop', '--replicas', '1');
-  writeProject({ isBroken: true });
-  expect(await machine.run('deploy', 'shop', '--trial', '2s')).toContain('Version 3 of shop runs');
-  expect((await survey(machine)).deployments).toMatchObject([{ version: 3, isOnProbation: true }]);
+describe('a version that always fails', () => {
+  beforeAll(() => machine.run('deploy', 'shop', '--replicas', '1'));
 
-  for (let at = 0; at < 3; at++)
-    expect(await callAll(['bake'])).toMatchObject([{ error: expect.any(String) }]);
-  await machine.untilOutput(/ready, version 2[\s\S]*Version 3 was rejected/, 'deploy', 'status');
-  expect(await callAll(['bake'])).toMatchObject([{ answer: expect.stringMatching(/^2 /) }]);
+  test.each([
+    { language: 'TypeScript', skill: 'bake', version: 3 },
+    { language: 'Python', skill: 'brew', version: 4 },
+  ])(
+    'in $language passes a trial without calls, and is rolled back after its first calls',
+    async ({ skill, version }) => {
+      writeProject({ broken: skill });
+      expect(await machine.run('deploy', 'shop', '--trial', '2s')).toContain(
+        `Version ${version} of shop runs`,
+      );
+      expect((await survey(machine)).deployments).toMatchObject([{ version, isOnProbation: true }]);
+
+      for (let at = 0; at < 3; at++)
+        expect(await callAll([skill])).toMatchObject([{ error: expect.any(String) }]);
+      const rolledBack = new RegExp(`ready, version 2[\\s\\S]*Version ${version} was rejected`);
+      await machine.untilOutput(rolledBack, 'deploy', 'status');
+      expect(await callAll([skill])).toMatchObject([{ answer: expect.stringMatching(/^2 /) }]);
+    },
+  );
 });

@@ -92,7 +92,8 @@ test.each(seeds)('seed %i', (seed) =>
     // A silent machine may return, so its calls wait until then.
     const failed = ends.filter(({ outcome }) => outcome !== 'ok' && outcome !== 'cancelled');
     const isExplained = ({ outcome, isDurable, tookMs }: (typeof ends)[number]) =>
-      hasFaults && (isDurable ? outcome !== 'not-started' : outcome === 'unknown' && (hasCrash || tookMs < timeoutMs));
+      hasFaults &&
+      (isDurable ? outcome !== 'not-started' : outcome === 'unknown' && (hasCrash || tookMs < timeoutMs));
     expect(failed.filter((one) => !isExplained(one))).toEqual([]);
     expect(failed.length).toBeLessThan(callCount / 4);
   }),
