@@ -21,6 +21,12 @@ export function readFirstSeed(usual: number): number {
   return Number(process.env.AMPMESH_TEST_SEED ?? usual);
 }
 
+/** The seeds of a test whose full size is slow. `AMPMESH_TEST_SEEDS` overrides their number. */
+export function listSeeds(first: number, count: number): number[] {
+  const length = Number(process.env.AMPMESH_TEST_SEEDS ?? count);
+  return Array.from({ length }, (_, at) => readFirstSeed(first) + at);
+}
+
 /** Reports a missing tool. In CI this fails the test file; elsewhere the caller skips the tests that need the tool. */
 export function reportMissing(what: string): void {
   if (process.env.CI) throw new Error(`CI may not skip tests. ${what}`);

@@ -66,6 +66,7 @@ describe('distant workers', () => {
       });
       const ratio = mean(await Promise.all(times)) / mean(serveCentrally(load, arrivals, 101));
       console.log(`stream of coalitions: ${ratio} times a central queue`);
+      // Bids and tickets cost a coalition two round trips more than a call.
       expect(ratio).toBeLessThan(1.6);
     }));
 });

@@ -5,12 +5,12 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { RunningAgent } from '../../client/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
+import { isLong, listSeeds } from '../tiers.ts';
 import { interceptFrames, play, range, report, type Scene, sleep, tally } from './scene.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
-const isLong = process.env.AMPMESH_TEST_TIER === 'long';
-const seeds = range(isLong ? 100 : 6, (at) => Number(process.env.AMPMESH_TEST_SEED ?? 1) + at);
+const seeds = listSeeds(1, isLong ? 100 : 6);
 const callCount = 60;
 const timeoutMs = 120_000;
 const isOfMove = (frame: string) => /"kind":"moved"|amp:vacancy|"queuedCount"/.test(frame);

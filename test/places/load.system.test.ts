@@ -1,12 +1,11 @@
 /** Calls take hardly longer than in one central queue. The long tier runs each load with each kind of pool. */
 import { beforeAll, expect, test, vi } from 'vitest';
-import { range } from '../auction/workload.ts';
 import { openSharedVenv } from '../python/venv.ts';
+import { isLong, listSeeds } from '../tiers.ts';
 import { type PoolKind, servePool } from './serve-pool.ts';
 import { drawArrivals, mean, type PoolLoad, serveCentrally } from './workload.ts';
 
-const isLong = process.env.AMPMESH_TEST_TIER === 'long';
-const seeds = range(5, (at) => Number(process.env.AMPMESH_TEST_SEED ?? 101) + at);
+const seeds = listSeeds(101, 5);
 const kinds: PoolKind[] = isLong ? ['TypeScript', 'Python', 'mixed'] : ['mixed'];
 
 const near = { workerCount: 6, spread: 4 };

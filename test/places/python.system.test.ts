@@ -4,8 +4,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
-import { isLong, readFirstSeed } from '../tiers.ts';
-import { range } from './scene.ts';
+import { isLong, listSeeds } from '../tiers.ts';
 
 async function runPytest(file: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
   const { python, folder } = await openSharedVenv();
@@ -20,6 +19,6 @@ async function runPytest(file: string, env: NodeJS.ProcessEnv = {}): Promise<voi
 test('pytest passes test_places.py', { timeout: 900_000 }, () => runPytest('python/tests/test_places.py'));
 
 test('among faults, no call runs twice and none is lost', { timeout: 3_600_000 }, () => {
-  const seeds = range(isLong ? 100 : 3, (at) => readFirstSeed(1) + at);
+  const seeds = listSeeds(1, isLong ? 100 : 3);
   return runPytest('test/places/play_faults.py', { SEEDS: JSON.stringify(seeds) });
 });
