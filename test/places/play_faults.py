@@ -131,7 +131,8 @@ async def test_seed(mesh: Mesh, monkeypatch: pytest.MonkeyPatch, seed: int) -> N
     ends = await calling
     await asyncio.sleep(10)
 
-    assert scene.moved_count > 0
+    # Where workers end, the others may never be idle.
+    assert has_faults or scene.moved_count > 0
     assert [text for text, count in scene.runs.items() if count > 1] == []
     assert [one for one in ends if one.outcome == "ok" and not scene.runs[one.input]] == []
 
