@@ -10,7 +10,7 @@ export async function postToSources<Result>(
   signal?: AbortSignal,
 ): Promise<Result> {
   const { url, authorization } = agent.blobs.address('');
-  const response = await fetch(url.replace(/\/blobs\/$/, `/sources/${operation}`), {
+  const response = await (agent.fetch ?? fetch)(url.replace(/\/blobs\/$/, `/sources/${operation}`), {
     method: 'POST',
     headers: { authorization, 'content-type': 'application/json' },
     body: JSON.stringify(body),

@@ -1,9 +1,9 @@
 /** Reads an agent's socket, and applies backpressure when the agent sends too fast or repeatedly exceeds a quota. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WebSocket } from 'ws';
 import { batchMessagesMax, batchSeparator } from '../../protocol/batch-frame.ts';
 import { renderError } from '../runtime/presence/index.ts';
 import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
+import type { SessionSocket } from './session-socket.ts';
 
 export interface PacedReaderInit extends ReadBudgetInit {
   readonly onMessage: (data: Buffer, isBinary: boolean) => void;
@@ -22,7 +22,7 @@ export interface PacedReader {
   inTurn(work: () => void): void;
 }
 
-export function createPacedReader(socket: WebSocket, init: PacedReaderInit): PacedReader {
+export function createPacedReader(socket: SessionSocket, init: PacedReaderInit): PacedReader {
   const budget = createReadBudget(init);
   /** A paused socket still emits the messages that it has already buffered. */
   const waiting: [data: Buffer, isBinary: boolean][] = [];

@@ -2,6 +2,7 @@
 import { renderAgentFilePage } from './agent-file-page.ts';
 import { renderCliPage, renderSettingsPage } from './cli-page.ts';
 import { renderHttpPage } from './http-page.ts';
+import { renderThinPage } from './thin-page.ts';
 import { renderWorkflowFilePage } from './workflow-file-page.ts';
 
 export const referenceFolder = new URL('../../docs/reference/', import.meta.url);
@@ -13,6 +14,7 @@ export async function renderReference(): Promise<Readonly<Record<string, string>
     'cli.md': await renderCliPage(),
     'http-api.md': renderHttpPage(),
     'settings.md': renderSettingsPage(),
+    'thin.md': renderThinPage(),
     'workflow-file.md': renderWorkflowFilePage(),
   };
 }

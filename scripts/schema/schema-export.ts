@@ -12,6 +12,7 @@ import {
 } from '../../protocol/messages.ts';
 import { attachmentSchema, membersSchema, receiptsSchema } from '../../protocol/records.ts';
 import { innerForms } from './inner-forms.ts';
+import { describeThinProtocol } from './thin-schema.ts';
 
 type JsonSchema = Record<string, unknown>;
 
@@ -62,6 +63,7 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     ['edge.json', render(bundle('Messages between an agent and its node', edge))],
     ['records.json', render(bundle('Records that carry evidence', records))],
     ['jobs.json', render(describeJobs())],
+    ['thin.json', render(describeThinProtocol())],
     ['errors.json', render(errorTable)],
     ['asyncapi.json', render(describeSocket(envelopes, edge))],
   ]);
