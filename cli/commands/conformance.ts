@@ -13,6 +13,7 @@ interface Flags {
   readonly skill?: string;
   readonly input?: string;
   readonly stream?: boolean;
+  readonly team?: boolean;
   readonly timeout: string;
   readonly trace?: boolean;
   readonly json?: boolean;
@@ -31,6 +32,7 @@ export function addConformanceCommand(program: Command): void {
   ampmesh conformance -- go run ./member              a team member
   ampmesh conformance --plain -- python3 worker.py    a worker that only takes tasks
   ampmesh conformance --skill count --input '{"text":"a b"}' -- ./counter
+  ampmesh conformance -- ./survey rover 0.6           a thin agent: a bid, a ballot, thinking and cancellation
 The agent gets the address of a private node in AMPMESH_NODE, and its token in AMPMESH_TOKEN.
 The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/protocol.md.
 `,
@@ -43,6 +45,7 @@ The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/
     .option('--skill <name>', 'test a typed skill, and no job')
     .option('--input <json>', 'an input that the skill accepts')
     .option('--stream', 'the skill is a stream')
+    .option('--team', 'with --skill: also test a bid and a ballot, as for a thin agent')
     .option('--timeout <time>', 'how long to wait for each expected message', '30s')
     .option('--trace', 'print every frame between the agent and its node on stderr')
     .option('--json', 'print the result as JSON')
@@ -65,6 +68,7 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
         skill,
         request: flags.request,
         isPlain: flags.plain === true,
+        isInTeam: flags.team === true,
         signal: interrupt.signal,
       },
       onPass: (id) => flags.json === true || print(`ok    ${id}  ${rules[id].text}`),
@@ -79,8 +83,8 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   }
 }
 
-async function readSkill({ skill: name, input, stream, plain }: Flags) {
-  if ((name ?? input ?? stream) === undefined) return undefined;
+async function readSkill({ skill: name, input, stream, team, plain }: Flags) {
+  if ((name ?? input ?? stream ?? team) === undefined) return undefined;
   if (name === undefined || input === undefined || plain)
     throw new AmpError('AMP-1502', 'To test a typed skill, give --skill and --input, and omit --plain.');
   const { parseFrame } = await import('../../client/calls/index.ts');
@@ -92,6 +96,8 @@ async function readSkill({ skill: name, input, stream, plain }: Flags) {
 }
 
 function describeEnd({ role, passed, broken, untested, output }: ConformanceReport): string {
+  if (broken === undefined && untested.length > 0)
+    return `\nThe agent passes ${passed.length} rules for the role "${role}". It gave no cause to test ${untested.join(', ')}.`;
   if (broken === undefined) return `\nThe agent passes all ${passed.length} rules for the role "${role}".`;
   return [
     `FAIL  ${broken.rule}  ${broken.text}`,

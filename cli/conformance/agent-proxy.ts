@@ -5,8 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
 import { batchSeparator } from '../../protocol/batch-frame.ts';
+import { thinSubprotocol } from '../../protocol/thin.ts';
 
-const agentSubprotocol = 'amp.v1.json';
+const subprotocols = ['amp.v1.json', thinSubprotocol] as const;
 
 export type Frame = Readonly<Record<string, unknown>>;
 
@@ -18,8 +19,12 @@ export interface ProxyListeners {
 
 export interface AgentProxy {
   readonly agentUrl: string;
+  /** Whether the agent has connected with the subprotocol `amp.v1.thin`. */
+  readonly isThin: boolean;
   /** Sends a frame to the agent, as if its node had sent it. */
   inject(frame: object): void;
+  /** Keeps the agent's frames for which `take` returns true from the node, until the returned function is called. */
+  intercept(take: (frame: Frame) => boolean): () => void;
   dropConnections(): void;
   close(): void;
 }
@@ -35,11 +40,14 @@ export async function startAgentProxy(nodeUrl: string, listeners: ProxyListeners
     );
     pipeline(incoming, forwarded, end);
   });
+  let isThin = false;
+  let interceptor: ((frame: Frame) => boolean) | undefined;
   const sockets = new WebSocketServer({ server, path: pathname });
   sockets.on('connection', (agent, { headers }) => {
-    if (headers['sec-websocket-protocol']?.includes(agentSubprotocol) !== true)
-      listeners.onWrongSubprotocol();
-    const node = new WebSocket(nodeUrl, agentSubprotocol);
+    const subprotocol = subprotocols.find((one) => headers['sec-websocket-protocol']?.includes(one));
+    if (subprotocol === undefined) listeners.onWrongSubprotocol();
+    isThin = subprotocol === thinSubprotocol;
+    const node = new WebSocket(nodeUrl, subprotocol ?? subprotocols[0]);
     const early: (() => void)[] = [];
     node.on('open', () => {
       for (const send of early.splice(0)) send();
@@ -49,8 +57,16 @@ export async function startAgentProxy(nodeUrl: string, listeners: ProxyListeners
       ['node', node, agent],
     ] as const) {
       from.on('message', (data, binary) => {
-        for (const text of String(data).split(batchSeparator)) listeners.onFrame(name, readFrame(text));
-        const send = () => to.send(data, { binary });
+        const texts = String(data).split(batchSeparator);
+        const kept = texts.filter((text) => {
+          const frame = readFrame(text);
+          listeners.onFrame(name, frame);
+          return name === 'node' || interceptor?.(frame) !== true;
+        });
+        if (kept.length === 0) return;
+
+        const send = () =>
+          to.send(kept.length === texts.length ? data : kept.join(batchSeparator), { binary });
         if (to.readyState === WebSocket.CONNECTING) early.push(send);
         else send();
       });
@@ -68,6 +84,15 @@ export async function startAgentProxy(nodeUrl: string, listeners: ProxyListeners
     agentUrl: `ws://127.0.0.1:${(server.address() as AddressInfo).port}${pathname}`,
     inject(frame) {
       for (const agent of sockets.clients) agent.send(JSON.stringify(frame));
+    },
+    get isThin() {
+      return isThin;
+    },
+    intercept(take) {
+      interceptor = take;
+      return () => {
+        interceptor = undefined;
+      };
     },
     dropConnections,
     close() {

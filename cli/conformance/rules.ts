@@ -1,18 +1,18 @@
 /** The rules that `ampmesh conformance` tests. `npm run schema` copies them into `docs/reference/protocol.md`. */
 
-/** A `contributor` promises parts in `provides`, a `bidder` sets `ext.bid`, and a `plain` worker does neither. A `skill` or `stream` takes calls. */
-export type Role = 'plain' | 'contributor' | 'bidder' | 'skill' | 'stream';
+/** A `contributor` promises parts in `provides`, a `bidder` sets `ext.bid`, and a `plain` worker does neither. A `skill` or `stream` takes calls. A `thin` agent speaks `amp.v1.thin`. */
+export type Role = 'plain' | 'contributor' | 'bidder' | 'skill' | 'stream' | 'thin';
 
 export interface Rule {
-  /** Whom it applies to. `member` means contributors and bidders, `job` also plain workers, and `skill` also streams. */
-  readonly of: 'all' | 'job' | 'member' | Role;
+  /** Whom it applies to. `member` means contributors and bidders, `job` also plain workers, and `skill` also streams. `team` means thin agents, and skills with `--team`. */
+  readonly of: 'all' | 'job' | 'member' | 'team' | Role;
   readonly text: string;
 }
 
 export const rules = {
   C1: {
     of: 'all',
-    text: 'Connect with the subprotocol `amp.v1.json`, send `join` first, and announce at least one capability.',
+    text: 'Connect with the subprotocol `amp.v1.json` or `amp.v1.thin`, send `join` first, and announce at least one capability. For a thin agent, `onBallot` is enough.',
   },
   C2: {
     of: 'all',
@@ -103,6 +103,23 @@ export const rules = {
     text: 'Send items in order and within the `window`. Put their number into the reply’s `items`.',
   },
   S5: { of: 'skill', text: 'Also take the call as an `award`, and answer it with a `result`.' },
+  F1: {
+    of: 'team',
+    text: 'Bid for a part of `formCoalition` within two seconds, or else think. If you win, deliver the part.',
+  },
+  F2: { of: 'team', text: 'Answer the ballot of `decide` with one of its options, or abstain.' },
+  T1: {
+    of: 'thin',
+    text: 'Answer each `call` with exactly one `call_reply`. The result of a skill matches its `output`.',
+  },
+  T2: {
+    of: 'thin',
+    text: 'Before an LLM call, send `think` with `within`, and wait for the reply. If that is an error, spend nothing.',
+  },
+  T3: {
+    of: 'thin',
+    text: 'Also answer a call that is cancelled. Ignore a `call_cancel` that crosses your reply.',
+  },
 } as const satisfies Record<string, Rule>;
 
 export type RuleId = keyof typeof rules;
@@ -113,11 +130,13 @@ const groups: Record<Role, readonly Rule['of'][]> = {
   bidder: ['job', 'member'],
   skill: [],
   stream: ['skill'],
+  thin: ['team'],
 };
 
 /** Without a role, the agent is tested for jobs and has made no offer yet. */
-export function appliesTo({ of }: Rule, role: Role | undefined): boolean {
-  if (role === undefined) return of !== 'skill' && of !== 'stream';
+export function appliesTo({ of }: Rule, role: Role | undefined, isInTeam = false): boolean {
+  if (of === 'team' && isInTeam) return true;
+  if (role === undefined) return !['skill', 'stream', 'team', 'thin'].includes(of);
   return of === 'all' || of === role || groups[role].includes(of);
 }
 

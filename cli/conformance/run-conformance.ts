@@ -12,8 +12,10 @@ import { type Frame, startAgentProxy } from './agent-proxy.ts';
 import { Observer } from './observer.ts';
 import { appliesTo, BrokenRule, type Role, type RuleId, rules } from './rules.ts';
 import { requestOffer } from './scripted-job.ts';
-import { type TestRun, testMember, testPlainWorker, untilDiscovered } from './test-agent.ts';
+import { testMember, testPlainWorker, untilDiscovered } from './test-agent.ts';
 import { type TestedSkill, testSkill } from './test-skill.ts';
+import { type TeamRun, testBallot, testBid } from './test-team.ts';
+import { testThinAgent } from './test-thin.ts';
 
 export interface ConformanceInit {
   readonly command: readonly string[];
@@ -23,6 +25,8 @@ export interface ConformanceInit {
   readonly isPlain: boolean;
   /** Tests this typed skill, and no job. */
   readonly skill?: TestedSkill | undefined;
+  /** Also tests a bid for that skill, and a ballot. A thin agent is always tested so. */
+  readonly isInTeam?: boolean;
   /** How long to wait for each expected message. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -55,7 +59,7 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
   const passed = new Set<RuleId>();
   let role: Role | undefined = init.skill && (init.skill.isStream ? 'stream' : 'skill');
   let output = '';
-  const isApplicable = (id: RuleId) => appliesTo(rules[id], role);
+  const isApplicable = (id: RuleId) => appliesTo(rules[id], role, init.isInTeam);
 
   function pass(...ids: RuleId[]): void {
     observer.signal.throwIfAborted();
@@ -72,13 +76,26 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
         output = `${output}${text}`.slice(-outputCharsMax);
       }),
     );
-    const { did, capability } = await expectJoin(observer);
-    const run: TestRun = { ...mesh, observer, did, pass, query: init.request ?? capability };
+    const did = await expectJoin(observer);
+    const head = { ...mesh, observer, endings, did, pass };
+    if (mesh.proxy.isThin) {
+      role = 'thin';
+      return testThinAgent({ ...head, query: init.request ?? '' }, init.skill);
+    }
+
+    const capability = await expectCapability(observer);
+    const run: TeamRun = { ...head, query: init.request ?? capability };
     for (const agent of [run.requester, run.lead])
       agent.on('message', (message) => message.from === did && observer.addMessage(message));
     await untilDiscovered(run);
     pass('C1');
-    if (init.skill !== undefined) return testSkill(run, init.skill);
+    if (init.skill !== undefined) {
+      await testSkill(run, init.skill);
+      if (init.isInTeam && !init.skill.isStream) await testBid(run, init.skill);
+      if (init.isInTeam) await testBallot(run);
+      return;
+    }
+
     const offer = await requestOffer(run, 'J1');
     role = offer.role;
     if (role === 'plain' && !init.isPlain)
@@ -129,6 +146,7 @@ async function startMesh(init: ConformanceInit, observer: Observer, endings: (()
     ...{ host: ['127.0.0.1'], port: 0, hosts: [], origins: [] },
     ...{ listen: ['/ip4/127.0.0.1/tcp/0'], announce: [], bootstrap: [], mdns: false, relay: false },
     ...{ blobBytesMax: 2 ** 26, messagesPerSecondMax: 2_000, wakeThreshold: 0 },
+    loadThinAgents: async () => (await import('../../client/thin/index.ts')).startThinAgent,
     onFatal: (error) => observer.abort(error),
   });
   endings.push(() => node.stop());
@@ -140,9 +158,10 @@ async function startMesh(init: ConformanceInit, observer: Observer, endings: (()
     onWrongSubprotocol: () => observer.fail('C1', 'It connected without the subprotocol.'),
   });
   endings.push(proxy.close);
+  const address = { url: node.agentUrl, token: node.agentToken };
   async function connect(name: string) {
     const agent = await connectAgent({
-      nodes: [{ url: node.agentUrl, token: node.agentToken }],
+      nodes: [address],
       name,
       key: await createAgentKey(),
     });
@@ -154,7 +173,13 @@ async function startMesh(init: ConformanceInit, observer: Observer, endings: (()
     AMPMESH_TOKEN: node.agentToken,
     AMPMESH_HOME: join(folder, 'home'),
   };
-  return { proxy, env, requester: await connect('kit-requester'), lead: await connect('kit-lead') };
+  return {
+    node: address,
+    proxy,
+    env,
+    requester: await connect('kit-requester'),
+    lead: await connect('kit-lead'),
+  };
 }
 
 /** Returns a function that ends the process and its children. */
@@ -195,8 +220,8 @@ function startProcess(
   };
 }
 
-async function expectJoin(observer: Observer): Promise<{ did: Did; capability: string }> {
-  const { agent, node } = observer.frames;
+async function expectJoin(observer: Observer): Promise<Did> {
+  const { node } = observer.frames;
   const startMs = Math.max(startMsMin, observer.timeoutMs);
   const welcome = await observer.expect(
     'C1',
@@ -204,11 +229,14 @@ async function expectJoin(observer: Observer): Promise<{ did: Did; capability: s
     () => node.find(({ type }) => type === 'welcome'),
     startMs,
   );
-  const capability = await observer.expect('C1', 'It announced no capability', () =>
-    agent
+  return welcome.did as Did;
+}
+
+function expectCapability(observer: Observer): Promise<string> {
+  return observer.expect('C1', 'It announced no capability', () =>
+    observer.frames.agent
       .flatMap((frame) => frame.capabilities ?? frame.capability ?? [])
       .map((one): unknown => Object(one).text)
       .find((text) => typeof text === 'string'),
   );
-  return { did: welcome.did as Did, capability };
 }

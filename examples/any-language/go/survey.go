@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"net/url"
 	"os"
 	"strconv"
 	"time"
@@ -58,11 +59,18 @@ func survey(ctx context.Context, agent *Agent) error {
 	return nil
 }
 
-func grower(ctx context.Context, agent *Agent, _ *Frame) (any, error) {
-	if err := survey(ctx, agent); err != nil {
-		log.Fatal(err)
-	}
-	return nil, agent.Call(ctx, "stop", nil, nil)
+// grower has only the handler onStart. Its work outlives that handler, and so has a context of its own.
+func grower(_ context.Context, agent *Agent, _ *Frame) (any, error) {
+	go func() {
+		ctx := context.Background()
+		if err := survey(ctx, agent); err != nil {
+			log.Fatal(err)
+		}
+		if err := agent.Call(ctx, "stop", nil, nil); err != nil {
+			log.Println(err)
+		}
+	}()
+	return nil, nil
 }
 
 func main() {
@@ -82,8 +90,11 @@ func main() {
 		handle = scout(confidence)
 	}
 
+	// Each node gives the agent an identity of its own.
+	resumeFile := url.QueryEscape(os.Args[1]+" "+os.Getenv("AMPMESH_NODE")) + ".resume"
+
 	for ; ; time.Sleep(time.Second) {
-		err := Serve(join, os.Args[1]+".resume", handle)
+		err := Serve(join, resumeFile, handle)
 		if err == nil {
 			return
 		}
