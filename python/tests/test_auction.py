@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 from pydantic import BaseModel
 
-from ampmesh import Agent, AmpError, CallForBids, Skill, TimedBid
+from ampmesh import Agent, AmpError, CallForBids, Message, Skill, TimedBid
 from ampmesh.assign_parts import Bid, Capacity, Lot, Pair, assign_parts
 from ampmesh.testing import Mesh
 from ampmesh.typed import Part
+from ampmesh.wire import new_id
 
 pytestmark = pytest.mark.mesh(nodes=2, seed=1)
 both_ways = pytest.mark.parametrize("by_mail", [False, True])
@@ -68,6 +69,20 @@ async def seconds_of(*jobs: Awaitable[object]) -> int:
     started_at = time.monotonic()
     await asyncio.gather(*jobs)
     return int(time.monotonic() - started_at)
+
+
+@pytest.mark.parametrize(("confidence", "reply"), [(0.9, "bid"), (None, "refuse")])
+async def test_a_call_without_skills_asks_on_bid(mesh: Mesh, confidence: float | None, reply: str) -> None:
+    replies: list[Message] = []
+    requester, bidder = Agent("requester"), gpu("bidder", lambda call: confidence)
+    for kind in ("bid", "refuse"):
+        requester.on(kind)(lambda message: replies.append(message))
+    await mesh.start(requester, bidder)
+
+    deadline = int(time.time() * 1000) + 30_000
+    await requester.send("cfp", to=bidder.did, task=new_id(), content="Render a frame", deadlineAt=deadline)
+    await mesh.until(lambda: replies)
+    assert [(one["type"], one.get("confidence")) for one in replies] == [(reply, confidence)]
 
 
 @both_ways
