@@ -1,4 +1,8 @@
-/** A client of `amp.v1.thin` for tests. It needs no module of Node.js, so that simulated programs can use it too. */
+/**
+ * A client of `amp.v1.thin` for tests, which checks each call and result of the node against its published schema. It
+ * needs no module of Node.js, so that simulated programs can use it too.
+ */
+import { checkCall, checkResult } from './check-forms.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read and write arbitrary JSON
 export type Frame = Record<string, any>;
@@ -33,8 +37,6 @@ export class ThinClient {
   readonly welcome = Promise.withResolvers<Frame>();
   /** Every frame of the node. */
   readonly frames: Frame[] = [];
-  /** The method and the result of each call that has succeeded. */
-  readonly results: [method: string, result: unknown][] = [];
   readonly #send: (text: string) => void;
   readonly #handlers: ThinHandlers;
   readonly #replies = new Map<string, (frame: Frame) => void>();
@@ -59,7 +61,7 @@ export class ThinClient {
     });
 
     if (reply.error) throw new NodeError(reply.error);
-    this.results.push([method, reply.value]);
+    checkResult(method, reply.value);
     return reply.value;
   };
 
@@ -69,6 +71,7 @@ export class ThinClient {
 
     if (frame.type === 'welcome') this.welcome.resolve(frame);
     if (frame.type === 'error') this.welcome.reject(new NodeError(frame));
+    if (frame.type === 'call') checkCall(frame);
     if (frame.type === 'call') void this.#handle(frame);
     if (frame.type === 'call_cancel') this.#running.get(frame.id)?.abort(new Error('cancelled'));
     if (frame.type === 'call_reply') this.#replies.get(frame.id)?.(frame);

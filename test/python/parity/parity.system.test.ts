@@ -1,5 +1,6 @@
-/** One table of scenarios against both clients, in virtual time. */
+/** One table of scenarios against both clients and a thin agent, in virtual time. */
 import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { methods, omittedMethods } from '../../../client/thin/index.ts';
 import { openSharedVenv } from '../venv.ts';
 import { listDifferences, playRow } from './play-row.ts';
 import { rows, withoutRow } from './rows.ts';
@@ -11,7 +12,7 @@ beforeAll(async () => {
 }, 300_000);
 beforeEach(() => void vi.stubEnv('VIRTUAL_ENV', venv));
 
-test.each(rows.map((row) => [row.name, row] as const))('both clients agree: %s', (_, row) => {
+test.each(rows.map((row) => [row.name, row] as const))('the clients agree: %s', (_, row) => {
   const typescript = playRow('player.ts', row);
   const python = playRow('player.py', row);
 
@@ -19,6 +20,10 @@ test.each(rows.map((row) => [row.name, row] as const))('both clients agree: %s',
   expect(listDifferences(typescript, python)).toEqual([]);
   expect(python.results).toEqual(typescript.results);
   expect(python.results).toHaveLength(row.uses.length);
+
+  const thin = playRow('thin-player.ts', row);
+  expect(listDifferences(typescript, thin, 'thin')).toEqual([]);
+  expect(thin.results).toEqual(typescript.results);
 });
 
 test.each(['a coalition with side effects whose winner crashes', 'a coalition whose winner freezes'])(
@@ -46,4 +51,25 @@ test.each(['player.ts', 'player.py'])('each method that %s could use has a row',
 
   expect(members).toEqual(expect.arrayContaining(['formCoalition', 'graph.claim']));
   expect(members.filter((name) => !covered.includes(name))).toEqual([]);
+});
+
+test('a thin agent has each member of `self`, or the reference says why not', () => {
+  const [listed] = playRow('player.ts', { name: 'members', uses: ['members'], expected: /./ }).results;
+  const groups = ['graph', 'traces', 'sources'];
+  const known = [...groups, ...Object.keys(methods), ...Object.values(omittedMethods).flat()];
+
+  expect(listed!.split(',').filter((name) => !known.includes(name))).toEqual([]);
+});
+
+test('each method of a thin agent has a row', () => {
+  // The rows of streams and of thinking use the first two.
+  const covered = [
+    'emit',
+    'endThought',
+    ...rows.flatMap(({ uses }) => uses),
+    ...Object.values(withoutRow).flat(),
+  ];
+  const names = Object.keys(methods).map((name) => name.replace(/^sources\..*/, 'sources'));
+
+  expect(names.filter((name) => !covered.includes(name))).toEqual([]);
 });

@@ -78,8 +78,8 @@ function injectFault(world: PeerWorld, { fault, faultSeconds }: Row): void {
 }
 
 /** The entries that the other timeline lacks within a second. */
-export function listDifferences(typescript: Played, python: Played): string[] {
-  const unmatched = python.timeline.map((entry) => ({ ...entry, client: 'Python' }));
+export function listDifferences(typescript: Played, other: Played, client = 'Python'): string[] {
+  const unmatched = other.timeline.map((entry) => ({ ...entry, client }));
   const missing: typeof unmatched = [];
 
   for (const entry of typescript.timeline) {

@@ -133,7 +133,7 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
   };
 }
 
-async function lead(row: Row, self: Self): Promise<void> {
+export async function lead(row: Row, self: Self): Promise<void> {
   const uses = listUses(row, self);
   self.log('begins');
 
