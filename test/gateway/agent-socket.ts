@@ -21,8 +21,9 @@ export interface AgentSocket {
 export function openSocket(
   node: Pick<NodeProcess, 'agentUrl'>,
   localAddress = '127.0.0.1',
+  subprotocol = 'amp.v1.json',
 ): Promise<WebSocket> {
-  const socket = new WebSocket(node.agentUrl, 'amp.v1.json', { perMessageDeflate: false, localAddress });
+  const socket = new WebSocket(node.agentUrl, subprotocol, { perMessageDeflate: false, localAddress });
   return new Promise((resolve, reject) => {
     socket.once('open', () => resolve(socket));
     socket.once('error', reject);
@@ -33,8 +34,9 @@ export async function joinAgent(
   node: Pick<NodeProcess, 'agentUrl' | 'agentToken'>,
   name: string,
   more: object = {},
+  subprotocol?: string,
 ): Promise<AgentSocket> {
-  const socket = await openSocket(node);
+  const socket = await openSocket(node, undefined, subprotocol);
   const received: Message[] = [];
   const waiting = new Set<(message: Message) => void>();
   const failing = new Set<(error: Error) => void>();

@@ -21,8 +21,9 @@ export async function openThin(
   url: string,
   handlers?: ThinHandlers,
   options?: ClientOptions,
+  subprotocols: readonly string[] = [],
 ): Promise<ThinSocket> {
-  const socket = new WebSocket(url, 'amp.v1.thin', options);
+  const socket = new WebSocket(url, ['amp.v1.thin', ...subprotocols], options);
   const client = new ThinClient((text) => socket.send(text), handlers);
   const closed = new Promise<number>((resolve) => socket.on('close', resolve));
   // Most tests expect an error elsewhere, or none.
