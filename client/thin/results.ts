@@ -47,6 +47,7 @@ export const coalition = z.object({
   workers: z.record(z.string(), z.string()),
   usage: usage.optional(),
   price: optionalNumber,
+  receipt: anyObject,
 });
 
 export const vote = z.object({
@@ -55,6 +56,8 @@ export const vote = z.object({
   ballots: z.record(z.string(), texts),
   abstentions: z.record(z.string(), z.string()).optional(),
   usage: usage.optional(),
+  weights: z.record(z.string(), z.number()).optional(),
+  receipt: anyObject.optional(),
   missing: texts,
   silentMachines: texts.optional(),
   machineCount: z.number(),

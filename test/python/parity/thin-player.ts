@@ -95,6 +95,11 @@ function listUses(
       const { results } = await call('formCoalition', { goal: 'Ship it', parts: { one: weighing } });
       return results.one;
     },
+    async rate() {
+      const { results, receipt } = await call('formCoalition', { goal: 'Ship it', parts: { one: weighing } });
+      await call('rate', { receipt, verdict: { one: results.one === 'next' } });
+      return results.one;
+    },
     async decide() {
       const { outcome, ballots } = await call('decide', {
         question: 'Go?',
