@@ -62,7 +62,7 @@ test('a value fits the JSON Schema of a zod schema exactly if it fits that schem
         expect((await validate(value)).issues === undefined).toBe(fits);
       }
     }),
-    { seed: 1, numRuns: 300 },
+    { seed: 1, numRuns: 500 },
   );
   expect(Math.min(counts.fitting, counts.other)).toBeGreaterThan(500);
 });

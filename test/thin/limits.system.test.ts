@@ -183,10 +183,11 @@ test('a burst of large calls does not disconnect a worker that reads', async () 
   const size = defineSkill(skillOf('size'));
   const agent = await thin('sizer', { skills: [skillOf('size')] }, { size: (text) => `${text.length}` });
   agent.socket.pause();
+  const before = await liveMiB();
   const calls = Array.from({ length: 15 }, (_, at) => sender.call(size, `${at % 10}`.repeat(900_000)));
 
-  const before = await liveMiB();
-  await until(async () => (await liveMiB()) > before + 10);
+  // That is more than the buffer at which a slow reader is disconnected.
+  await until(async () => (await liveMiB()) > before + 5);
   agent.socket.resume();
   expect(new Set(await Promise.all(calls))).toEqual(new Set(['900000']));
 });

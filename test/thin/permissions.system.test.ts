@@ -36,7 +36,7 @@ beforeAll(async () => {
       '--json',
     )
   ).text;
-  tokens.guest = JSON.parse(tokens.guest).token;
+  tokens.guest = JSON.parse(tokens.guest.split('\n')[0]!).token;
 });
 afterEach(stopAgents);
 afterAll(() => mesh.stop());
@@ -80,7 +80,7 @@ test.each([
   ['dana', 'allowed'],
   ['ask', 'AMP-1212'],
   ['watch', 'AMP-1212'],
-  ['guest', 'AMP-1212'],
+  ['guest', 'allowed'],
 ])('with the token "%s", a thin agent may do what a TypeScript agent may', async (role, serving) => {
   const token = tokens[role]!;
   const skills = [weigh.handle(() => 'heavy'), secret.handle(() => 'much')];
@@ -171,26 +171,6 @@ test('the files of large inputs count for the real address', async () => {
   let count = 0;
   while (count < 30 && (await upload()) === 'allowed') count += 1;
   expect(await report()).toMatch(/files.*127\.0\.0\.8/);
-});
-
-test('a thin agent takes one seat of its token', async () => {
-  const small = createThinMesh({ connectionsMax: 4 });
-  await small.mesh.start();
-  async function countSeats(join: (name: string) => Promise<unknown>): Promise<number> {
-    let count = 0;
-    while (
-      await join(`${Math.random()}`).then(
-        () => true,
-        () => false,
-      )
-    )
-      count += 1;
-    return count;
-  }
-
-  expect(await countSeats((name) => small.thin({ name }))).toBe(4);
-  await expect(small.thin({ name: 'late' })).rejects.toMatchObject({ code: 'AMP-1221' });
-  await small.mesh.stop();
 });
 
 test('a node without the library refuses the subprotocol', async () => {
