@@ -1,6 +1,6 @@
 /** Many callers, requesters or parts at once, in virtual time. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, getDone, type Self } from '../../client/index.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { isLong } from '../tiers.ts';
 import { hour, play, range, report, type Scene, settle, sleep, tally } from './scene.ts';
@@ -70,6 +70,52 @@ describe('distant workers', () => {
       expect(ratio).toBeLessThan(1.6);
     }));
 });
+
+test.each<[string, (self: Self, input: string) => Promise<unknown>]>([
+  ['durable calls', (self, input) => self.call(report, input, { ...hour, durable: true })],
+  [
+    'tasks',
+    ({ agent }, input) =>
+      getDone(agent, { capability: report.description }, input, {
+        deadlineMs: hour.timeoutMs,
+        skill: 'report',
+      }),
+  ],
+])('at 80 %% load, %s take at most 1.25 times as long as in a central queue', (name, send) =>
+  play({}, async (scene) => {
+    const load = {
+      workerCount: 6,
+      callerCount: 5,
+      callCount: 100,
+      meanMs: 5_000,
+      load: 0.8,
+      spread: 1,
+      roundTripMs: 40,
+    };
+    await scene.pool(load.workerCount);
+    const callers = await scene.callers(load.callerCount);
+    const arrivals = drawArrivals(load, 101);
+
+    const times = arrivals.map(async ({ atMs, caller, sizeMs }) => {
+      await sleep(atMs);
+      return time(() => send(callers[caller]!, String(sizeMs)));
+    });
+    const ratio = mean(await Promise.all(times)) / mean(serveCentrally(load, arrivals, 101));
+    console.log(`${name}: ${ratio} times a central queue`);
+    expect(ratio).toBeLessThan(1.25);
+  }),
+);
+
+test('the parts that wait at their requester count as open work of their bidder', () =>
+  play({}, async (scene, mesh) => {
+    const [worker] = await scene.pool(1);
+    const parts = Object.fromEntries(range(20, (at) => [`p${at}`, report.with('3000')]));
+    const team = mesh.user.formCoalition({ goal: 'Write', parts, ...hour });
+
+    await sleep(2_000);
+    expect(worker!.agent.work.report().reduce((sum, { open }) => sum + open, 0)).toBe(20);
+    await team;
+  }));
 
 describe('calls', () => {
   test('first calls also spread after coalitions and named calls', () =>

@@ -113,3 +113,23 @@ test.each([
     { features: listFeatures() },
   ),
 );
+
+test('twelve runs that call a pool of four use each worker three times', () =>
+  inFlowWorld(
+    async ({ run }) => {
+      const scene = new Scene(undefined as never);
+      const connect = async () => ({ key: await createAgentKey(), nodes });
+      await startAgents(
+        range(4, (at) => scene.worker(`w${at}`)),
+        { connect },
+      );
+      await pass(3_000);
+
+      const runs = await Promise.all(
+        range(12, () => run({ steps: { step: { call: 'report', input: '120000' } } })),
+      );
+      expect(runs.map(({ end }) => end)).toEqual(range(12, () => 'complete'));
+      expect(Object.values(scene.counts)).toEqual([3, 3, 3, 3]);
+    },
+    { features: listFeatures() },
+  ));

@@ -9,7 +9,7 @@ import type { SkillReplica } from '../directory.ts';
 import { callByKey, isCallOpen } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
-import { authorOf } from '../rate-work.ts';
+import { authorOf } from '../receipts.ts';
 import { readSurely } from '../reconnect.ts';
 import type { RunningStep } from '../scope.ts';
 import type { AuctionTerms } from './auction.ts';

@@ -6,7 +6,7 @@ import type { RefusedResult } from '../coalition-types.ts';
 import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
-import type { Author } from '../rate-work.ts';
+import type { Author } from '../receipts.ts';
 import type { RunningStep } from '../scope.ts';
 import type { OpenPart } from './open-part.ts';
 

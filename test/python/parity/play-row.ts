@@ -63,9 +63,14 @@ export function playRow(player: string, row: Row): Played {
 
   const entries = timeline.result().map(({ atMs, who, text, detail }) => ({
     atMs,
-    line: `${who} ${text}${detail ? ` (${detail})` : ''}`,
+    line: `${who} ${text}${detail ? ` (${hideDraws(detail)})` : ''}`,
   }));
   return { results, timeline: entries };
+}
+
+/** The scores in a rated skill are drawn by the auction's id, which differs between the clients. */
+function hideDraws(detail: string): string {
+  return detail.includes('rated') ? detail.replaceAll(/(score,?|against) [\d.]+/g, '$1') : detail;
 }
 
 function injectFault(world: PeerWorld, { fault, faultSeconds }: Row): void {
