@@ -1,4 +1,4 @@
-/** Measures who wins once results are checked or rated. No rule was tuned on the seeds from 101 on. */
+/** Measures who wins once results are checked or rated. No rule was tuned on the seeds from 201 on. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { defineAgent } from '../../client/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
@@ -6,8 +6,8 @@ import { readFirstSeed } from '../tiers.ts';
 import { checkedCases, playLoad } from './checked-cases.ts';
 import { ratedCases } from './rated-cases.ts';
 
-const seedCount = Number(process.env.AMPMESH_TEST_SEEDS ?? 3);
-const seeds = Array.from({ length: seedCount }, (_, at) => readFirstSeed(101) + at);
+const seedCount = Number(process.env.AMPMESH_TEST_SEEDS ?? 5);
+const seeds = Array.from({ length: seedCount }, (_, at) => readFirstSeed(201) + at);
 const meanOf = (values: readonly number[]) => values.reduce((sum, one) => sum + one) / values.length;
 
 async function playSeeds<Value>(nodes: number, play: (mesh: TestMesh) => Promise<Value>): Promise<Value[]> {

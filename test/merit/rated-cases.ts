@@ -168,6 +168,14 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
       return playRounds(mesh, 16, unrated);
     },
   },
+  'a worse agent has eight replicas': {
+    percentMin: 72,
+    async play(mesh) {
+      await mesh.deploy(worker('many', 0.65, 100), { replicas: Array(8).fill(0) });
+      await mesh.start(worker('good', 0.8, 300));
+      return playRounds(mesh, 60);
+    },
+  },
   'a new version repairs a bad agent': {
     percentMin: 92,
     async play(mesh) {
