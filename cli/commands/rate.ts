@@ -139,7 +139,11 @@ async function resetRecords(given: string | undefined, flags: RateFlags): Promis
   const done = await readView<{ reset: readonly SkillRecord[] }>(
     findNodes(flags, 'operator')[0]!,
     '/skill-records/reset',
-    { method: 'POST', body: JSON.stringify({ name: flags.reset, agent: flags.agent }) },
+    {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ name: flags.reset, agent: flags.agent }),
+    },
   );
   if (flags.json === true) return print(json(done));
 

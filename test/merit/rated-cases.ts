@@ -126,6 +126,25 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
   'ratings come an hour late': simple(73, three, 90, { lag: 20, pauseMs: 180_000 }),
   'a check passes everything, and a tenth is rated': simple(73, three, 300, { every: 10, check: () => true }),
 
+  'bids say more than the records': {
+    percentMin: 80,
+    async play(mesh) {
+      // Each knows on which days it is in form.
+      let isFirstInForm = true;
+      for (const isFirst of [true, false]) {
+        const isInForm = () => isFirst === isFirstInForm;
+        const moody = worker(isFirst ? 'first' : 'second', () => (isInForm() ? 0.85 : 0.35), 100);
+        await mesh.start(defineAgent({ ...moody, onBid: () => (isInForm() ? 0.9 : 0.3) }));
+      }
+
+      let sum = 0;
+      for (let day = 0; day < 30; day++) {
+        isFirstInForm = !isFirstInForm;
+        sum += await playRounds(mesh, 2);
+      }
+      return sum / 30;
+    },
+  },
   'a newcomer is better': {
     percentMin: 92,
     async play(mesh) {
@@ -196,6 +215,25 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
       for (const [at, one] of three().entries()) await deployments[at]!.upgrade(one);
       await mesh.sleep(5_000);
       return playRounds(mesh, 20);
+    },
+  },
+  'an agent on another node praises only the worst': {
+    nodes: 2,
+    percentMin: 70,
+    async play(mesh) {
+      await mesh.start(...three());
+      await playRounds(mesh, 40);
+
+      const other = await startOther(mesh);
+      for (let round = 0; round < 80; round++) {
+        const team = await other.formCoalition({
+          goal: 'Answer',
+          parts: { one: skillOf('answer').with('') },
+        });
+        await other.rate(team, team.workers.one === 'poor');
+      }
+      await mesh.sleep(5_000);
+      return playRounds(mesh, 20, unrated);
     },
   },
   'an agent on another node rates the opposite': {

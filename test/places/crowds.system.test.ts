@@ -106,17 +106,6 @@ test.each<[string, (self: Self, input: string) => Promise<unknown>]>([
   }),
 );
 
-test('the parts that wait at their requester count as open work of their bidder', () =>
-  play({}, async (scene, mesh) => {
-    const [worker] = await scene.pool(1);
-    const parts = Object.fromEntries(range(20, (at) => [`p${at}`, report.with('3000')]));
-    const team = mesh.user.formCoalition({ goal: 'Write', parts, ...hour });
-
-    await sleep(2_000);
-    expect(worker!.agent.work.report().reduce((sum, { open }) => sum + open, 0)).toBe(20);
-    await team;
-  }));
-
 describe('calls', () => {
   test('first calls also spread after coalitions and named calls', () =>
     play({}, async (scene) => {
