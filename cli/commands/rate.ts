@@ -18,6 +18,7 @@ import type { TrialFlags } from '../eval/trial-of-all.ts';
 import { findNodes } from '../find-nodes.ts';
 import { splitLabels } from '../labels/split-labels.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { callAsOperator } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
 
 export function addRateCommands(program: Command): void {
@@ -136,14 +137,11 @@ async function resetRecords(given: string | undefined, flags: RateFlags): Promis
   if (flags.reset === undefined || (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined)
     throw new AmpError('AMP-1502', 'Give --reset a skill, optionally --agent, and no score.');
 
-  const done = await readView<{ reset: readonly SkillRecord[] }>(
-    findNodes(flags, 'operator')[0]!,
-    '/skill-records/reset',
-    {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ name: flags.reset, agent: flags.agent }),
-    },
+  const wanted = { name: flags.reset, agent: flags.agent };
+  const done = await callAsOperator<{ reset: readonly SkillRecord[] }>(
+    flags,
+    'POST /skill-records/reset',
+    wanted,
   );
   if (flags.json === true) return print(json(done));
 
