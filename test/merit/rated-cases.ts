@@ -1,5 +1,6 @@
 /** Bidders that differ only in how often they are right. Each case returns its late winners' true share of right results. */
 import { defineAgent, defineSkill, type RunningAgent, type TimedBid } from '../../client/index.ts';
+import { readModels } from '../../extras/bench/checks/recorded-pool.ts';
 import type { TestMesh } from '../../testing/index.ts';
 
 export interface MeasuredCase {
@@ -126,6 +127,21 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
   'ratings come an hour late': simple(73, three, 90, { lag: 20, pauseMs: 180_000 }),
   'a check passes everything, and a tenth is rated': simple(73, three, 300, { every: 10, check: () => true }),
 
+  'one strong and six weak recorded models': {
+    percentMin: 51,
+    async play(mesh) {
+      const { open, hosted } = readModels();
+      const countRight = ({ verdicts }: (typeof open)[number]) =>
+        verdicts.filter((one) => one[0] === '1').length;
+      const ranked = [...open, ...hosted].sort((a, b) => countRight(a) - countRight(b));
+      const models = [...ranked.slice(0, 6), ranked.at(-1)!];
+      let problem = Math.floor(600 * Math.random());
+
+      const shareOf = (at: number) => () => Number(models[at]!.verdicts[problem++]![0]);
+      await mesh.start(...models.map((_, at) => worker(`model${at}`, shareOf(at), 100 + 10 * at)));
+      return playRounds(mesh, 200);
+    },
+  },
   'bids say more than the records': {
     percentMin: 80,
     async play(mesh) {
