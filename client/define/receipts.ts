@@ -8,7 +8,7 @@ import { subjectCharsMax, versionMark } from '../../protocol/selection/index.ts'
 import { type Agent, identityOf } from '../connection/index.ts';
 
 const author = { agent: f.did, version: z.string().optional() };
-const head = { environment: z.string(), subject: z.string() };
+const head = { mesh: z.string(), environment: z.string(), subject: z.string() };
 const teamForm = z.object({
   ...head,
   parts: z.record(z.string(), z.object({ task: f.messageId, skill: z.string(), ...author })),
@@ -52,8 +52,8 @@ export function authorOf(
 }
 
 /** The fields that the receipts of coalitions and of votes share. */
-export function openReceipt({ name }: Agent, subject: string) {
-  return { environment: environmentOf(name), subject: cutText(subject, subjectCharsMax) };
+export function openReceipt({ mesh, name }: Agent, subject: string) {
+  return { mesh, environment: environmentOf(name), subject: cutText(subject, subjectCharsMax) };
 }
 
 export const receiptOf = (work: unknown): unknown => Object(work).receipt ?? work;

@@ -7,3 +7,13 @@ export function nameRecord({ name, environment }: SkillRecord): string {
 }
 
 export const nameRatedAgent = ({ agent, agentName }: SkillRecord) => agentName ?? `…${agent.slice(-8)}`;
+
+/** Whether an agent's general record counts only finished parts, and so would contradict its ratings beside it. */
+export function isSuperseded(
+  { name, sources }: { readonly name: string; readonly sources: object },
+  rated: readonly SkillRecord[],
+): boolean {
+  return (
+    Object.keys(sources).every((one) => one === 'finished') && rated.some((one) => one.agentName === name)
+  );
+}

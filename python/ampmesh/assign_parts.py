@@ -16,6 +16,7 @@ SCORE_MIN = 1e-6
 AWARDS_PER_LOT_MAX = 32
 BACKUPS_MAX = 16
 BASE_CONFIDENCE = 0.6
+RATED_TIME_MIN_MS = 1000
 PEER_SHARE = 0.92
 
 
@@ -102,8 +103,9 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
         is_too_late = wait_ms + own_ms > left_ms and (wait_ms > 0 or _has_timely_bid(lots[lot].bids, left_ms))
 
         score = bid.score * (1 + _find_synergy(bid.bidder, held, pairs)) ** 2
-        value = (LAST_SHARE if is_too_late else 1) * score / (wait_ms + time_ms)
-        return _Option(bid, time_ms, wait_ms, held[bid.bidder], score, value)
+        counted_ms = time_ms if bid.rating is None else max(time_ms, RATED_TIME_MIN_MS)
+        value = (LAST_SHARE if is_too_late else 1) * score / (wait_ms + counted_ms)
+        return _Option(bid, counted_ms, wait_ms, held[bid.bidder], score, value)
 
     timed = {at: _with_times(lot.bids) for at, lot in enumerate(lots) if lot.bids}
     awards: list[Award] = []

@@ -127,16 +127,16 @@ async def _vote_in(space: VoteSpace, vote: Vote, current: Round) -> Decision:
         return result
 
     by_name = {names[did]: weight for did, weight in weights.items()}
-    return replace(result, weights=by_name, receipt=_write_receipt(vote, current, result))
+    return replace(result, weights=by_name, receipt=_write_receipt(connection, vote, current, result))
 
 
-def _write_receipt(vote: Vote, current: Round, result: Decision) -> Message:
+def _write_receipt(connection: Connection, vote: Vote, current: Round, result: Decision) -> Message:
     """A voter that has abstained was neither right nor wrong."""
     options = list(vote.options)
     choices = {one.identity or one.did: result.ballots.get(current.names[one.did]) for one in current.voters}
     answers = {agent: options.index(choice[0]) for agent, choice in choices.items() if choice}
     facts = {"task": vote.account.id, "record": vote.record, "options": options, "answers": answers}
-    return {**open_receipt(vote.question), **facts}
+    return {**open_receipt(connection, vote.question), **facts}
 
 
 async def _check_replies(space: VoteSpace, vote: Vote, current: Round) -> None:

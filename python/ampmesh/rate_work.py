@@ -8,9 +8,8 @@ from .connection import Connection
 from .directory import Replica
 from .environment import read_environment
 from .recording import recorded
-from .typed import misuse
 from .well_formed import cut_text
-from .wire import Message
+from .wire import AmpError, Message
 
 FEATURE = "ratings"
 VERSION_MARK = "amp/code:"
@@ -39,18 +38,18 @@ def find_author(worker: Replica) -> Message:
     return author
 
 
-def open_receipt(subject: str) -> Receipt:
+def open_receipt(connection: Connection, subject: str) -> Receipt:
     """The fields that the receipts of coalitions and of votes share."""
-    return {"environment": read_environment(), "subject": cut_text(subject, SUBJECT_CHARS_MAX)}
+    return {"mesh": connection.mesh, "environment": read_environment(), "subject": cut_text(subject, SUBJECT_CHARS_MAX)}
 
 
 def check_record(record: object, rule: str, voter_count: int) -> None:
     if not isinstance(record, str) or not re.fullmatch(r"[a-zA-Z][\w-]{0,39}", record, re.ASCII):
-        raise misuse('`record` takes a name of up to 40 letters, digits, "_" and "-".')
+        raise _misuse('`record` takes a name of up to 40 letters, digits, "_" and "-".')
     if rule not in RULES_WITH_WEIGHTS:
-        raise misuse(f"The rule {rule} takes no `record`.")
+        raise _misuse(f"The rule {rule} takes no `record`.")
     if voter_count > RATED_VOTERS_MAX:
-        raise misuse(f"A vote with a `record` has at most {RATED_VOTERS_MAX} `voters`, not {voter_count}.")
+        raise _misuse(f"A vote with a `record` has at most {RATED_VOTERS_MAX} `voters`, not {voter_count}.")
 
 
 async def read_weights(
@@ -73,15 +72,17 @@ async def rate_work(connection: Connection, work: object, verdict: Verdict) -> N
 @recorded("rate")
 async def _rate(connection: Connection, receipt: Any, verdict: Verdict) -> None:
     try:
-        environment, subject = receipt["environment"], receipt["subject"]
+        mesh, environment, subject = (receipt[name] for name in ("mesh", "environment", "subject"))
         batches = _score_parts(receipt, verdict) if "parts" in receipt else [_score_ballots(receipt, verdict)]
     except (KeyError, TypeError, AttributeError) as error:
         what = "`rate` takes the result of `form_coalition`, that of `decide` with `record`, or their `receipt`."
-        raise misuse(what) from error
+        raise _misuse(what) from error
 
+    if mesh != connection.mesh:
+        raise _misuse(f"This receipt is from the mesh {mesh}, and does not count in {connection.mesh}.")
     if environment != (own := read_environment()):
         there, here = environment or "default", own or "default"
-        raise misuse(f"This receipt is from the environment {there}, and does not count in {here}.")
+        raise _misuse(f"This receipt is from the environment {there}, and does not count in {here}.")
 
     _require_ratings(connection, "`rate`")
     for batch in batches:
@@ -91,13 +92,16 @@ async def _rate(connection: Connection, receipt: Any, verdict: Verdict) -> None:
 def _score_parts(receipt: Receipt, verdict: Verdict) -> list[Message]:
     parts = receipt["parts"]
     scores = verdict if isinstance(verdict, Mapping) else dict.fromkeys(parts, verdict)
+    if not scores:
+        raise _misuse("There is no part to rate.")
+
     by_skill: dict[str, list[Message]] = {}
 
     for key, score in scores.items():
         if key not in parts:
-            raise misuse(f'The coalition has no finished part "{key}".')
+            raise _misuse(f'The coalition has no finished part "{key}".')
         if not isinstance(score, int | float) or not 0 <= score <= 1:
-            raise misuse("A score is True, False, or a number from 0 to 1.")
+            raise _misuse("A score is True, False, or a number from 0 to 1.")
         part = parts[key]
         member = {name: part[name] for name in ("agent", "version") if name in part} | {"score": float(score)}
         by_skill.setdefault(part["skill"], []).append({"task": part["task"], "members": [member]})
@@ -112,7 +116,7 @@ def _score_parts(receipt: Receipt, verdict: Verdict) -> list[Message]:
 def _score_ballots(receipt: Receipt, right: Verdict) -> Message:
     options = receipt["options"]
     if right not in options:
-        raise misuse(f"Rate a vote with the option that was right: {', '.join(options)}.")
+        raise _misuse(f"Rate a vote with the option that was right: {', '.join(options)}.")
 
     members = [
         {"agent": agent, "answer": answer, "score": int(options[answer] == right)}
@@ -123,4 +127,8 @@ def _score_ballots(receipt: Receipt, right: Verdict) -> Message:
 
 def _require_ratings(connection: Connection, what: str) -> None:
     if FEATURE not in connection.features:
-        raise misuse(f"{what} needs a node of 0.11.0 or later.")
+        raise _misuse(f"{what} needs a node of 0.11.0 or later.")
+
+
+def _misuse(what: str) -> AmpError:
+    return AmpError("AMP-1502", f"{what} docs/checks.md has an example.")

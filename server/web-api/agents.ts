@@ -5,6 +5,7 @@ import { type Observability, type Spent, sumSpent } from '../../node/observabili
 import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
+import { isSuperseded } from '../../protocol/selection/describe-records.ts';
 import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
 import { loadOfAgent } from './nodes.ts';
@@ -65,12 +66,14 @@ export function showTrackRecords({ peer }: Observability): readonly ShownTrackRe
   const names = new Map<string | undefined, string | undefined>(
     peer.attachments().map(({ agent, name }) => [agent, name]),
   );
+  const rated = peer.listSkillRecords();
   return peer.learning
     .listTrackRecords()
     .flatMap(({ agent, model, ...record }) => {
       const name = model ?? names.get(agent);
       return name === undefined ? [] : [{ ...record, name, did: agent }];
     })
+    .filter((record) => !isSuperseded(record, rated))
     .sort((a, b) => b.quality - a.quality);
 }
 

@@ -33,6 +33,8 @@ test('a misuse is refused by name, and a receipt counts only in its own environm
 
     expect(Object.keys(team)).toEqual(['results', 'workers']);
     await expect(tester!.rate(team, 1)).rejects.toThrow('from the environment default');
+    await expect(user.rate({ ...team.receipt, mesh: 'other' }, 1)).rejects.toThrow('from the mesh other');
+    await expect(user.rate(team, {})).rejects.toThrow('no part to rate');
     await expect(user.rate(team, 1.5)).rejects.toThrow('from 0 to 1');
     await expect(user.rate(team, { toString: 1 })).rejects.toThrow('no finished part "toString"');
     await expect(user.rate(vote, true)).rejects.toThrow('yes, no');

@@ -33,7 +33,8 @@ export function SkillRecords({ agentName, mayReset }: SkillRecordsProps) {
     nameRatedAgent(record),
     inPercent(record.quality),
     String(record.ratingCount),
-    mayReset && button('Reset', () => reset(record)),
+    ...(mayReset ? [button('Reset', () => reset(record))] : []),
   ]);
-  return card('Rated skills', rowsTable(['Skill', 'Agent', 'Right', 'Ratings', ''], rows), failure(error));
+  const columns = ['Skill', 'Agent', 'Right', 'Ratings', ...(mayReset ? ['Record'] : [])];
+  return card('Rated skills', rowsTable(columns, rows), failure(error));
 }
