@@ -5,6 +5,7 @@ import json
 import math
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -29,9 +30,10 @@ train = Skill("train", "Trains a neural network", read_only=True)
 def to_bid(brief: dict[str, Any]) -> Bid:
     one = {**table["defaults"], **brief}
     capacity = Capacity(one["placeCount"], one["freeCount"], one["waitMs"], one["usualMs"], one["idleMs"])
-    return Bid(
+    bid = Bid(
         one["bidder"], one["bidder"], capacity, one["confidence"], one.get("timeMs"), one["trust"], one.get("handicap")
     )
+    return replace(bid, rating=one.get("rating"), merit=one.get("merit"))
 
 
 @pytest.mark.parametrize("row", table["rows"], ids=lambda row: row["name"])
