@@ -38,9 +38,8 @@ function renderType(type: Type): string {
 function renderErrors(): string {
   const rows = (Object.keys(errorTable) as ErrorCode[]).map((code) => {
     const { name, todo } = errorTable[code];
-    const cause = errorCauses[code];
-    const cells = [code, `\`${name}\``, cause === undefined ? todo : `${cause} ${todo}`];
+    const cells = [code, `\`${name}\``, errorCauses[code], todo];
     return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
   });
-  return `| Code | Name | Cause and what to do |\n|---|---|---|\n${rows.join('\n')}\n`;
+  return `| Code | Name | Cause | What to do |\n|---|---|---|---|\n${rows.join('\n')}\n`;
 }
