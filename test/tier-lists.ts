@@ -40,6 +40,7 @@ export const slowFiles = [
   'test/access/servers.test.ts',
   'test/access/votes.test.ts',
   'test/endurance/traces-guide.test.ts',
+  'test/agents/guide-programs.test.ts',
   'extras/sim/studies/opinions.test.ts',
   'extras/test/agents/answers.test.ts',
   'extras/test/agents/any-bytes.test.ts',

@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import re
 from pathlib import Path
 from typing import Any
 
@@ -45,17 +44,6 @@ async def test_each_case_gives_its_belief(mesh: Mesh) -> None:
 
     found = await asyncio.gather(*(play_case(mesh, agents, one["steps"], f"case {at}") for at, one in enumerate(cases)))
     assert found == [(one["steps"], one["get"], one.get("rivals", "")) for one in cases]
-
-
-async def test_the_guide_shows_its_output(mesh: Mesh, capsys: pytest.CaptureFixture[str]) -> None:
-    page = (ROOT / "docs/memory.md").read_text(encoding="utf-8")
-    blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
-    program: dict[str, Any] = {}
-    exec(blocks["python"], program)
-
-    await mesh.start(*(program[name] for name in ("north", "south", "ada", "bo", "cy", "heater")))
-    await asyncio.sleep(20)
-    assert capsys.readouterr().out == blocks["text"]
 
 
 async def test_overlapping_claims_replace_each_other_in_order(mesh: Mesh) -> None:

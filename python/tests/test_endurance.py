@@ -1,9 +1,6 @@
-"""Claims that expire, a watcher that has seen more claims than it remembers, and the guide to traces."""
+"""Claims that expire, and a watcher that has seen more claims than it remembers."""
 
 import asyncio
-import re
-from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -48,14 +45,3 @@ async def test_a_watcher_gets_exactly_the_claims_that_it_missed(mesh: Mesh, monk
     await mesh.kill(1)
     await asyncio.sleep(30)
     assert heard == ["missed"] * 20
-
-
-async def test_the_guide_to_traces_shows_its_output(mesh: Mesh, capsys: pytest.CaptureFixture[str]) -> None:
-    page = (Path(__file__).parents[2] / "docs/traces.md").read_text(encoding="utf-8")
-    blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
-    program: dict[str, Any] = {}
-    exec(blocks["python"], program)
-
-    await mesh.start(program["janitor"], program["visitor"])
-    await asyncio.sleep(245)
-    assert capsys.readouterr().out == blocks["text"]

@@ -54,6 +54,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   tutorial: 'test/timeline/tutorials.system.test.ts',
   'tutorial-data': 'test/timeline/tutorials.system.test.ts',
   'tutorial-python': 'test/python/pip-install.system.test.ts',
+  choose: 'test/agents/guide-programs.system.test.ts',
   votes: 'test/votes/older-nodes.system.test.ts',
   memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
@@ -282,8 +283,8 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['NATS'],
   },
-  'write-agents#call-a-skill-from-a-skill': {
-    before: ['ampmesh agent dev shop.ts'],
+  'write-agents#call-a-skill-from-a-terminal': {
+    before: ['ampmesh agent dev examples/guides/shop.ts'],
     typed: { "5}'": "5}' || true", 'valve"}\'': 'valve"}\' || true' },
     shows: ['Ordered 2 of 3', 'only 3 left', 'The input of order is invalid'],
   },

@@ -1,8 +1,9 @@
-/** Runs the TypeScript programs of `docs/traces.md`. `python/tests/test_endurance.py` runs the other. */
+/** Runs the program with an LLM in `docs/traces.md`. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { testMesh } from 'ampmesh/testing';
 import { afterAll, expect, test } from 'vitest';
+import { janitor } from '../../examples/guides/rooms.ts';
 
 const page = readFileSync(new URL('../../docs/traces.md', import.meta.url), 'utf8');
 // Inside the clone, the programs find the package by its name.
@@ -12,17 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 for (const [, name, text] of page.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```$/gms))
   writeFileSync(join(folder, name!), text!);
-const { visitor, janitor } = await import(join(folder, 'rooms.ts'));
 const { desk, report } = await import(join(folder, 'desk.ts'));
-
-test('the program prints what the guide shows', () =>
-  testMesh({ nodes: 2 }, async (mesh) => {
-    await mesh.start(janitor, visitor);
-    await mesh.sleep(245_000);
-
-    const shown = /^```text\n(.*?)\n```$/ms.exec(page)![1]!.split('\n');
-    expect(mesh.logs).toEqual(shown.map((line) => `janitor: ${line}`));
-  }));
 
 test('two judgements of an LLM call the janitor, and one does not', () =>
   testMesh({ nodes: 1, llm: ({ prompt }) => (prompt.includes('crumbs') ? 'Yes.' : 'No.') }, async (mesh) => {

@@ -1,11 +1,11 @@
-/** Runs the TypeScript program and recipes of `docs/memory.md`. `python/tests/test_beliefs.py` runs the other program. */
+/** Runs the recipes for checkers in `docs/memory.md`. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { testMesh } from 'ampmesh/testing';
 import { afterAll, expect, test } from 'vitest';
 
 const page = readFileSync(new URL('../../docs/memory.md', import.meta.url), 'utf8');
-const [program, ...recipes] = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, text]) => text!);
+const [, ...recipes] = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, text]) => text!);
 // Inside the clone, the programs find the package by its name.
 mkdirSync('.scratch', { recursive: true });
 const folder = mkdtempSync(resolve('.scratch/beliefs-guide-'));
@@ -16,7 +16,6 @@ function load(name: string, text: string) {
   return import(join(folder, name));
 }
 
-const { sensors, checkers, heater } = await load('heating.ts', program!);
 const [late, pooled] = await Promise.all(
   recipes.map((recipe, at) =>
     load(
@@ -28,15 +27,6 @@ const [late, pooled] = await Promise.all(
     ),
   ),
 );
-
-test('the program prints what the guide shows', () =>
-  testMesh(async (mesh) => {
-    await mesh.start(...checkers, heater, ...sensors);
-    await mesh.sleep(20_000);
-
-    const shown = /^```text\n(.*?)\n```$/ms.exec(page)![1]!.split('\n');
-    expect(mesh.logs).toEqual(shown.map((line) => `heater: ${line}`));
-  }));
 
 test('checkers that start late confirm a standing report', () =>
   testMesh(async (mesh) => {

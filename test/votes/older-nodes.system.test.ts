@@ -65,7 +65,7 @@ test.for([
   [slowQuorum, [1, 2], 'yes'],
   [slowNoes, [0], 'no'],
   [allSlow, [0], 'yes'],
-  // The miscounts that docs/votes.md names.
+  // The miscounts that docs/compatibility.md names.
   [slowQuorum, [1, 2, 3], 'undecided'],
   [lastNoes, [0], 'yes'],
   [slowNoes, [0, 1, 2], 'yes'],
