@@ -8,7 +8,13 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { ownPortFlags } from '../service/service-machine.ts';
 import { isLong } from '../tiers.ts';
-import { listAbsentLines, openShell, readTutorial, root } from '../timeline/tutorial-shell.ts';
+import {
+  listAbsentLines,
+  openShell,
+  readTutorial,
+  root,
+  timesAndScores,
+} from '../timeline/tutorial-shell.ts';
 
 const timeout = 1_200_000;
 const version = readProjectVersion();
@@ -85,7 +91,7 @@ test('the Python tutorial gives the results that the page shows', { timeout }, a
     const output = await shell.type(isShortened ? `${commands.trim()} --seeds 1 --set crashed=0` : commands);
 
     if (isShortened) expect(output).toMatch(/watered 1.*report.html/s);
-    else expect.soft(listAbsentLines(shown, output, /\d+(\.\d+)?/g), output).toEqual([]);
+    else expect.soft(listAbsentLines(shown, output, timesAndScores), output).toEqual([]);
     expect(output).not.toContain('differed');
   }
 });

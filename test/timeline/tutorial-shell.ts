@@ -25,6 +25,10 @@ export function readTutorial(page: string): readonly TutorialStep[] {
   });
 }
 
+/** What may differ between two runs of the farm: times, scores, reputations and the port of the web UI. */
+export const timesAndScores =
+  /\d+\.\d+ s\b|(?<= seconds ).*|(?<=(score|score left|reputation|against),? )0\.\d+|(?<=127\.0\.0\.1:)\d+/g;
+
 /** The shown lines that the output lacks. `…` stands for any text. @param varying what may differ between runs */
 export function listAbsentLines(shown: string, output: string, varying: RegExp): readonly string[] {
   const normalize = (line: string) =>

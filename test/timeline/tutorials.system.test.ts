@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { reservePort } from '../harness/reserve-port.ts';
 import { isLong } from '../tiers.ts';
 import { hasChromium, launchBrowser } from '../web-ui/browser.ts';
-import { listAbsentLines, openShell, readTutorial, root } from './tutorial-shell.ts';
+import { listAbsentLines, openShell, readTutorial, root, timesAndScores } from './tutorial-shell.ts';
 
 const timeout = 1_200_000;
 
@@ -26,6 +26,23 @@ const linkIn = (output: string) => /http\S+#code=\S+/.exec(output)![0];
 
 async function saveScreenshot(page: Page, name: string): Promise<void> {
   if (process.env.WRITE_SCREENSHOTS) await page.screenshot({ path: join(root, `docs/${name}.png`) });
+}
+
+/** The README's picture: the first job's bids and vote, beside the machines. */
+async function saveFirstJob(page: Page): Promise<void> {
+  await page.getByRole('link', { name: 'Timeline', exact: true }).click();
+  const card = page.locator('.card', { hasText: 'gets the outcome' });
+  await page.locator('.dot', { hasText: 'drone' }).waitFor();
+
+  const { x, y, height } = (await card.boundingBox())!;
+  const margin = 12;
+  const clip = {
+    x: x - margin,
+    y: y - margin,
+    width: page.viewportSize()!.width - x,
+    height: height + 2 * margin,
+  };
+  await page.screenshot({ path: join(root, 'docs/bids-and-vote.png'), clip });
 }
 
 async function lookAtTimeline(page: Page): Promise<void> {
@@ -59,7 +76,10 @@ test('the farm bids, votes, survives a frozen machine, and runs in the simulator
     const isShortened = commands.startsWith('ampmesh sim sweep') && !isLong;
     const output = await shell.type(isShortened ? `${commands.trim()} --seeds 1 --set crashed=0` : commands);
     if (isShortened) expect(output).toContain('report.html');
-    else expect.soft(listAbsentLines(shown, output, /\d+(\.\d+)?/g), output).toEqual([]);
+    else expect.soft(listAbsentLines(shown, output, timesAndScores), output).toEqual([]);
+
+    if (process.env.WRITE_SCREENSHOTS && commands.startsWith('ampmesh decisions'))
+      await inBrowser(linkIn(await shell.type('ampmesh open --node house')), saveFirstJob);
 
     if (!commands.startsWith('ampmesh open')) continue;
     await shell.type('ampmesh discover soil --node house');
