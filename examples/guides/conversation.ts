@@ -1,5 +1,5 @@
 // An assistant remembers each person's conversation.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const chat = defineSkill({
   name: 'chat',

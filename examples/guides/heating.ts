@@ -1,5 +1,5 @@
 // Two sensors report a temperature, three checkers confirm it, and a heater acts on what is confirmed.
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 function defineSensor(name: string, readings: { pauseMs: number; degrees: number }[]) {
   return defineAgent({

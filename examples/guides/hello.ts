@@ -1,5 +1,5 @@
 // One agent has a skill, and another calls it.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const shout = defineSkill({ name: 'shout', description: 'Writes a text in capitals', readOnly: true });
 

@@ -1,5 +1,5 @@
 // A worker sends mails from a queue. One attempt fails, and the queue repeats it.
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 export const mailer = defineAgent({
   name: 'mailer',

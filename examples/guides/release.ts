@@ -1,5 +1,5 @@
 // Three reviewers tolerate different error rates, and vote on a release.
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 const errorRate = 0.04;
 

@@ -1,5 +1,5 @@
 // A visitor reports dirt once a minute. The janitor comes only where the reports add up.
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 export const visitor = defineAgent({
   name: 'visitor',

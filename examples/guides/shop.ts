@@ -1,5 +1,5 @@
 // A shop asks a warehouse before it takes an order.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 import { z } from 'zod';
 
 class OutOfStock extends Error {}

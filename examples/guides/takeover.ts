@@ -1,5 +1,5 @@
 // The best bidder fails, so the next one gets the part.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const deliver = defineSkill({ name: 'deliver', description: 'Delivers a parcel' });
 

@@ -1,5 +1,5 @@
 // A tenant finds the right helper by describing a problem.
-import { defineAgent } from 'ampmesh/client';
+import { defineAgent } from 'ampmesh';
 
 export const helpers = [
   defineAgent({ name: 'plumber', description: 'Repairs leaking pipes and taps' }),

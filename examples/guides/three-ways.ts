@@ -1,5 +1,5 @@
 // The same work as a call, as a coalition and as a task in a queue.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const shout = defineSkill({ name: 'shout', description: 'Writes a text in capitals', readOnly: true });
 

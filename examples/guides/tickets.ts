@@ -1,5 +1,5 @@
 // An LLM sorts tickets, within a budget that the requester sets.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const sort = defineSkill({ name: 'sort', description: 'Sorts a support ticket', readOnly: true });
 

@@ -1,5 +1,5 @@
 // Each translator bids high for its own language, and low for the others.
-import { defineAgent, defineSkill } from 'ampmesh/client';
+import { defineAgent, defineSkill } from 'ampmesh';
 
 const greet = defineSkill({ name: 'greet', description: 'Greets in a language', bidsSeeInput: true });
 

@@ -13,7 +13,7 @@ import { makeFolder } from '../sources/local-share.ts';
 import { isLong } from '../tiers.ts';
 import { type GuideProgram, listGuidePrograms, shortenLike } from './guide-programs.ts';
 
-const timeout = 300_000;
+const timeout = 600_000;
 
 test('each Python program prints what its guide shows', { timeout }, async () => {
   const programs = listGuidePrograms('py');

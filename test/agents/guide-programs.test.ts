@@ -1,7 +1,7 @@
 /** Runs the TypeScript programs of the guides in virtual time. `guide-programs.system.test.ts` runs the others. */
+import type { AgentDefinition } from 'ampmesh';
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
-import type { AgentDefinition } from '../../client/index.ts';
 import { listGuidePrograms, shortenLike, withoutName } from './guide-programs.ts';
 
 const llm = ({ prompt }: { prompt: string }) => (prompt.includes('invoice') ? 'billing' : 'repairs');

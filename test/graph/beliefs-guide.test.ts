@@ -20,7 +20,7 @@ const [late, pooled] = await Promise.all(
   recipes.map((recipe, at) =>
     load(
       `recipe${at}.ts`,
-      `import { defineAgent } from 'ampmesh/client';
+      `import { defineAgent } from 'ampmesh';
       export const probes = [];
       const probe = (subject) => new Promise((done) => setTimeout(done, 2_000, probes.push(subject) && 'up'));
       export const define = (name) => defineAgent({ name, ${recipe} });`,
