@@ -1,6 +1,7 @@
 name: coalition-churn
-question: Do teams formed by bidding finish jobs correctly under churn, when some agents lie about their skills?
+question: Do teams of the lower-level coalition protocol finish jobs correctly under churn, when some agents lie about their skills?
 source: Shehory and Kraus 1998 (coalitions); Smith 1980 (contract net); ampmesh adds the churn and the malicious peers
+# This runs the lower-level protocol in protocol/coalition, with a coordinator and leases, and not `self.formCoalition`.
 model: team
 parameters:
   agents: 20

@@ -1,6 +1,7 @@
 name: enterprise
-question: Can 1,000 agents in nested teams complete six deliverables while a tenth of the agents crash?
+question: Can 1,000 agents in nested teams of the lower-level coalition protocol complete six deliverables while a tenth of the agents crash?
 source: Shehory and Kraus 1998 (coalitions); the six domains and their skills are our own
+# This runs the lower-level protocol in protocol/coalition, with a coordinator and leases, and not `self.formCoalition`.
 model: enterprise
 parameters:
   agents: 1000

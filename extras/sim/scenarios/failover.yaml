@@ -1,6 +1,7 @@
 name: failover
-question: How long does failover take when a worker, coordinator or requester crashes?
+question: How long does failover take in the lower-level coalition protocol, when a worker, coordinator or requester crashes?
 source: Gray and Cheriton 1989 (leases)
+# This runs the lower-level protocol in protocol/coalition, with a coordinator and leases, and not `self.formCoalition`.
 model: team
 parameters:
   kill: worker
