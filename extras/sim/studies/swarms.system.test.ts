@@ -54,3 +54,16 @@ test('the replications can be listed', async () => {
     expect.objectContaining({ id: 'two-choices' }),
   );
 });
+
+test('a crashed winner delays a coalition, and less if its part may run twice', async () => {
+  const printed = await sim('sweep hiring-failover.yaml --seeds 1 -j 1');
+  const seconds = [...printed.matchAll(/^ +longestSeconds ([\d.]+)/gm)].map(([, value]) => Number(value));
+  const [repeatable, unrepeatable, undisturbed] = seconds as [number, number, number];
+  expect(repeatable - undisturbed).toBeGreaterThan(2);
+  expect(unrepeatable - repeatable).toBeGreaterThan(15);
+});
+
+test('under churn, a check keeps the results of liars out of a coalition', async () => {
+  const printed = await sim('sweep hiring-churn.yaml --set liars=2 --seeds 1 -j 1');
+  expect(printed).toMatch(/checked=true\n +rightShare 1 .*checked=false\n +rightShare 0 /s);
+});
