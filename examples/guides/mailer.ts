@@ -1,12 +1,14 @@
-// A worker sends mails from a queue. One attempt fails, and the queue repeats it.
+// A worker sends mails from a queue. A task's id keeps it from being added twice.
 import { defineAgent } from 'ampmesh';
+
+let sentCount = 0;
 
 export const mailer = defineAgent({
   name: 'mailer',
   onStart(self) {
     self.agent.queue<string, string>('mails').serve((task) => {
-      if (task.value === 'bo' && task.attempt === 1) throw new Error('The mail server is busy');
-      return `Sent to ${task.value} in attempt ${task.attempt}`;
+      sentCount += 1;
+      return `Mail ${sentCount} went to ${task.value}`;
     });
   },
 });
@@ -15,7 +17,10 @@ export const newsletter = defineAgent({
   name: 'newsletter',
   async onStart(self) {
     const queue = self.agent.queue<string, string>('mails');
-    const ids = [await queue.add('ada'), await queue.add('bo')];
-    for (const id of ids) self.log(await queue.result(id));
+
+    for (const reader of ['ada', 'bo', 'ada']) {
+      const id = await queue.add(reader, { id: `may-${reader}` });
+      self.log(await queue.result(id));
+    }
   },
 });

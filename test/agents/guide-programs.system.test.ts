@@ -2,7 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { basename, delimiter, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -13,25 +13,26 @@ import { makeFolder } from '../sources/local-share.ts';
 import { isLong } from '../tiers.ts';
 import { type GuideProgram, listGuidePrograms, shortenLike } from './guide-programs.ts';
 
-const timeout = 600_000;
+const timeout = 300_000;
 
-test('each Python program prints what its guide shows', { timeout }, async () => {
-  const programs = listGuidePrograms('py');
-  const cwd = makeFolder();
-  const env = { ...process.env, GUIDE_PROGRAMS: programs.map(({ path }) => path).join(delimiter) };
-  const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-  const player = fromRoot('test/agents/play_guide_programs.py');
-  const words = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command, player];
+test.for(listGuidePrograms('py'))(
+  '$file prints what its guide shows',
+  { timeout },
+  async ({ path, shown }) => {
+    const cwd = makeFolder();
+    const env = { ...process.env, GUIDE_PROGRAM: path, GUIDE_LAST_LINE: shown.at(-1)! };
+    const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
+    const player = fromRoot('test/agents/play_guide_program.py');
+    const words = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command, player];
 
-  const { python } = await openSharedVenv();
-  const ended = await promisify(execFile)(python, words, { cwd, env }).catch((error) => error);
-  expect(ended.code, ended.stdout).toBeUndefined();
+    const { python } = await openSharedVenv();
+    const ended = await promisify(execFile)(python, words, { cwd, env }).catch((error) => error);
+    expect(ended.code, ended.stdout).toBeUndefined();
 
-  for (const { file, shown } of programs) {
-    const output = readFileSync(join(cwd, `${basename(file)}.txt`), 'utf8');
-    expect.soft(shortenLike(shown, output.trimEnd().split('\n')), file).toEqual(shown);
-  }
-});
+    const output = readFileSync(join(cwd, 'output.txt'), 'utf8');
+    expect(shortenLike(shown, output.trimEnd().split('\n'))).toEqual(shown);
+  },
+);
 
 /** Saves a program in an empty folder, and runs it until it has printed the shown lines. It runs on until the test ends. */
 async function runAsReader({ path, shown }: GuideProgram, files: Readonly<Record<string, string>> = {}) {
