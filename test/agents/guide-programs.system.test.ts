@@ -75,7 +75,9 @@ const withoutLlm = [...listGuidePrograms('ts'), ...listGuidePrograms('py')].filt
 test.for(isLong ? withoutLlm : withoutLlm.filter(({ file }) => file.endsWith('release.py')))(
   'agent dev $file prints what its guide shows',
   { timeout },
-  (program) => runAsReader(program),
+  async (program) => {
+    await runAsReader(program);
+  },
 );
 
 test('the workflow of docs/choose.md prints what the page shows', { timeout }, async () => {
