@@ -18,7 +18,7 @@ async function playSeeds<Value>(nodes: number, play: (mesh: TestMesh) => Promise
 
 function report(name: string, values: readonly number[]): number {
   console.log(`${name}: ${meanOf(values).toFixed(1)} (${values.map(Math.round).join(', ')})`);
-  return meanOf(values);
+  return Math.round(meanOf(values));
 }
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
