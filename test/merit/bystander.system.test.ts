@@ -28,7 +28,7 @@ async function readStored(mode: 'plain' | 'checked' | 'rated', coalitionCount: n
 
     const { store } = world.places[1]!;
     rows = Object.values(evidenceBuckets).flatMap((bucket) =>
-      store.scan(bucket, '', '', 1e9).map(({ value }) => Buffer.from(value)),
+      store!.scan(bucket, '', '', 1e9).map(({ value }) => Buffer.from(value)),
     );
   });
   return { count: rows.length, bytes: Buffer.concat(rows) };

@@ -63,7 +63,7 @@ export function playRow(player: string, row: Row): Played {
 
   const entries = timeline.result().map(({ atMs, who, text, detail }) => ({
     atMs,
-    line: `${who} ${text}${detail ? ` (${hideDraws(detail)})` : ''}`,
+    line: `${who} ${text}${detail ? ` (${hideDraws(String(detail))})` : ''}`,
   }));
   return { results, timeline: entries };
 }
