@@ -12,7 +12,7 @@ beforeAll(() => mesh.start());
 afterEach(stopAgents);
 afterAll(() => mesh.stop());
 
-const skillOf = <Name extends string>(name: Name) => ({
+const skillOf = (name: string) => ({
   name,
   description: `Can ${name} an order`,
   readOnly: true,
@@ -307,8 +307,8 @@ test.each([
 ])(
   'a part with side effects whose socket is %s (%i) gets the grace of a crash: %s',
   async (_, code, hasGrace) => {
-    const skills = [{ ...skillOf(`ship${code}`), readOnly: false }];
-    const [{ name: skill }] = skills as [{ name: string }];
+    const skill = `ship${code}`;
+    const skills = [{ ...skillOf(skill), readOnly: false }];
     const first = await thin({ name: `first${code}`, skills }, { [skill]: untilCancelled, onBid: () => 0.9 });
     await thin({ name: `second${code}`, skills }, { [skill]: () => 'done', onBid: () => 0.2 });
     const forming = (await thin({ name: `shipper${code}` })).call('formCoalition', {
