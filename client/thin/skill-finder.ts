@@ -27,7 +27,9 @@ export class SkillFinder {
   readonly #self: Self;
   readonly #hint: (line: string) => void;
   readonly #declared = new Map<string, AnySkill>();
-  #caller: UntypedCaller | undefined;
+  /** The skills for which `warnOfHiddenInput` has looked. */
+  readonly #examined = new Set<string>();
+  #opened: UntypedCaller | undefined;
 
   constructor(self: Self, hint: (line: string) => void) {
     this.#self = self;
@@ -38,14 +40,29 @@ export class SkillFinder {
   async find(reference: z.infer<typeof skillReference>): Promise<AnySkill> {
     if (typeof reference !== 'string') return this.#declare(reference);
 
-    const { agent, signal } = this.#self;
-    this.#caller ??= openUntypedCaller(agent, { hint: this.#hint, signal });
     const { agent: _worker, schemas, ...contract } = await this.#caller.find(reference, findMs);
 
     // The worker checks its own schemas, and the requester gets every field of the output.
     const input = schemas.input && toUncheckedSchema(schemas.input);
     const output = schemas.output && toUncheckedSchema({ type: 'object' });
     return defineSkill({ ...contract, input, output }) as unknown as AnySkill;
+  }
+
+  /** Only the requester decides who sees an input. It is told once if bidders would need that. */
+  async warnOfHiddenInput(skill: AnySkill): Promise<void> {
+    if (this.#examined.has(skill.name) || this.#examined.size >= declaredMax) return;
+    this.#examined.add(skill.name);
+
+    if (await this.#caller.hasBidsByInput(skill))
+      this.#hint(
+        `Agents bid for ${skill.name} by its input, but see none. Set \`bidsSeeInput\` in the part.`,
+      );
+  }
+
+  get #caller(): UntypedCaller {
+    const { agent, signal } = this.#self;
+    this.#opened ??= openUntypedCaller(agent, { hint: this.#hint, signal });
+    return this.#opened;
   }
 
   /** The parts of a coalition mostly repeat one declaration. */

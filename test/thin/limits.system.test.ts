@@ -192,6 +192,24 @@ test('a burst of large calls does not disconnect a worker that reads', async () 
   expect(new Set(await Promise.all(calls))).toEqual(new Set(['900000']));
 });
 
+test.each([false, true])(
+  'a coalition (checked: %s) ends once its results exceed what an agent may hold',
+  async (check) => {
+    const name = `bloat${Number(check)}`;
+    let runCount = 0;
+    await thin(name, { skills: [skillOf(name)] }, { [name]: () => `${++runCount}`.padEnd(200_000) });
+    const requester = await thin(`${name}-user`, {}, { check: () => true });
+    const parts = Object.fromEntries(
+      Array.from({ length: 400 }, (_, at) => [`p${at}`, { skill: name, input: '' }]),
+    );
+
+    await expect(requester.call('formCoalition', { goal: 'Fill', parts, check })).rejects.toMatchObject({
+      code: 'AMP-1431',
+    });
+    expect(runCount * 200_000).toBeLessThan(2 * thinLimits.heldBytesMax);
+  },
+);
+
 test('agents that vanish leave their libraries to the garbage collector', async () => {
   async function round(name: string): Promise<void> {
     let resume: string | undefined;

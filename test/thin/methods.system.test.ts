@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import * as z from 'zod';
 import { defineSkill, defineSource } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
+import type { JoinedThin } from './join-thin.ts';
 import type { Frame, HandlerContext } from './thin-client.ts';
 import { createThinMesh } from './thin-mesh.ts';
 
@@ -12,7 +13,7 @@ beforeAll(() => mesh.start());
 afterEach(stopAgents);
 afterAll(() => mesh.stop());
 
-const skillOf = <Name extends string>(name: Name) => ({
+const skillOf = (name: string) => ({
   name,
   description: `Can ${name} an order`,
   readOnly: true,
@@ -116,6 +117,23 @@ test('each part goes to the agent that bids most for its input', async () => {
     parts: { a: part('French'), b: part('German') },
   });
   expect(team.workers).toEqual({ a: 'luc', b: 'anna' });
+});
+
+test('a hidden input and a thought outside its handler cause warnings, and advice names the reference', async () => {
+  const listWarnings = ({ client }: JoinedThin) =>
+    client.frames.flatMap(({ type, message }) => (type === 'warning' ? message : []));
+  const worker: JoinedThin = await thin(
+    { name: 'muser', skills: [{ ...skillOf('muse'), bidsSeeInput: true }] },
+    { muse: () => 'done', onBid: () => worker.call('think').then(() => 0.9) },
+  );
+  const requester = await thin({ name: 'patron' });
+
+  await requester.call('formCoalition', { goal: 'Muse', parts: { one: { skill: 'muse', input: '' } } });
+  expect(listWarnings(worker)).toContainEqual(expect.stringContaining('add `within`'));
+  expect(listWarnings(requester)).toEqual([expect.stringContaining('Set `bidsSeeInput`')]);
+  await expect(requester.call('call', { skill: 'muse' })).rejects.toThrow(
+    /`input`: it is missing.*reference\/thin.md/,
+  );
 });
 
 test('a requester checks, thinks in its check, hears of parts, and rates; the worker learns of the refusal', async () => {
@@ -307,8 +325,8 @@ test.each([
 ])(
   'a part with side effects whose socket is %s (%i) gets the grace of a crash: %s',
   async (_, code, hasGrace) => {
-    const skills = [{ ...skillOf(`ship${code}`), readOnly: false }];
-    const [{ name: skill }] = skills as [{ name: string }];
+    const skill = `ship${code}`;
+    const skills = [{ ...skillOf(skill), readOnly: false }];
     const first = await thin({ name: `first${code}`, skills }, { [skill]: untilCancelled, onBid: () => 0.9 });
     await thin({ name: `second${code}`, skills }, { [skill]: () => 'done', onBid: () => 0.2 });
     const forming = (await thin({ name: `shipper${code}` })).call('formCoalition', {
