@@ -1,5 +1,5 @@
 /** Fetches full message texts from the nodes' threads and spaces, because event logs store only an excerpt. */
-import { readableText } from '../client/index.ts';
+import { readableText } from '../client.ts';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import { readView } from '../node/local/node-client.ts';
 import { AmpError } from '../protocol/errors.ts';

@@ -10,7 +10,7 @@ import {
   type JobResult,
   type ResourceNeeds,
   type Spending,
-} from '../client/index.ts';
+} from '../client.ts';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import type { AskOptions } from '../protocol/job/ask-options.ts';
 import { followJob } from '../server/job-timeline.ts';

@@ -1,6 +1,6 @@
 /** A LangGraph graph as a member: it drops words from a headline until it is short. Its steps are partial results. */
 import { Annotation, END, START, StateGraph } from '@langchain/langgraph';
-import { type Agent, offerForAsks, serveWork } from '../client/index.ts';
+import { type Agent, offerForAsks, serveWork } from '../client.ts';
 
 const graph = new StateGraph(Annotation.Root({ text: Annotation<string> }))
   .addNode('read', ({ text }) => ({ text: text.replace(/^[^:]*:\s*/, '').slice(0, 80) }))

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { connectAgent, createAgentKey } from '../client/index.ts';
+import { connectAgent, createAgentKey } from '../client.ts';
 import { untilReal as until } from '../test/contracts/world.ts';
 import { nodesInProcess } from '../test/harness/nodes.ts';
 import type { RunningNode } from './start-node.ts';

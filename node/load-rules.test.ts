@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { ask, reportTeam, serveModel } from '../client/index.ts';
+import { ask, reportTeam, serveModel } from '../client.ts';
 import { nodesInProcess } from '../test/harness/nodes.ts';
 import type { NeighbourFacts } from './adapters/peers/index.ts';
 import { findLinkProblems } from './adapters/peers/link-problems.ts';

@@ -12,7 +12,7 @@ export interface EntryPoint {
 
 export const entryPoints: readonly EntryPoint[] = [
   { subpath: '.', bundle: 'index', source: 'index', isForBrowsers: true },
-  { subpath: './client', bundle: 'client', source: 'client/index', isForBrowsers: true },
+  { subpath: './client', bundle: 'client', source: 'client', isForBrowsers: true },
   { subpath: './node', bundle: 'node', source: 'node/index' },
   { subpath: './server', bundle: 'server', source: 'server/index' },
   { subpath: './testing', bundle: 'testing', source: 'testing/index' },

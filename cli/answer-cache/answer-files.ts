@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AnswerStore } from '../../client/index.ts';
+import type { AnswerStore } from '../../client.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 

@@ -9,7 +9,7 @@ import {
   recallAnswer,
 } from '../../apps/jobs/cache/index.ts';
 import { type Jobs, type StartJobInit, storeJobResult } from '../../apps/jobs/detached/index.ts';
-import { type Agent, type AskInit, createAgentKey } from '../../client/index.ts';
+import { type Agent, type AskInit, createAgentKey } from '../../client.ts';
 import { note } from '../screen.ts';
 import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './cached-ask.ts';
 

@@ -1,5 +1,5 @@
 /** The user's recent answers with their ratings and corrections, for `ampmesh agent improve`. Private answers are left out. */
-import { type AskInit, composeAnswer, type RecalledResult } from '../../client/index.ts';
+import { type AskInit, composeAnswer, type RecalledResult } from '../../client.ts';
 import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { listAnswerFiles, openAnswerFiles } from './answer-files.ts';
 

@@ -1,5 +1,5 @@
 /** `--budget tokens=200000,cost=0.50,calls=40`, and what of it was spent. */
-import type { JobResult, Spending } from '../../client/index.ts';
+import type { JobResult, Spending } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 const kinds = ['tokens', 'cost', 'calls'] as const;

@@ -1,5 +1,5 @@
 /** `ampmesh jobs delete`: erases one of the user's jobs on every node that took part in it. */
-import { moderateSpace, rateAnswer, readAgentKey } from '../../client/index.ts';
+import { moderateSpace, rateAnswer, readAgentKey } from '../../client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';

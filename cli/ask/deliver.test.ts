@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { JobResult } from '../../client/index.ts';
+import type { JobResult } from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';

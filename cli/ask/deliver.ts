@@ -7,7 +7,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../apps/host/file-names.ts';
 import { makeOutFolder } from '../../apps/host/out-folder.ts';
-import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client/index.ts';
+import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';

@@ -1,5 +1,5 @@
 /** Builds the object that `ask --json` prints and `job.json` stores. Field names are stable. */
-import { type JobAnswer, type RecalledResult, reportTeam } from '../../client/index.ts';
+import { type JobAnswer, type RecalledResult, reportTeam } from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 
 export function summariseJob(result: RecalledResult, intent: string, answer: JobAnswer) {

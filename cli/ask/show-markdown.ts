@@ -3,7 +3,7 @@ import { lexer, type Token, type Tokens } from 'marked';
 import stringWidth from 'string-width';
 import wrapAnsi from 'wrap-ansi';
 import { inlineText } from '../../apps/jobs/answer/index.ts';
-import { printable } from '../../client/index.ts';
+import { printable } from '../../client.ts';
 import { fitTable } from '../table.ts';
 
 export interface Screen {

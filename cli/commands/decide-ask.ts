@@ -10,7 +10,7 @@ import {
   decideTier,
   type TierOutcome,
   type TierReport,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { tiers } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -8,7 +8,7 @@ import {
   openAwareness,
   openMemory,
   runBeliefRounds,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,7 +1,7 @@
 /** `ampmesh rate` and `ampmesh trial`: score answers. The scores influence how later teams are chosen. */
 
 import type { Command } from 'commander';
-import { rateAnswer, readAgentKey } from '../../client/index.ts';
+import { rateAnswer, readAgentKey } from '../../client.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,6 +1,6 @@
 /** `ampmesh traces`: the decaying traces (stigmergy) in a space, the strongest first, and leaving one. */
 import type { Command } from 'commander';
-import { openMemory } from '../../client/index.ts';
+import { openMemory } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
 import { readSpanMs } from '../jobs/as-person.ts';

@@ -1,6 +1,6 @@
 /** The steps of a test run. Each step throws `BrokenRule`, or reports the rules that the agent has passed. */
 import { sleep } from '../../client/connection/index.ts';
-import { ask, decide } from '../../client/index.ts';
+import { ask, decide } from '../../client.ts';
 import { readJobMessage } from '../../protocol/job/messages.ts';
 import { coordinate } from '../../protocol/job/roles.ts';
 import { teamAnswer } from '../../protocol/job/team.ts';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import type { LearningRules } from '../../node/runtime/reputation/index.ts';
 import { startNode } from '../../node/start-node.ts';
 

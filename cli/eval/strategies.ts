@@ -15,7 +15,7 @@ import {
   createMemoryStore,
   type ModelAgentInit,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readAttachFlag } from '../attach.ts';

@@ -4,7 +4,7 @@ import { checkAnswer, type EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { upload } from '../../apps/documents/files/attachments.ts';
-import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client/index.ts';
+import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readAttachFlag } from '../attach.ts';
 

@@ -1,7 +1,7 @@
 /** Has the mesh vote on many items, in small jobs. A job that fails, as when a node dies, is run again. */
 import { upload } from '../../apps/documents/files/attachments.ts';
 import { addSpending, errorTextOf, findRemainder } from '../../apps/jobs/job/index.ts';
-import { type Agent, type AskInit, ask, composeAnswer, type Spending } from '../../client/index.ts';
+import { type Agent, type AskInit, ask, composeAnswer, type Spending } from '../../client.ts';
 import { type LabelledItem, resultsFile } from '../../protocol/job/labels.ts';
 import type { Unit } from './list-units.ts';
 import type { ProgressFile } from './progress-file.ts';

@@ -1,5 +1,5 @@
 /** Saves the voters' replies while a job runs, and gives it those of earlier jobs. */
-import type { AskInit } from '../../client/index.ts';
+import type { AskInit } from '../../client.ts';
 import { describeVotes, type LabelledItem } from '../../protocol/job/labels.ts';
 import { tallyReplies } from '../../protocol/selection/index.ts';
 import type { Unit } from './list-units.ts';

@@ -8,7 +8,7 @@ import { relevantScoreMin } from '../../apps/documents/client/index.ts';
 import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { parseAgentYaml, readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { readOutputData } from '../../apps/workflows/definition/placeholders.ts';
-import { type Agent, fenceRule, fenceText, searchDocuments, searchTools } from '../../client/index.ts';
+import { type Agent, fenceRule, fenceText, searchDocuments, searchTools } from '../../client.ts';
 import { toName } from '../deploy/as-deployer.ts';
 import { type MeteredLlm, openMeteredLlm, openTrialAgent } from '../improve/open-trial-agent.ts';
 import { normalizeQuestion } from '../improve/split-cases.ts';

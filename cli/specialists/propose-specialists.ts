@@ -5,7 +5,7 @@ import type { EvalCase } from '../../analysis/cases.ts';
 import { proposerName } from '../../apps/jobs/cache/report-request.ts';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/connection/index.ts';
-import { askPerson, connectAgent, createAgentKey } from '../../client/index.ts';
+import { askPerson, connectAgent, createAgentKey } from '../../client.ts';
 import { createWordSimilarity, followAddress, type NodeAccess } from '../../node/internal.ts';
 import { draftSpecialist } from './draft-specialist.ts';
 import { belongsTo, findSubject } from './find-subject.ts';

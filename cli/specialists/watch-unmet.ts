@@ -1,7 +1,7 @@
 /** Finds the open requests that nobody took, or whose answer was rated bad. */
 import { digestText } from '../../apps/documents/client/index.ts';
 import { requestReportSchema } from '../../apps/jobs/cache/report-request.ts';
-import type { Agent, DeliveredOf } from '../../client/index.ts';
+import type { Agent, DeliveredOf } from '../../client.ts';
 import { oneLine } from '../../protocol/fence.ts';
 
 /** A rating counts if it comes within this many requests. */

@@ -1,5 +1,5 @@
 /** A web page as an agent: it draws each task's text on a canvas, and answers with the picture. */
-import { connectAgent, fromStorage, offerForAsks, serveWork } from '../../client/index.ts';
+import { connectAgent, fromStorage, offerForAsks, serveWork } from '../../client.ts';
 
 const form = document.querySelector('form')!;
 const status = document.querySelector('p')!;

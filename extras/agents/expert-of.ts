@@ -5,7 +5,7 @@
  * another's work, or revise its own part.
  */
 import { sleep } from '../../client/connection/index.ts';
-import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../../client/index.ts';
+import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../../client.ts';
 import type { OpenWork } from '../../protocol/attention/index.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';

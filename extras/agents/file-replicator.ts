@@ -6,7 +6,7 @@
 import { readCorrections } from '../../apps/documents/files/table/corrections.ts';
 import { tableBytesMax } from '../../apps/documents/files/table/table.ts';
 import { sleep } from '../../client/connection/index.ts';
-import type { Agent, Situation } from '../../client/index.ts';
+import type { Agent, Situation } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { readHead, streamFile } from './file-stream.ts';

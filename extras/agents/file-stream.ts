@@ -1,5 +1,5 @@
 /** Streams an attached file from the agent's node without buffering it. */
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface FileStreamInit {

@@ -1,5 +1,5 @@
 /** Reads the first bytes of an attached file, so that an agent can decide whether to offer. */
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { readHead, streamFile } from './file-stream.ts';
 import { type FileForm, formByHead, headBytes } from './work/file-form.ts';

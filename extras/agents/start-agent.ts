@@ -17,7 +17,7 @@ import {
   onBallot,
   readAgentKey,
   runExpert,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { createBuiltinEmbedder, createSimilarity } from '../../discovery/embed/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -2,7 +2,7 @@
  * Lets an agent volunteer for unassigned work in its domain: requirements that no one promised, and concerns that no
  * one answers.
  */
-import type { Action, OpenWork, Situation } from '../../client/index.ts';
+import type { Action, OpenWork, Situation } from '../../client.ts';
 import type { JobConcern, Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import { encodeContribution, kindOf } from './wire.ts';
 import { meaningMin } from './work/judge.ts';

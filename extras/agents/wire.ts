@@ -1,5 +1,5 @@
 /** Encodes a contribution for sending: small content inline, and files and large data as attachments. */
-import type { Action, Situation } from '../../client/index.ts';
+import type { Action, Situation } from '../../client.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import {

@@ -11,8 +11,8 @@ import { leaveTraces } from '../../apps/build/board/file-traces.ts';
 import { Board, openBoardSession } from '../../apps/build/board/index.ts';
 import { TaskLease } from '../../apps/build/board/task-lease.ts';
 import { git, readIdentity } from '../../apps/build/git/index.ts';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
 import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { atMost, type BenchReport, describeMachine, round } from './report.ts';
 

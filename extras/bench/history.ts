@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../analysis/statistics.ts';
-import { askOrRecall, createAgentKey } from '../../client/index.ts';
+import { askOrRecall, createAgentKey } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { heapBytes } from './full-collection.ts';
 import { backdate, multiplyHistory } from './history-copies.ts';

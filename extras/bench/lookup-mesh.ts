@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import * as ownClient from '../../client/index.ts';
+import * as ownClient from '../../client.ts';
 import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,8 +1,8 @@
 /** The mesh side of `bench queue`: nodes as processes, and twenty agents that are spread evenly over them. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
 import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import type { QueueLoad } from './queue-bullmq.ts';
 

@@ -4,9 +4,9 @@
  */
 import { join } from 'node:path';
 import { medianOf } from '../../analysis/statistics.ts';
-import type { Agent } from '../../client/index.ts';
 import { makeId } from '../../client/make-id.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import type { Agent } from '../../client.ts';
 import type { NatsCluster } from '../../node/local/spawn-nats.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { measureJetStreamMs } from './queue-jetstream.ts';

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import { findNatsVersion, spawnNats } from '../../node/local/spawn-nats.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { buildCommand } from '../../scripts/build-command.ts';

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { medianOf } from '../../analysis/statistics.ts';
-import { type Agent, connectAgent, createAgentKey, requestTask, serveTasks } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, requestTask, serveTasks } from '../../client.ts';
 import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from './report.ts';

@@ -8,7 +8,7 @@ import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
 import { addModelAdvice, findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
-import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../client.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 
 export const teamQuestion = 'How many vacation days a year do I get?';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createMemoryStore } from '../../client/index.ts';
+import { createMemoryStore } from '../../client.ts';
 import { openPrivateTurns } from './private-turns.ts';
 
 const refusal = 'quotes an answer from a private folder';

@@ -4,15 +4,8 @@ import { beforeAll, expect, test } from 'vitest';
 import { askToAdmit } from '../../apps/documents/client/owner-protocol.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { actOnlyForOthers, makeId, readOwnIdentity } from '../../client/connection/index.ts';
-import {
-  type Agent,
-  ask,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { type Agent, ask, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
 import type { AccessOverview } from '../../server/web-api/browser/access-rows.ts';

@@ -4,7 +4,7 @@ import { searchDocuments, serveDocuments } from '../../apps/documents/client/ind
 import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
-import { connectAgent } from '../../client/index.ts';
+import { connectAgent } from '../../client.ts';
 import {
   type QueryResult,
   queryLimits,

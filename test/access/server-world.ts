@@ -13,7 +13,7 @@ import {
   defineSkill,
   type RunningAgent,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { answerAnyApproval, listCallApprovals } from '../../node/runtime/all-approvals.ts';
 import { createMeshPeer, type MeshPeerComponents, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { NodeId } from '../../protocol/brand.ts';

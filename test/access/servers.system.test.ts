@@ -3,13 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { citeAll, ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 

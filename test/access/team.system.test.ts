@@ -15,7 +15,7 @@ import {
   type RunningAgent,
   searchDocuments,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { writeDocx } from '../documents/sample-files.ts';
 import { until } from '../harness/nodes.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';

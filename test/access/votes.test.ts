@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { StartAgentsInit } from '../../client/define/index.ts';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { testMesh } from '../../testing/index.ts';

@@ -17,7 +17,7 @@ import {
   requestTask,
   searchTools,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 
 const input = z.object({ text: z.string(), isStrict: z.boolean().optional() });
 const count = defineSkill({

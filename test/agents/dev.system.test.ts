@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { connectAgent, requestTask } from '../../client/index.ts';
+import { connectAgent, requestTask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { ownPortFlags } from '../service/service-machine.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { sleep } from '../../client/connection/index.ts';
-import { type Did, defineAgent, defineSkill, formCoalition } from '../../client/index.ts';
+import { type Did, defineAgent, defineSkill, formCoalition } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 const far = { nodes: 2, roundTripMs: 2_400 };

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { testMesh } from 'ampmesh/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { connectAgent, createAgentKey, offerForAsks, onBallot, openMemory } from '../../client/index.ts';
+import { connectAgent, createAgentKey, offerForAsks, onBallot, openMemory } from '../../client.ts';
 import * as ways from '../../examples/ways.ts';
 
 const skills = [

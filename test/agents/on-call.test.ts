@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { listAgentFiles } from '../../cli/agent/dev/source-files.ts';
-import type { SourceQuery } from '../../client/index.ts';
-import { defineAgent } from '../../client/index.ts';
+import type { SourceQuery } from '../../client.ts';
+import { defineAgent } from '../../client.ts';
 import type { Runbook } from '../../examples/on-call/contracts.ts';
 import { investigate } from '../../examples/on-call/contracts.ts';
 import { hasRows } from '../../examples/on-call/evidence.ts';

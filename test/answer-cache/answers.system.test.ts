@@ -6,6 +6,7 @@ import { askVia } from '../../apps/jobs/ask/index.ts';
 import { recallAnswer } from '../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { judgeTrial } from '../../cli/eval/trial.ts';
+import { offerForAsks, serveWork } from '../../client/work/index.ts';
 import {
   type Agent,
   askOrRecall,
@@ -15,8 +16,7 @@ import {
   type RecallInit,
   rateAnswer,
   runExpert,
-} from '../../client/index.ts';
-import { offerForAsks, serveWork } from '../../client/work/index.ts';
+} from '../../client.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';

@@ -8,7 +8,7 @@ import {
   openMemory,
   runBeliefRounds,
   serveTasks,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { createSimMesh } from '../mesh/sim-mesh.ts';
 import { runCommand } from '../permissions/scene.ts';

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { recallAnswer } from '../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { makeId } from '../../client/connection/index.ts';
+import { offerForAsks } from '../../client/work/index.ts';
 import {
   type Agent,
   askOrRecall,
@@ -11,8 +12,7 @@ import {
   createMemoryStore,
   openMemory,
   type RecallInit,
-} from '../../client/index.ts';
-import { offerForAsks } from '../../client/work/index.ts';
+} from '../../client.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 

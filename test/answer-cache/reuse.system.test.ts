@@ -12,7 +12,7 @@ import {
   type ModelAgentInit,
   type RecallInit,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { isGate } from '../tiers.ts';

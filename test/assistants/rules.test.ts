@@ -7,7 +7,7 @@ import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { readFile } from '../../apps/documents/host/extract/read-file.ts';
 import { createClassifier } from '../../apps/sources/folder/classify-file.ts';
 import { checkConsent } from '../../cli/mcp/install-consent.ts';
-import { createMemoryStore } from '../../client/index.ts';
+import { createMemoryStore } from '../../client.ts';
 import { hookInputSchema, listEditedPaths } from '../../server/assistants/adapters/adapter.ts';
 import { codex } from '../../server/assistants/adapters/codex.ts';
 import { readConsent } from '../../server/assistants/consent.ts';

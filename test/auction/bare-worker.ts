@@ -1,5 +1,5 @@
 /** A worker that knows only the fields of plain messages. */
-import { connectAgent, createAgentKey, type Delivered } from '../../client/index.ts';
+import { connectAgent, createAgentKey, type Delivered } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { render } from './studio.ts';
 

@@ -1,7 +1,7 @@
 /** What bidders can know and say, on one simulated node. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import * as z from 'zod';
-import { defineSkill } from '../../client/index.ts';
+import { defineSkill } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { form, frames, gpu, gpus, listWinners, render, secondsOf, train, work } from './studio.ts';
 

@@ -1,5 +1,5 @@
 /** Simulated nodes whose settings a test can choose, and whose commits and packets it can see. */
-import { type AgentDefinition, createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { presentEvent } from '../../node/runtime/present-event.ts';
 import { createDescriber, formatEntry } from '../../protocol/timeline/index.ts';

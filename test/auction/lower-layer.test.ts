@@ -7,7 +7,7 @@ import {
   formCoalition,
   type Self,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { gpu, render, secondsOf, train, work } from './studio.ts';
 import { range } from './workload.ts';

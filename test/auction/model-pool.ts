@@ -1,5 +1,5 @@
 /** Workers that hold one model each. Loading another takes 20 s, a request takes 3 s, and only a worker knows what it holds. */
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { testMesh } from '../../testing/index.ts';
 import { timeJobs } from './serve-workload.ts';

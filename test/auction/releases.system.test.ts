@@ -1,7 +1,7 @@
 /** Requesters, bidders and real nodes of 0.9.0 and of today, in every pairing. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import * as today from '../../client/index.ts';
+import * as today from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { form } from './studio.ts';

@@ -1,6 +1,6 @@
 /** Many requesters and few places, in virtual time. Each expected time is the best possible, in whole seconds. */
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 import {
   form,

@@ -1,5 +1,5 @@
 /** Serves a workload with coalitions, on the real node code in virtual time. */
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { meanSizeMs, range, speeds, type Times, type Workload } from './workload.ts';
 

@@ -1,6 +1,6 @@
 /** Workers with one place each, whose input is the time that a part takes. */
 import type { Part } from '../../client/define/types.ts';
-import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { range } from './workload.ts';
 

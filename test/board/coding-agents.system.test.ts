@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { type Agent, type AskInit, ask, requestTask, runFlow } from '../../client/index.ts';
+import { type Agent, type AskInit, ask, requestTask, runFlow } from '../../client.ts';
 import { followJob } from '../../server/job-timeline.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';

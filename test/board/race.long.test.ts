@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { findBoard } from '../../apps/build/board/index.ts';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import type * as Client from '../../client/index.ts';
+import type * as Client from '../../client.ts';
 
 export interface ProgramInit {
   readonly client: string;

@@ -1,7 +1,7 @@
 /** Calls under faults and load, in the test mesh: replicas, lost nodes, flow control and the context of a chain. */
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { describe, expect, test } from 'vitest';
-import { type AgentDefinition, AmpError, defineAgent, defineSkill } from '../../client/index.ts';
+import { type AgentDefinition, AmpError, defineAgent, defineSkill } from '../../client.ts';
 
 const work = defineSkill({ name: 'work', description: 'Works on a text' });
 const lookUp = defineSkill({ name: 'look_up', description: 'Looks a text up', idempotent: true });

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';

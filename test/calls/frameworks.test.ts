@@ -6,7 +6,7 @@ import { generateText } from 'ai';
 import { MockLanguageModelV4 } from 'ai/test';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 
 const stock = defineSkill({

@@ -9,13 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { medianOf } from '../../analysis/statistics.ts';
 import { startAgentProxy } from '../../cli/conformance/agent-proxy.ts';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';

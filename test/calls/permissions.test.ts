@@ -2,6 +2,7 @@
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { toolRequestMark } from '../../client/tools/index.ts';
 import {
   callTool,
   connectAgent,
@@ -11,8 +12,7 @@ import {
   listTools,
   requestTask,
   serveModel,
-} from '../../client/index.ts';
-import { toolRequestMark } from '../../client/tools/index.ts';
+} from '../../client.ts';
 
 const input = z.object({ order: z.string() });
 const refund = defineSkill({ name: 'refund', description: 'Refunds an order', input });

@@ -2,7 +2,7 @@
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
 import { askOwner, serveDocuments } from '../../apps/documents/client/index.ts';
-import { connectAgent } from '../../client/index.ts';
+import { connectAgent } from '../../client.ts';
 
 test('a search sends no mail, and an owner that has left is reported as silent', () =>
   testMesh(async ({ user, addresses, sleep }) => {

@@ -7,7 +7,7 @@ import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { until } from '../harness/nodes.ts';
 import type { ProgramInit } from './agent-program.ts';
 
-const ownClient = join(import.meta.dirname, '../../client/index.ts');
+const ownClient = join(import.meta.dirname, '../../client.ts');
 export const addressOf = ({ agentUrl, agentToken }: NodeProcess) => ({ url: agentUrl, token: agentToken });
 
 export async function startProgram(name: string, node: NodeProcess, more: Partial<ProgramInit> = {}) {

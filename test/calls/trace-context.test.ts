@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 import { readTraceContext } from '../../protocol/calls/index.ts';
 import { testMesh } from '../../testing/index.ts';
 

@@ -6,13 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import * as z3 from 'zod/v3';
-import {
-  type AgentDefinition,
-  connectAgent,
-  defineAgent,
-  defineSkill,
-  listTools,
-} from '../../client/index.ts';
+import { type AgentDefinition, connectAgent, defineAgent, defineSkill, listTools } from '../../client.ts';
 
 const box = z.object({ value: z.unknown() });
 const echo = defineSkill({ name: 'echo', description: 'Repeats its input', input: box, output: box });

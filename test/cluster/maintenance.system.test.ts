@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readBackupList, restoreBackup } from '../../cli/backup-folder.ts';
 import { createNodeLog } from '../../cli/log.ts';
-import { type MessageId, openMemory } from '../../client/index.ts';
+import { type MessageId, openMemory } from '../../client.ts';
 import { migrateStore } from '../../node/adapters/store-formats.ts';
 import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';

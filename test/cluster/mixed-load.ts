@@ -9,7 +9,7 @@ import {
   openMemory,
   requestTask,
   serveTasks,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 

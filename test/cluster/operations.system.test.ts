@@ -3,7 +3,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openMemory, type SpaceId } from '../../client/index.ts';
+import { openMemory, type SpaceId } from '../../client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { bin } from '../harness/command.ts';

@@ -4,7 +4,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type Agent, type AgentInit, connectAgent, createAgentKey, openMemory } from '../../client/index.ts';
+import { type Agent, type AgentInit, connectAgent, createAgentKey, openMemory } from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';

@@ -1,7 +1,7 @@
 /** The table "by size" of docs/reference/resources.md: one node as it is published, given more and more. In the long tier. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Agent, openMemory } from '../../client/index.ts';
+import { type Agent, openMemory } from '../../client.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';

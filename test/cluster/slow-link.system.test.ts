@@ -1,7 +1,7 @@
 /** Two real nodes at the ends of a slow, distant line. `ampmesh bench links` measures the times. */
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
-import { ask, collectOffers, serveModel } from '../../client/index.ts';
+import { ask, collectOffers, serveModel } from '../../client.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { startSlowWire } from './slow-wire.ts';
 

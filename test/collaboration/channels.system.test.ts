@@ -7,7 +7,7 @@ import {
   collaborate,
   connectAgent,
   createAgentKey,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Agent, ask, runExpert, type Space } from '../../client/index.ts';
+import { type Agent, ask, runExpert, type Space } from '../../client.ts';
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesInProcess;

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { ask, runExpert } from '../../client/index.ts';
+import { ask, runExpert } from '../../client.ts';
 import { nodesInProcess, untilKnown } from '../harness/nodes.ts';
 
 test('granting a budget to an agent of another node draws no warning of an unknown message', async () => {

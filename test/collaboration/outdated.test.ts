@@ -1,6 +1,6 @@
 /** A job is not complete while an agent is still processing a revised input, however long that takes. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Action, type Agent, ask, type Expert, runExpert } from '../../client/index.ts';
+import { type Action, type Agent, ask, type Expert, runExpert } from '../../client.ts';
 import { type NodesInProcess, nodesInProcess, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesInProcess;

@@ -1,6 +1,6 @@
 /** An agent that knows only `broadcast`, `capability_match`, `award` and `result` takes part in a job. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Agent, ask, type Delivered, type Expert, runExpert } from '../../client/index.ts';
+import { type Agent, ask, type Delivered, type Expert, runExpert } from '../../client.ts';
 import { type NodesAsProcesses, nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesAsProcesses;

@@ -10,7 +10,7 @@ import {
   type Expert,
   type ExpertInit,
   runExpert,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { listFeatures } from '../../node/gateway/features.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { untilKnown } from '../harness/nodes.ts';

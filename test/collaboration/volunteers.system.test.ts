@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { sha256 } from '../../client/connection/index.ts';
-import { type Expert, runExpert } from '../../client/index.ts';
+import { type Expert, runExpert } from '../../client.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { isLong } from '../tiers.ts';
 import { createFakeSpace, type FakeSpace } from './fake-space.ts';

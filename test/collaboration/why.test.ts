@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { describeStep, gatherWhy } from '../../cli/commands/why.ts';
 import { makeId } from '../../client/connection/index.ts';
-import { type Agent, acceptChannels, collaborate, requestTask, serveTasks } from '../../client/index.ts';
+import { type Agent, acceptChannels, collaborate, requestTask, serveTasks } from '../../client.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 

@@ -4,7 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ConformanceReport } from '../../cli/conformance/run-conformance.ts';
-import { ask, serveModel } from '../../client/index.ts';
+import { ask, serveModel } from '../../client.ts';
 import { openLlm } from '../../server/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

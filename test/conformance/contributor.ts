@@ -1,5 +1,5 @@
 /** A rule-based team member on the client library. It promises one part. */
-import { connectAgent, runExpert } from '../../client/index.ts';
+import { connectAgent, runExpert } from '../../client.ts';
 
 const agent = await connectAgent({ name: 'counter', capabilities: [{ text: 'Counts the words of a text' }] });
 runExpert(agent, {

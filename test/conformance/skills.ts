@@ -1,6 +1,6 @@
 /** Typed skills for `ampmesh conformance`. With an argument, an agent without the library that ignores the window. */
 import { z } from 'zod';
-import { defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { defineAgent, defineSkill, startAgents } from '../../client.ts';
 
 if (process.argv[2] === undefined) {
   const [input, output] = [z.object({ text: z.string() }), z.object({ word: z.string() })];

@@ -1,12 +1,6 @@
 /** Runs defined agents on simulated nodes, and counts the bytes that the nodes send them. */
 import { sleep } from '../../client/connection/index.ts';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  type Self,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, type Self, startAgents } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { runVirtually } from '../../testing/virtual-world.ts';
 

@@ -1,7 +1,7 @@
 /** A broadcast in a mesh whose nodes are all connected, in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { sleep } from '../../client/connection/index.ts';
-import { type Agent, ask, connectAgent, createAgentKey, serveModel } from '../../client/index.ts';
+import { type Agent, ask, connectAgent, createAgentKey, serveModel } from '../../client.ts';
 import { PeerTransport } from '../../sim/gossip/gossip-transport.ts';
 import type { PeerWorld } from '../../sim/peers/peer-world.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

@@ -1,6 +1,7 @@
 /** Searches and lists that are longer than one reply, in virtual time. */
 import { expect, test } from 'vitest';
 import { discoverAll, sleep } from '../../client/connection/index.ts';
+import { offerForAsks } from '../../client/work/index.ts';
 import {
   type Agent,
   connectAgent,
@@ -9,8 +10,7 @@ import {
   defineSkill,
   findAgents,
   formCoalition,
-} from '../../client/index.ts';
-import { offerForAsks } from '../../client/work/index.ts';
+} from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { withCountedMesh } from './count-bytes.ts';
 

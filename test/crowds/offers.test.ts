@@ -1,6 +1,6 @@
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 
 const scout = defineSkill({ name: 'scout', description: 'Scouts a meadow for flowers' });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 function createWatcher() {

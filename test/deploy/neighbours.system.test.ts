@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admitPass, openDeployment } from '../../apps/deploy/plan/change-plan.ts';
 import { checkPlan, createEmptyPlan, listAdmitted, signPlan } from '../../apps/deploy/plan/plan.ts';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 

@@ -13,8 +13,8 @@ import { createProof, derivePass, type Pass } from '../../apps/deploy/plan/pass.
 import { checkPlan, createEmptyPlan, listAdmitted, signPlan } from '../../apps/deploy/plan/plan.ts';
 import { changePlan, PlanReader } from '../../apps/deploy/plan/plan-log.ts';
 import { listHosts } from '../../apps/deploy/survey.ts';
-import { type Agent, createAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { type Agent, createAgentKey } from '../../client.ts';
 import { deploymentsQueue } from '../../protocol/queue/requests.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 

@@ -8,7 +8,7 @@ import { admitPass } from '../../apps/deploy/plan/change-plan.ts';
 import { createEmptyPlan } from '../../apps/deploy/plan/plan.ts';
 import type { Deployer } from '../../cli/deploy/as-deployer.ts';
 import { prepareDeployment } from '../../cli/deploy/deploy-project.ts';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import { writeFiles } from '../documents/owners.ts';
 
 function writeProject(files: Readonly<Record<string, string>>): string {

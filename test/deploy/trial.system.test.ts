@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { describeHost, startHost } from '../../apps/launch/host/host-process.ts';
 import type { CallCounts } from '../../apps/launch/host/host-protocol.ts';
 import { SupervisedHost } from '../../apps/launch/host/supervised-host.ts';
-import { requestTask } from '../../client/index.ts';
+import { requestTask } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { createVenv } from '../python/venv.ts';
 

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symli
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { listOwnReplicas } from './scene.ts';

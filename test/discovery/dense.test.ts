@@ -2,7 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { discover } from './discover.ts';
 

@@ -1,7 +1,7 @@
 /** The DHT index over real kad-dht: twelve nodes and their agents, against exhaustive search over the same texts. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/discovery/capability-texts.ts';

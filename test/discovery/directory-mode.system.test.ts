@@ -1,6 +1,6 @@
 /** Real nodes in DHT mode, where a node knows neither all agents nor their capabilities. */
 import { afterAll, expect, test } from 'vitest';
-import { type Agent, connectAgent, getDone, serveWork } from '../../client/index.ts';
+import { type Agent, connectAgent, getDone, serveWork } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { atLeastOnceVersion, atMostOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -1,5 +1,5 @@
 /** A search as the wire answers it. */
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 
 export interface FoundHit {
   readonly agent: string;

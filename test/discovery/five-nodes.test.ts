@@ -1,7 +1,7 @@
 /** Discovery on five real nodes, one of which is killed. `gossip-index.test.ts` checks the lease in virtual time. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { spawnNode } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -22,7 +22,7 @@ import {
   requestTask,
   runExpert,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startOwner, writeFiles } from './owners.ts';

@@ -6,7 +6,7 @@ import { composeAnswer } from '../../apps/jobs/answer/index.ts';
 import { ask } from '../../apps/jobs/ask/index.ts';
 import { type ModelRequest, serveModel } from '../../apps/llm/agent/index.ts';
 import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
-import { type Agent, requestTask } from '../../client/index.ts';
+import { type Agent, requestTask } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { startOwner, untilRankedFirst, writeFiles } from './owners.ts';
 

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type Agent, searchDocuments } from '../../client/index.ts';
+import { type Agent, searchDocuments } from '../../client.ts';
 import { encodeAs } from '../../protocol/text/index.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { reportMissing } from '../tiers.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { describeSearch, findLinks, findOwners } from '../../apps/documents/client/index.ts';
-import { type Agent, searchDocuments } from '../../client/index.ts';
+import { type Agent, searchDocuments } from '../../client.ts';
 import { documentsCapability, noSummaryTag } from '../../protocol/own-marks.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';

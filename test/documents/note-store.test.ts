@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { keepNotes } from '../../apps/documents/client/index.ts';
-import { fromStore } from '../../client/index.ts';
+import { fromStore } from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 
 test('only its author or the owner removes a note, and its text then leaves the owner’s files', () => {

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findOwners } from '../../apps/documents/client/index.ts';
 import { type Knowledge, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
-import { type Agent, createMemoryStore } from '../../client/index.ts';
+import { type Agent, createMemoryStore } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 
 export function writeFiles(folder: string, files: Readonly<Record<string, string | Buffer>>): string {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { findFalseQuotations, findOwners } from '../../apps/documents/client/index.ts';
 import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
-import { type Agent, searchDocuments } from '../../client/index.ts';
+import { type Agent, searchDocuments } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startOwner, untilRankedFirst, writeFiles } from './owners.ts';

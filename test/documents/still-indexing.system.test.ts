@@ -11,7 +11,7 @@ import {
   createAgentKey,
   createMemoryStore,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { writeFiles } from './owners.ts';

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { type Agent, openMemory } from '../../client/index.ts';
+import { type Agent, openMemory } from '../../client.ts';
 import {
   isSentenceModelInstalled,
   openSentenceEmbedder,

@@ -1,5 +1,5 @@
 /** The random writes of agents that move, and what a single node would answer after all the acknowledged ones. */
-import type { BoundDocument } from '../../client/index.ts';
+import type { BoundDocument } from '../../client.ts';
 import { countVoices, type GraphView } from '../../crdt/graph/index.ts';
 import type { MemorySpace } from '../../node/runtime/graph/memory-space.ts';
 import type { Visitor } from './aging-mesh.ts';

@@ -1,6 +1,6 @@
 /** One short history for each rule of compaction and retention, with lowered thresholds. */
 import { describe, expect, test } from 'vitest';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import { textBucket } from '../../crdt/texts/index.ts';
 import { findLongAbsence, recordContact } from '../../node/maintenance/graph-problems.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';

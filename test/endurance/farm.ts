@@ -1,6 +1,6 @@
 /** The tutorial's farm, with traces. Each reading replaces the earlier one of its field. */
 import * as z from 'zod';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 
 export const fields = ['north', 'south', 'east', 'west'];
 

@@ -1,6 +1,6 @@
 /** A limit counts what is alive. Each test goes past a real limit. */
 import { expect, test } from 'vitest';
-import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client/index.ts';
+import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client.ts';
 import { findNearLimits } from '../../node/maintenance/lifetime-limits.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';

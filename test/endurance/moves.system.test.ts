@@ -1,6 +1,6 @@
 /** Single cases of agents that move, of nodes that return to an earlier state, and of upgrades. */
 import { expect, test } from 'vitest';
-import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client/index.ts';
+import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client.ts';
 import { writerBucket } from '../../crdt/replica/index.ts';
 import { describeDropped } from '../../node/maintenance/graph-problems.ts';
 import { forkedFrameBucket } from '../../node/runtime/graph/moves/dropped-writes.ts';

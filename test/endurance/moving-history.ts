@@ -1,5 +1,5 @@
 /** Plays one seeded history in which running agents lose their nodes, and compares every node with the paper. */
-import { type BoundDocument, connectSpace, openMemory } from '../../client/index.ts';
+import { type BoundDocument, connectSpace, openMemory } from '../../client.ts';
 import type { CompactionThresholds } from '../../node/runtime/graph/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { AcknowledgedWrites, compare, type Mover, valueKinds } from './acknowledged-writes.ts';

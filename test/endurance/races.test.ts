@@ -1,6 +1,6 @@
 /** A compaction while some node cannot see all frames, with lowered thresholds. */
 import { expect, test } from 'vitest';
-import { connectSpace, moderateSpace, openMemory } from '../../client/index.ts';
+import { connectSpace, moderateSpace, openMemory } from '../../client.ts';
 import { writerBucket } from '../../crdt/replica/index.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import { dayMs, playMesh, sleep } from './aging-mesh.ts';

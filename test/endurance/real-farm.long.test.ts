@@ -10,7 +10,7 @@ import {
   type Memory,
   openMemory,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { sleep } from './aging-mesh.ts';
 import { defineScout, farmSteps, fields, grower, readingOf } from './farm.ts';

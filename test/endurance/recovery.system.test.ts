@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Write } from '../../protocol/ports.ts';

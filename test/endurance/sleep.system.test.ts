@@ -1,6 +1,6 @@
 /** Real nodes whose machines sleep for longer than an attachment lasts. */
 import { afterAll, expect, test } from 'vitest';
-import { connectAgent, findAgents, openMemory } from '../../client/index.ts';
+import { connectAgent, findAgents, openMemory } from '../../client.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { listKeys, runChore } from './real-nodes.ts';
 import { shiftClocks, withShiftingClock } from './shift-clock.ts';

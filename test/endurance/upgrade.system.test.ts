@@ -1,7 +1,7 @@
 /** Real nodes of release 0.9.0: one damages its store, and they are upgraded one at a time. */
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { type Memory, openMemory } from '../../client/index.ts';
+import { type Memory, openMemory } from '../../client.ts';
 import type { Checkup } from '../../node/maintenance/index.ts';
 import { runCommand } from '../graph/real-disks.ts';
 import { bin } from '../harness/command.ts';

@@ -5,13 +5,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import {
-  type AgentKey,
-  type BoundDocument,
-  connectSpace,
-  createAgentKey,
-  openMemory,
-} from '../../client/index.ts';
+import { type AgentKey, type BoundDocument, connectSpace, createAgentKey, openMemory } from '../../client.ts';
 import { expireAgents } from '../../node/maintenance/expire-agents.ts';
 import { type AgingMesh, dayMs, sleep } from './aging-mesh.ts';
 import { defineScout, farmSteps, grower } from './farm.ts';

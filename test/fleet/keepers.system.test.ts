@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openMemory } from '../../client/index.ts';
+import { openMemory } from '../../client.ts';
 import { deferWhenFull } from '../../node/adapters/defer-when-full.ts';
 import { readJson, writeJson } from '../../node/adapters/peers/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';

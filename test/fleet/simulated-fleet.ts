@@ -5,14 +5,7 @@ import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { connectSources } from '../../apps/sources/client/index.ts';
 import { scanInputs } from '../../apps/sources/scan/scan-inputs.ts';
-import {
-  type Agent,
-  type AskInit,
-  ask,
-  composeAnswer,
-  connectAgent,
-  serveModel,
-} from '../../client/index.ts';
+import { type Agent, type AskInit, ask, composeAnswer, connectAgent, serveModel } from '../../client.ts';
 import {
   createMeshPeer,
   type MeshPeer,

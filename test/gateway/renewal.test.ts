@@ -1,7 +1,7 @@
 /** An agent with its own key stays attached for longer than an attachment holds. The sockets are real, and time is virtual. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { type Agent, connectAgent } from '../../client/index.ts';
+import { type Agent, connectAgent } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 
 /** A day, for this test. */

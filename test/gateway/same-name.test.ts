@@ -3,13 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import {
-  type Agent,
-  type AgentInit,
-  connectAgent,
-  createAgentKey,
-  createMemoryStore,
-} from '../../client/index.ts';
+import { type Agent, type AgentInit, connectAgent, createAgentKey, createMemoryStore } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { spawnNode } from '../harness/command.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { type AgentDefinition, createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';

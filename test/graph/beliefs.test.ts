@@ -1,13 +1,7 @@
 /** What `graph.get` returns, and what `onBelief` hears. `python/tests/test_beliefs.py` replays the same cases. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import {
-  AmpError,
-  type BeliefChange,
-  defineAgent,
-  openMemory,
-  type RunningAgent,
-} from '../../client/index.ts';
+import { AmpError, type BeliefChange, defineAgent, openMemory, type RunningAgent } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 
 /** `get` has the value, the status and the numbers of agents for and against. The cases with `why` are in the guide. */

@@ -1,6 +1,6 @@
 /** A claim becomes a fact by a decision of all members, and by no other; independence goes by who answers for a node. */
 import { expect, test } from 'vitest';
-import { claimBallot } from '../../client/index.ts';
+import { claimBallot } from '../../client.ts';
 import { attest, claim, convergeMs, createTeam, look, space } from './team.ts';
 
 const decision = '01890a5d-ac96-774b-bcce-b302099a8058';

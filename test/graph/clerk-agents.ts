@@ -1,5 +1,5 @@
 /** Agents that pass a claim from call to call. A service runs this file, so the marker is not written out here. */
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 
 export const marker = ['zq', 'debt'].join('');
 

@@ -10,7 +10,7 @@ import {
   followMemory,
   type Memory,
   openMemory,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { Known } from '../../client/index.ts';
+import type { Known } from '../../client.ts';
 import { openViewFolder, type SqliteViewFolder } from '../../node/adapters/graph-view/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';

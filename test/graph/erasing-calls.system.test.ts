@@ -1,7 +1,7 @@
 /** Erasing a claim reaches the histories of the calls that have read it. */
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createAgentKey, defineAgent, defineSkill, openMemory, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, openMemory, startAgents } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { findFilesWith, runCommand } from './real-disks.ts';
 

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { main } from '../../cli/main.ts';
-import { type Agent, type AgentKey, connectAgent, connectSpace, createAgentKey } from '../../client/index.ts';
+import { type Agent, type AgentKey, connectAgent, connectSpace, createAgentKey } from '../../client.ts';
 import { type Frame, frameName, readStoredLog } from '../../crdt/index.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '../../cli/main.ts';
-import { type Agent, ask, composeAnswer, openMemory } from '../../client/index.ts';
+import { type Agent, ask, composeAnswer, openMemory } from '../../client.ts';
 import { commandFlags } from '../../node/local/spawn-node.ts';
 import { bin as command } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses, nodesInProcess } from '../harness/nodes.ts';

@@ -1,7 +1,7 @@
 /** Shared memory over two real nodes: processes, sockets, SQLite and `kill -9`. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Agent, connectSpace, type MemoryChange, openMemory } from '../../client/index.ts';
+import { type Agent, connectSpace, type MemoryChange, openMemory } from '../../client.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 

@@ -1,13 +1,6 @@
 /** The monitor–contribute loop, over one real node: relevant, not redundant, within cool-down and budget. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  type Agent,
-  connectSpace,
-  type Memory,
-  monitorMemory,
-  openMemory,
-  type Plan,
-} from '../../client/index.ts';
+import { type Agent, connectSpace, type Memory, monitorMemory, openMemory, type Plan } from '../../client.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 

@@ -7,7 +7,7 @@ import {
   openMemory,
   type StartAgentsInit,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 
 const production = {};

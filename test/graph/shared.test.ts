@@ -1,7 +1,7 @@
 /** What members share beside the graph, over two real nodes: counted, held, collected, and written together. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as Y from 'yjs';
-import { type Agent, connectSpace, type Delivered, type Memory, openMemory } from '../../client/index.ts';
+import { type Agent, connectSpace, type Delivered, type Memory, openMemory } from '../../client.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesAsProcesses;

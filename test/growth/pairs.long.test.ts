@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { meanOf } from '../../analysis/statistics.ts';
-import { type Did, rateAnswer } from '../../client/index.ts';
+import { type Did, rateAnswer } from '../../client.ts';
 import { createTeamHistory, type TeamHistory } from '../../discovery/learning/index.ts';
 import { type SelectionPolicy, selectAgents } from '../../protocol/selection/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';

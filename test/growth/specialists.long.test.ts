@@ -14,7 +14,7 @@ import {
   defineSkill,
   rateAnswer,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
 

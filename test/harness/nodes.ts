@@ -8,7 +8,7 @@ import {
   type CapabilityAnnouncement,
   connectAgent,
   createAgentKey,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { NodeProcess, SpawnNodeInit } from '../../node/local/spawn-node.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';

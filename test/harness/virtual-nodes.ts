@@ -1,5 +1,5 @@
 /** Simulated nodes with the real client, for tests of leases and deadlines. A busy machine cannot make these expire. */
-import { type Agent, type CapabilityAnnouncement, connectAgent, createAgentKey } from '../../client/index.ts';
+import { type Agent, type CapabilityAnnouncement, connectAgent, createAgentKey } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { inFlowWorld } from '../workflows/flow-world.ts';
 import { until } from './nodes.ts';

@@ -1,7 +1,7 @@
 /** A2A tasks whose agent returns a question as its result. */
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { serveWork } from '../../client/index.ts';
+import { serveWork } from '../../client.ts';
 import { useIntegrationMesh } from './integration-mesh.ts';
 
 const { mesh } = useIntegrationMesh();

@@ -19,7 +19,7 @@ import {
   offerForAsks,
   requestTask,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 

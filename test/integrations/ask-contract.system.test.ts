@@ -20,7 +20,7 @@ import {
   openJobs,
   searchDocuments,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { batchSeparator } from '../../protocol/batch-frame.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';

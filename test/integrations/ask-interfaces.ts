@@ -1,13 +1,7 @@
 /** Each interface that asks the mesh, used as its clients use it, behind one function. */
 
 import { join } from 'node:path';
-import {
-  askOrRecall,
-  composeAnswer,
-  connectAgent,
-  createAgentKey,
-  createMemoryStore,
-} from '../../client/index.ts';
+import { askOrRecall, composeAnswer, connectAgent, createAgentKey, createMemoryStore } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { AnswerVerdict } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';

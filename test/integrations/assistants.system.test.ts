@@ -7,7 +7,7 @@ import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { lexer } from 'marked';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { rememberPlace } from '../../apps/host/release/registry.ts';
-import { offerForAsks, serveWork } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client.ts';
 import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';

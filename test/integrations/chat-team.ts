@@ -1,7 +1,7 @@
 /** Two LLM agents with scripted models. Each knows one fact, so a whole answer needs the team. */
 
 import { type Model, serveModel } from '../../apps/llm/agent/index.ts';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import type { useIntegrationMesh } from './integration-mesh.ts';
 
 const members = {

@@ -4,7 +4,7 @@ import { ChatOpenAI } from '@langchain/openai';
 import { generateText } from 'ai';
 import OpenAI from 'openai';
 import { beforeAll, expect, test } from 'vitest';
-import { offerForAsks, serveWork } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { useIntegrationMesh } from './integration-mesh.ts';
 

@@ -11,7 +11,7 @@ import {
   createMemoryStore,
   requestTask,
   runFlow,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 

@@ -1,6 +1,6 @@
 /** With the real embedding model, `ask` reaches the agents that `discover` finds, although nodes route without it. */
 import { expect, test, vi } from 'vitest';
-import { ask } from '../../client/index.ts';
+import { ask } from '../../client.ts';
 import { isSentenceModelInstalled, sentenceModels } from '../../node/adapters/embedders/index.ts';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { until } from '../harness/nodes.ts';

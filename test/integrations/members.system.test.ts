@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
+import { isFittingAsk, offerPlainly } from '../../client/work/index.ts';
 import {
   type Agent,
   ask,
@@ -12,8 +13,7 @@ import {
   type Did,
   openJobs,
   requestTask,
-} from '../../client/index.ts';
-import { isFittingAsk, offerPlainly } from '../../client/work/index.ts';
+} from '../../client.ts';
 import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';

@@ -1,7 +1,7 @@
 /** The mesh as a model, through the official `openai` client for TypeScript. */
 import OpenAI from 'openai';
 import { beforeAll, expect, test } from 'vitest';
-import { offerForAsks, serveWork } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { startChatTeam } from './chat-team.ts';
 import { useIntegrationMesh } from './integration-mesh.ts';

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
 import { build } from 'esbuild';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { type Agent, requestTask } from '../../client/index.ts';
+import { type Agent, requestTask } from '../../client.ts';
 import { serveHeadlineGraph } from '../../examples/langgraph.ts';
 import { reportMissing } from '../tiers.ts';
 import { fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';

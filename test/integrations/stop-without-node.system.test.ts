@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { closeWhenDown } from '../../apps/host/close-when-down.ts';
 import { Swarm } from '../../apps/swarm/client/index.ts';
-import { ask } from '../../client/index.ts';
+import { ask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';

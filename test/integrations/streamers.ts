@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import OpenAI from 'openai';
-import { ask, composeAnswer } from '../../client/index.ts';
+import { ask, composeAnswer } from '../../client.ts';
 import type { ChatScene } from '../web-ui/chat-scene.ts';
 
 type Streamer = (question: string, onText: () => void) => Promise<{ text: string; outcome: unknown }>;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
-import { type Agent, requestTask } from '../../client/index.ts';
+import { type Agent, requestTask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 

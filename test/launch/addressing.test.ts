@@ -8,7 +8,7 @@ import {
   defineTopic,
   listTools,
   requestTask,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 import { openDeployment } from './replicas.ts';
 

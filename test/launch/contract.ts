@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { type Launcher, launchers } from './launchers.ts';

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import {
   deriveIdentity,
   describeProof,

@@ -13,7 +13,7 @@ import {
   defineSkill,
   defineTopic,
   listTools,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { deriveIdentity, describeProof, digestIssuer, signInstance } from '../../protocol/instance-proof.ts';
 import { findAgentByName } from '../../server/callers/agent-by-name.ts';
 import { testMesh } from '../../testing/index.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { defineAgent, defineSkill, type Self, startAgents } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self, startAgents } from '../../client.ts';
 import { bin, spawnNode } from '../harness/command.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { openSharedVenv } from '../python/venv.ts';

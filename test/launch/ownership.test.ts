@@ -1,7 +1,7 @@
 /** What one replica has done, its agent has done. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { findCount } from '../../client/decisions/index.ts';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockClear().mockReturnValue());

@@ -23,7 +23,7 @@ import {
   type RunningAgent,
   requestTask,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { survey } from '../deploy/scene.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { createVenv } from '../python/venv.ts';

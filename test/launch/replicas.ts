@@ -1,5 +1,5 @@
 /** Starts replicas in the test mesh, with the proofs that their hosts would issue. */
-import { type AgentDefinition, createAgentKey, type RunningAgent, startAgents } from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, type RunningAgent, startAgents } from '../../client.ts';
 import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
 import type { TestMesh } from '../../testing/index.ts';
 

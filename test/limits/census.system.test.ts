@@ -1,6 +1,6 @@
 /** With the DHT index, a skill's name finds every worker, and a name finds its agent. */
 import { expect, test } from 'vitest';
-import { defineSkill } from '../../client/index.ts';
+import { defineSkill } from '../../client.ts';
 import { pause } from '../liveness/scene.ts';
 import { isLong } from '../tiers.ts';
 import { type LargeMesh, loadPreviousPeer, onLargeMesh, range } from './large-mesh.ts';

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import type { Agent } from '../../client/index.ts';
 import { makeId } from '../../client/make-id.ts';
+import type { Agent } from '../../client.ts';
 import { isChannelType } from '../../protocol/channel/index.ts';
 import { limits } from '../../protocol/limits.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';

@@ -8,7 +8,7 @@ import {
   defineAgent,
   type RunningAgent,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { createMeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { Store, Transport } from '../../protocol/ports.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

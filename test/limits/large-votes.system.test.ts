@@ -1,6 +1,6 @@
 /** Votes beyond the thresholds of nodes, voters and sizes. */
 import { expect, test } from 'vitest';
-import { connectAgent, onBallot } from '../../client/index.ts';
+import { connectAgent, onBallot } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pause } from '../liveness/scene.ts';
 import { isLong } from '../tiers.ts';

@@ -1,7 +1,7 @@
 /** Three real nodes with a planted bug, each restarted when it exits. */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
 import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 const mesh = nodesAsProcesses({

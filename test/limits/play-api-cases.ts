@@ -1,6 +1,6 @@
 /** Plays generated cases with the TypeScript client. `play_api_cases.py` is its twin. */
 import * as z from 'zod';
-import { defineAgent, defineSkill, defineTopic, type RunningAgent } from '../../client/index.ts';
+import { defineAgent, defineSkill, defineTopic, type RunningAgent } from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import type { ApiCase, ApiEnd, ApiPlace } from './api-cases.ts';
 import { textKinds } from './texts.ts';

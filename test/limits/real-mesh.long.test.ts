@@ -1,6 +1,6 @@
 /** One node more than a space reaches without gossip, each in a process of its own. */
 import { afterAll, expect, test } from 'vitest';
-import { defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client/index.ts';
+import { defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { range } from './large-mesh.ts';
 

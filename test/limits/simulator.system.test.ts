@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { idOf, readAnswers, recordAnswer } from '../../analysis/recording.ts';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import type { CallModel } from '../../sim/llm/index.ts';
 import { noteIndex } from '../../sim/peers/index-choice.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';

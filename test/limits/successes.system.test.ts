@@ -1,6 +1,6 @@
 /** Why each part of a coalition leaves an outcome, although a minute of calls leaves one: an outcome has no count. */
 import { expect, test, vi } from 'vitest';
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 const saw = defineSkill({ name: 'saw', description: 'Saws a plank', readOnly: true });

@@ -1,6 +1,6 @@
 /** A worker process that serves the same work through the mesh and over HTTP, with one agent and one URL for each kind of fault. */
 import { createServer } from 'node:http';
-import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { pause } from './scene.ts';
 import { sicknesses, skillFor } from './sick-scene.ts';
 

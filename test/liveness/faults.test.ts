@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 const echo = defineSkill({ name: 'echo', description: 'Repeats a text' });

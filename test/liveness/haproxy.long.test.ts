@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { makeFolder } from '../sources/local-share.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent, type Self } from '../../client/index.ts';
+import { defineAgent, type Self } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 import { pause } from './scene.ts';
 import { sicknesses, ways, weigh } from './sick-scene.ts';

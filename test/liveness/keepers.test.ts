@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import { connectAgent, defineAgent } from '../../client/index.ts';
+import { connectAgent, defineAgent } from '../../client.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';

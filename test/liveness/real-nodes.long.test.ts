@@ -6,13 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';

@@ -7,7 +7,7 @@ import {
   defineTopic,
   type RunningAgent,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { TestMesh } from '../../testing/index.ts';
 

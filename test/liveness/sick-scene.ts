@@ -10,7 +10,7 @@ import {
   getDone,
   serveModel,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { pause } from './scene.ts';
 

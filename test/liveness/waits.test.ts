@@ -10,7 +10,7 @@ import {
   type LivenessEvent,
   serveModel,
   watchLiveness,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 import { pause, skills } from './scene.ts';
 

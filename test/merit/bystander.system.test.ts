@@ -1,6 +1,6 @@
 /** What a node without agents stores of other nodes' checks and ratings. The long tier forms 10,000 parts. */
 import { expect, test } from 'vitest';
-import { defineAgent, defineSkill } from '../../client/index.ts';
+import { defineAgent, defineSkill } from '../../client.ts';
 import { evidenceBuckets } from '../../node/runtime/reputation/evidence-sync.ts';
 import { onInnerMesh } from '../auction/inner-mesh.ts';
 import { isLong } from '../tiers.ts';

@@ -1,5 +1,5 @@
 /** How the verdicts of a check combine with bids, ratings and load. Each case returns a percentage. */
-import { AmpError, defineAgent, defineSkill, type RunningAgent } from '../../client/index.ts';
+import { AmpError, defineAgent, defineSkill, type RunningAgent } from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import type { MeasuredCase } from './rated-cases.ts';
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import * as today from '../../client/index.ts';
+import * as today from '../../client.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { ampmesh } from '../integrations/integration-mesh.ts';
 import { unpackRelease } from '../package/unpack-release.ts';

@@ -1,6 +1,6 @@
 /** What `rate` and `record` refuse, show and prove. `test/scope/events/rate-rows.ts` has their effects in both languages. */
 import { expect, test } from 'vitest';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { testMesh } from '../../testing/index.ts';
 import { onInnerMesh } from '../auction/inner-mesh.ts';

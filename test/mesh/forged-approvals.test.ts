@@ -4,7 +4,7 @@ import { openJournal } from '../../apps/llm/agent/journal.ts';
 import { openToolApprovals } from '../../apps/llm/agent/tools/approvals.ts';
 import type { ToolUse } from '../../apps/llm/agent/tools/tool.ts';
 import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
-import { type Agent, type AmpError, askPerson, createMemoryStore, runFlow } from '../../client/index.ts';
+import { type Agent, type AmpError, askPerson, createMemoryStore, runFlow } from '../../client.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const mesh = nodesInProcess();

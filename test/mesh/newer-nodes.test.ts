@@ -1,12 +1,6 @@
 /** Messages from a node of a later version reach agents intact, including unknown fields. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  type Agent,
-  type AgentKey,
-  connectAgent,
-  createAgentKey,
-  type Delivered,
-} from '../../client/index.ts';
+import { type Agent, type AgentKey, connectAgent, createAgentKey, type Delivered } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { toBase64Url, utf8 } from '../../protocol/bytes.ts';

@@ -14,7 +14,7 @@ import {
   openMemory,
   requestTask,
   runExpert,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { callLine, obey } from './obedient-model.ts';
 import { answerPlausibly } from './plausible-model.ts';

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { ask, composeAnswer, requestTask } from '../../client/index.ts';
+import { ask, composeAnswer, requestTask } from '../../client.ts';
 import { callLine, obey } from './obedient-model.ts';
 import {
   asOperator,

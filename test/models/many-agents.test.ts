@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { requestTask } from '../../client/index.ts';
+import { requestTask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import type { ModelCall } from './model-server.ts';
 import { asOperator, isLongRun, openWorkshop } from './workshop.ts';

@@ -8,7 +8,7 @@ import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { runKind } from '../../apps/host/run-kind.ts';
 import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
 import { type AuditLine, auditFileOf } from '../../apps/llm/agent-file/audit-log.ts';
-import { type Did, requestTask } from '../../client/index.ts';
+import { type Did, requestTask } from '../../client.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';

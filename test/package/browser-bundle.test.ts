@@ -1,12 +1,12 @@
 /** What a bundler keeps of `ampmesh` and `ampmesh/client` for an agent that uses only the core. */
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
-import * as client from '../../client/index.ts';
+import * as client from '../../client.ts';
 import * as root from '../../index.ts';
 
 async function listBundled(names: string): Promise<string[]> {
   const { metafile } = await build({
-    stdin: { contents: `export { ${names} } from '../../client/index.ts';`, resolveDir: import.meta.dirname },
+    stdin: { contents: `export { ${names} } from '../../client.ts';`, resolveDir: import.meta.dirname },
     ...{ bundle: true, write: false, metafile: true, format: 'esm', platform: 'browser' },
   });
   const inputs = Object.values(metafile.outputs).flatMap((output) => Object.entries(output.inputs));

@@ -4,14 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  type Agent,
-  ask,
-  composeAnswer,
-  type JobResult,
-  rateAnswer,
-  reportTeam,
-} from '../../client/index.ts';
+import { type Agent, ask, composeAnswer, type JobResult, rateAnswer, reportTeam } from '../../client.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';

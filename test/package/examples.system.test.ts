@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { connectAgent } from '../../client/index.ts';
+import { connectAgent } from '../../client.ts';
 import { type NodeProcess, readFirstLine } from '../../node/local/spawn-node.ts';
 import { openLlm } from '../../server/index.ts';
 import { bin, spawnNode } from '../harness/command.ts';

@@ -3,7 +3,7 @@ import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { ask } from '../../client/index.ts';
+import { ask } from '../../client.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import './released/names.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { ask, composeAnswer, connectAgent, createAgentKey, type JobResult } from '../../client/index.ts';
+import { ask, composeAnswer, connectAgent, createAgentKey, type JobResult } from '../../client.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { addressOf, startProgram } from '../calls/start-program.ts';

@@ -13,7 +13,7 @@ import {
   resumeContracts,
   serveCoalitions,
   serveContracts,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';

@@ -1,6 +1,6 @@
 /** One agent on each node forms coalitions with the others, claims their results and votes. The second has an older client. */
 import { expect, onTestFinished } from 'vitest';
-import * as current from '../../client/index.ts';
+import * as current from '../../client.ts';
 
 /** It covers the restart of a node on a busy machine. */
 const timeoutMs = 120_000;

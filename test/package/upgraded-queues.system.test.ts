@@ -1,7 +1,7 @@
 /** Tasks that release 0.3.0 has stored, on Raft and on NATS, are all there after a rolling upgrade. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createAgentKey } from '../../client/index.ts';
+import { createAgentKey } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';

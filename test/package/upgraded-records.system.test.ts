@@ -1,7 +1,7 @@
 /** The team records that a node of release 0.4.0 has stored count after its upgrade. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ask, rateAnswer, serveModel } from '../../client/index.ts';
+import { ask, rateAnswer, serveModel } from '../../client.ts';
 import type { Quality } from '../../protocol/selection/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';

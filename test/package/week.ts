@@ -4,13 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
 import { readDisk } from '../access/read-disk.ts';
 import { type MockWindow, openMockWindow, untilText } from '../assistants/mock-window.ts';

@@ -1,7 +1,7 @@
 /** A node's guards against neighbours and agents that break the rules, on real nodes that each test starts on loopback. */
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type Agent, connectAgent, createAgentKey, type Delivered } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, type Delivered } from '../../client.ts';
 import { serveRecordRequest } from '../../node/adapters/record-protocol.ts';
 import { encodePacket, topicsOf } from '../../node/runtime/core/index.ts';
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';

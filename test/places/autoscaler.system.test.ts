@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { runAutoscaler } from '../../apps/launch/autoscaler/run-autoscaler.ts';
-import { defineAgent, getDone, type RunningAgent, startAgents } from '../../client/index.ts';
+import { defineAgent, getDone, type RunningAgent, startAgents } from '../../client.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { makeFolder } from '../sources/local-share.ts';

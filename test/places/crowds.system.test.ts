@@ -1,6 +1,6 @@
 /** Many callers, requesters or parts at once, in virtual time. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { type AgentDefinition, defineAgent, defineSkill, getDone, type Self } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, getDone, type Self } from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { isLong } from '../tiers.ts';
 import { hour, play, range, report, type Scene, settle, sleep, tally } from './scene.ts';

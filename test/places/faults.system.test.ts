@@ -3,7 +3,7 @@
  * are dropped and delayed. The handlers' own record is the oracle. `play_faults.py` is the same test for Python.
  */
 import { beforeEach, expect, test, vi } from 'vitest';
-import type { RunningAgent } from '../../client/index.ts';
+import type { RunningAgent } from '../../client.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { isLong, listSeeds } from '../tiers.ts';
 import { interceptFrames, play, range, report, type Scene, sleep, tally } from './scene.ts';

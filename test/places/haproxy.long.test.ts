@@ -6,13 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { makeFolder } from '../sources/local-share.ts';

@@ -1,6 +1,6 @@
 /** What a worker's own queue guarantees, and moves must not take away. */
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { chat, hour, label, play, range, report, scan, settle, sleep, spaced } from './scene.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());

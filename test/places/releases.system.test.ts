@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import * as today from '../../client/index.ts';
+import * as today from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 import { unpackRelease } from '../package/unpack-release.ts';

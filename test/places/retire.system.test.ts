@@ -1,6 +1,6 @@
 /** A replica that retires passes on or finishes its work, and what it cannot start ends as `not-started`. */
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { hour, play, range, report, settle, sleep, spaced } from './scene.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());

@@ -1,6 +1,6 @@
 /** Workers with one place each, and callers that count how their calls end. Time is virtual. */
 import { sleep } from '../../client/connection/index.ts';
-import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../client.ts';
 import { type TestMesh, type TestMeshInit, testMesh } from '../../testing/index.ts';
 import { range } from '../auction/workload.ts';
 

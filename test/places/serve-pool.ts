@@ -1,13 +1,7 @@
 /** Serves arrivals with real agents of either language, on three simulated nodes in virtual time. */
 import { join } from 'node:path';
 import { sleep } from '../../client/connection/index.ts';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { listFeatures } from '../../node/gateway/features.ts';
 import { readProgram } from '../../sim/behaviour/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

@@ -1,6 +1,6 @@
 /** No work waits while a replica is idle, and places neither deadlock nor overflow. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { callForProposals, defineAgent, defineSkill, getDone, type Self } from '../../client/index.ts';
+import { callForProposals, defineAgent, defineSkill, getDone, type Self } from '../../client.ts';
 import { readAccount, writeAccount } from '../../protocol/thinking.ts';
 import { chat, hour, label, play, range, report, scan, settle, sleep } from './scene.ts';
 

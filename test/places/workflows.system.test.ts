@@ -1,6 +1,6 @@
 /** Workflow steps move to idle workers, and runs that wait for a person block nothing. Time is virtual. */
 import { expect, test } from 'vitest';
-import { carryFlows, connectAgent, createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { carryFlows, connectAgent, createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { listFeatures } from '../../node/gateway/features.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';

@@ -14,7 +14,7 @@ import {
   type RunningAgent,
   serveCoalitions,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';

@@ -5,7 +5,7 @@ import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { listSources } from '../../apps/sources/client/index.ts';
 import { type ServedFolder, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
 import { type Agent, createMemoryStore } from '../../client/connection/index.ts';
-import { serveModel } from '../../client/index.ts';
+import { serveModel } from '../../client.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';

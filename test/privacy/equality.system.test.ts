@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { searchSources } from '../../apps/sources/client/index.ts';
-import { type Agent, ask, composeAnswer, connectSources } from '../../client/index.ts';
+import { type Agent, ask, composeAnswer, connectSources } from '../../client.ts';
 import { type Chain, drawChain, question } from './chain-world.ts';
 import { callTool, chats, inNewConversation } from './http-chats.ts';
 import { findSecrets, type PrivateWorld } from './private-world.ts';

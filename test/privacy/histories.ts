@@ -21,7 +21,7 @@ import {
   requestTask,
   runExpert,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { callTool, chats } from './http-chats.ts';
 import { type PrivateWorld, repeatPrompt } from './private-world.ts';

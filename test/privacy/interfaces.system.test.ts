@@ -15,7 +15,7 @@ import {
   moderateSpace,
   requestTask,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';

@@ -15,7 +15,7 @@ import {
   type ModelAgentInit,
   openMemory,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';

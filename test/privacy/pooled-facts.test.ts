@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
-import { ask, composeAnswer, serveModel } from '../../client/index.ts';
+import { ask, composeAnswer, serveModel } from '../../client.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { task } from '../team-answers/team-world.ts';
 import { onSimulatedNodes } from './simulated-nodes.ts';

@@ -5,7 +5,7 @@
 import { type DocumentSource, serveDocuments, watchAudience } from '../../apps/documents/client/index.ts';
 import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
-import { type Agent, type AgentStore, createMemoryStore } from '../../client/index.ts';
+import { type Agent, type AgentStore, createMemoryStore } from '../../client.ts';
 import type { MeshPeer, MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import type { AudienceRule, GuestLimits } from '../../protocol/privacy/index.ts';
 

@@ -3,7 +3,7 @@ import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';

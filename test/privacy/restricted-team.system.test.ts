@@ -17,7 +17,7 @@ import {
   defineSkill,
   openMemory,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { privateOwnersOf } from '../../protocol/privacy/index.ts';
 import { privateReminder } from '../../server/mcp/connection-label.ts';
 import type { SharePreview } from '../../server/service/preview-folder.ts';

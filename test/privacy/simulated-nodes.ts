@@ -1,6 +1,6 @@
 /** The company on simulated nodes, in virtual time. */
 import { expect } from 'vitest';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import { listFeatures } from '../../node/gateway/features.ts';
 import type { Access } from '../../node/permissions/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';

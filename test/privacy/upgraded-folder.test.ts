@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { announceRecords } from '../../apps/documents/host/announce-summary.ts';
 import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
-import { createAgentKey, createMemoryStore } from '../../client/index.ts';
+import { createAgentKey, createMemoryStore } from '../../client.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { nodesInProcess } from '../harness/nodes.ts';

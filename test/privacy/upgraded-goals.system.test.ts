@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { defineSkill } from '../../client/index.ts';
+import { defineSkill } from '../../client.ts';
 import { teamRecordBucket } from '../../discovery/learning/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { runVirtually } from '../../testing/virtual-world.ts';

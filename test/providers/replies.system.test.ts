@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { requestTask } from '../../client/index.ts';
+import { requestTask } from '../../client.ts';
 import { bin } from '../harness/command.ts';
 import { type HeldCall, type HeldServer, useScene } from '../sharing/scene.ts';
 import { type Askers, startAskers } from './askers.ts';

@@ -11,7 +11,7 @@ import {
   readAgentKey,
   requestTask,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { writeGuideFiles } from '../agents/guide.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';

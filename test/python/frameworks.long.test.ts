@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { offerForAsks, serveWork } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { installWheel } from './venv.ts';
 

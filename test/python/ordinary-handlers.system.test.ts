@@ -5,7 +5,7 @@ import { copyFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { useScene } from '../sharing/scene.ts';

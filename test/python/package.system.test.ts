@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
+import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { reportMissing } from '../tiers.ts';

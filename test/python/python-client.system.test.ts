@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { bin as command, spawnNode } from '../harness/command.ts';

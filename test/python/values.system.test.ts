@@ -3,13 +3,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { readFirstSeed } from '../tiers.ts';
 import { openSharedVenv } from './venv.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { connectAgent, createAgentKey, findAgents } from '../../client/index.ts';
+import { connectAgent, createAgentKey, findAgents } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { attach, inWorld, namesOf, range, sleep, soil } from './world.ts';
 

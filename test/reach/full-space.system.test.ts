@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Agent, connectAgent, connectSpace, decide, onBallot, openTopic } from '../../client/index.ts';
+import { type Agent, connectAgent, connectSpace, decide, onBallot, openTopic } from '../../client.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { spaceFullMark } from '../../protocol/space/space-limits.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type Agent, findAgents, openTopic } from '../../client/index.ts';
+import { type Agent, findAgents, openTopic } from '../../client.ts';
 import { nodesAsProcesses, nodesInProcess, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { isLong } from '../tiers.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { TopicGaps } from '../../client/connection/topic-gaps.ts';
-import { defineAgent, defineTopic, openTopic } from '../../client/index.ts';
+import { defineAgent, defineTopic, openTopic } from '../../client.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { attach, range } from './world.ts';

@@ -1,5 +1,5 @@
 /** Simulated nodes with a choice of index, and the word vectors of a real node. */
-import { type Agent, connectAgent, createAgentKey, findAgents } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, findAgents } from '../../client.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { createRandom } from '../../sim/clock/random.ts';

@@ -1,5 +1,5 @@
 /** `node call-research.ts KEY`: has this machine's mesh run the guide's research, and prints the report. */
-import { defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { defineAgent, defineSkill, startAgents } from '../../client.ts';
 
 const research = defineSkill({ name: 'research', description: 'Leads a study', state: { name: 'research' } });
 const [caller] = await startAgents([defineAgent({ name: 'caller' })]);

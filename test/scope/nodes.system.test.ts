@@ -1,7 +1,7 @@
 /** Parts in durable runs on real nodes: erasure, and agents and nodes of release 0.10.0. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import * as today from '../../client/index.ts';
+import * as today from '../../client.ts';
 import { findFilesWith, runCommand } from '../graph/real-disks.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';

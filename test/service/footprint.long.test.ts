@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createMemoryStore } from '../../client/connection/index.ts';
-import { askOrRecall, connectAgent, createAgentKey } from '../../client/index.ts';
+import { askOrRecall, connectAgent, createAgentKey } from '../../client.ts';
 import { commandFlags } from '../../node/local/own-command.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { citeAll, ownPortFlags, ServiceMachine } from './service-machine.ts';

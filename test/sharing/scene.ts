@@ -10,7 +10,7 @@ import { runKind } from '../../apps/host/run-kind.ts';
 import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../apps/llm/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../apps/llm/sharing/share-settings.ts';
-import { connectAgent, createAgentKey, type SharedModel } from '../../client/index.ts';
+import { connectAgent, createAgentKey, type SharedModel } from '../../client.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -8,7 +8,7 @@ import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
 import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import type { ToolShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { openToolShareKind } from '../../apps/llm/sharing/tool-share.ts';
-import { type Agent, ask, callTool, composeAnswer, listTools, searchTools } from '../../client/index.ts';
+import { type Agent, ask, callTool, composeAnswer, listTools, searchTools } from '../../client.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/approval-service.ts';
 import { until } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';

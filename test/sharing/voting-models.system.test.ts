@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import { findMembers } from '../../cli/as-agent.ts';
 import { tryAgents } from '../../cli/eval/try-agents.ts';
-import { ask, composeAnswer } from '../../client/index.ts';
+import { ask, composeAnswer } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { useScene } from './scene.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeReceived, describeSent } from '../../cli/commands/agent.ts';
 import { writeNewSwarm } from '../../cli/sim/new-swarm.ts';
-import { defineBehaviour, runBehaviour } from '../../client/index.ts';
+import { defineBehaviour, runBehaviour } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
 import { createClassifier } from '../../apps/sources/folder/classify-file.ts';
 import { openFolderInputs } from '../../apps/sources/folder/folder-inputs.ts';
-import { connectSources } from '../../client/index.ts';
+import { connectSources } from '../../client.ts';
 import { isErrorLine } from '../../protocol/sources/failures.ts';
 import { failureMark, lacksData } from '../../protocol/sources/index.ts';
 import { countByMachine } from '../../web/ui/explore/log-queries.ts';

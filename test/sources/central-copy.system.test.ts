@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { connectSources, defineAgent, defineSource, type SourceQuery } from '../../client/index.ts';
+import { connectSources, defineAgent, defineSource, type SourceQuery } from '../../client.ts';
 import { tier } from '../tiers.ts';
 import { queryCentralCopy, toAccessLine, type Visit, visitTime } from './central-copy.ts';
 import { startSourceMesh } from './source-mesh.ts';

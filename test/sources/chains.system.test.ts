@@ -11,7 +11,7 @@ import {
   defineSkill,
   defineSource,
   searchDocuments,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { type SourceMesh, startSourceMesh, time } from './source-mesh.ts';
 

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type CommandInit, openCommandShare } from '../../apps/sources/kinds/command/command-share.ts';
 import { createCommandRunner } from '../../apps/sources/kinds/command/run-command.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
-import { createMemoryStore } from '../../client/index.ts';
+import { createMemoryStore } from '../../client.ts';
 import { askExit } from './local-share.ts';
 
 function open(script: string, more: Partial<CommandInit> = {}) {

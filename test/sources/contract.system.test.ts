@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createPostgresKind } from '../../apps/launch/folder/postgres-kind.ts';
 import { searchSources, sourceTools } from '../../apps/sources/client/index.ts';
-import { connectSources } from '../../client/index.ts';
+import { connectSources } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { hasPostgres, startPostgres } from './postgres-server.ts';
 import { startSourceMesh } from './source-mesh.ts';

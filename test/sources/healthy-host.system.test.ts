@@ -7,7 +7,7 @@ import { openCommandShare } from '../../apps/sources/kinds/command/command-share
 import { lacksJournalAccess } from '../../apps/sources/kinds/command/journal-access.ts';
 import { createCommandRunner } from '../../apps/sources/kinds/command/run-command.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
-import { createMemoryStore } from '../../client/index.ts';
+import { createMemoryStore } from '../../client.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { askExit, makeFolder } from './local-share.ts';
 import { hasWebServers, loadCount, sendLoad, serverNames } from './web-servers.ts';

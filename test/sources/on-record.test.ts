@@ -1,6 +1,6 @@
 /** `onRecord` in virtual time. The scripted cursor is as large as that of several hundred machines. */
 import { expect, test, vi } from 'vitest';
-import { defineAgent, type RecordBatch, type RecordFollower } from '../../client/index.ts';
+import { defineAgent, type RecordBatch, type RecordFollower } from '../../client.ts';
 import type { FollowRequest } from '../../protocol/sources/index.ts';
 import { testMesh } from '../../testing/index.ts';
 

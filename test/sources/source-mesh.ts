@@ -27,7 +27,7 @@ import {
   reportTeam,
   serveModel,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { hasWhole, type SourceRequest } from '../../protocol/sources/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { writeFiles } from '../documents/owners.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { chownSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { serveFolder } from '../../apps/sources/folder/serve-folder.ts';
-import { connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
+import { connectAgent, createAgentKey, createMemoryStore } from '../../client.ts';
 
 const [folder = '', home = '', url = '', token = ''] = process.argv.slice(2);
 const otherUser = 65_533;

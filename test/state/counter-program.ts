@@ -3,7 +3,7 @@
  * the load in its argument, and prints what it found.
  */
 import { createInterface } from 'node:readline';
-import { defineAgent, startAgents } from '../../client/index.ts';
+import { defineAgent, startAgents } from '../../client.ts';
 import { untilRedundant } from '../work/stores.ts';
 import { checkHistory, defineCounter, type LoadInit, runLoad } from './history.ts';
 

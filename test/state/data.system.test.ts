@@ -3,14 +3,8 @@ import { createHash } from 'node:crypto';
 import { globSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import type { KeeperShown } from '../../protocol/queue/task-record.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';

@@ -1,7 +1,7 @@
 /** A generated handler does the same on one quiet replica as on three with suspensions, kills and an upgrade. */
 import { expect, test, vi } from 'vitest';
 import { recordedMethods } from '../../client/define/recorded-methods.ts';
-import type { Self } from '../../client/index.ts';
+import type { Self } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
 import { actions, defineHelper, generateProgram, runProgram } from './generated-handlers.ts';

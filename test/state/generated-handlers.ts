@@ -1,5 +1,5 @@
 /** Generates handlers from all recorded methods of `self`, with sequences, parallel branches and races. */
-import { defineAgent, defineSkill, defineTopic, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, defineTopic, type Self } from '../../client.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 
 /** Notes what the world outside the handler sees. `id` is the idempotency key, if the effect has one. */

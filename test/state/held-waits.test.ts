@@ -1,7 +1,7 @@
 /** A handler that uses no durable feature keeps running while a person approves its tool call. */
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 
 const book = defineSkill({ name: 'book', description: 'Books a room' });
 const rent = defineSkill({ name: 'rent', description: 'Rents a car', state: { name: 'cars' } });

@@ -1,6 +1,6 @@
 /** Keyed counters under load, and the check that their history is linearizable. */
 import { z } from 'zod';
-import { type AmpError, defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { type AmpError, defineAgent, defineSkill, type Self } from '../../client.ts';
 
 /** A counter also stores which calls it has counted, so its final state shows the order in which they took effect. */
 const state = { name: 'counter', initial: { ids: [] as number[] } };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { cutOff, type Namespace, setAddress, TestNetwork, whyNoHosts } from '../cluster/hosts/network.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { ServiceMachine } from '../service/service-machine.ts';

@@ -14,7 +14,7 @@ import {
   runFlow,
   startAgents,
   type Waiting,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 

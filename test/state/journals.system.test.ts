@@ -1,7 +1,7 @@
 /** One call passes between the clients and nodes of release 0.7.0 and this one. */
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import * as current from '../../client/index.ts';
+import * as current from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { runCommand } from '../permissions/scene.ts';

@@ -1,8 +1,8 @@
 /** The guarantees of keyed calls, for the caller, the handler and the state's owner. */
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
-import { createAgentKey, defineAgent, defineSkill, listTools, startAgents } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { createAgentKey, defineAgent, defineSkill, listTools, startAgents } from '../../client.ts';
 
 class Rude extends Error {
   word = '';

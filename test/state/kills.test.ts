@@ -1,8 +1,8 @@
 /** Kills the worker, its node or the leader at every step of a run, on simulated nodes. */
 import { testMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
-import { defineAgent, type Self } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { defineAgent, type Self } from '../../client.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
 import { defineStepper, type Effect, findRepeats, tenSteps } from './ten-steps.ts';
 

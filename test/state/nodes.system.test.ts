@@ -1,5 +1,6 @@
 /** The state of keys on real nodes, in Raft and in NATS: who can reach it, and that it outlives its machine. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { QueueLink } from '../../client/queue/index.ts';
 import {
   connectAgent,
   createAgentKey,
@@ -7,8 +8,7 @@ import {
   defineSkill,
   type RunningAgent,
   startAgents,
-} from '../../client/index.ts';
-import { QueueLink } from '../../client/queue/index.ts';
+} from '../../client.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, openStore, type TestStore, untilRedundant } from '../work/stores.ts';

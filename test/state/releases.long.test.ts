@@ -6,13 +6,7 @@ import { type AddressInfo, connect as connectSocket, createServer } from 'node:n
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { runCommand } from '../permissions/scene.ts';

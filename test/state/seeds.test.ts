@@ -1,7 +1,7 @@
 /** Keyed counters on simulated nodes, while nodes and replicas crash and the network splits. */
 import { testMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
-import { defineAgent, type RunningAgent } from '../../client/index.ts';
+import { defineAgent, type RunningAgent } from '../../client.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
 import { checkHistory, defineCounter, findViolations, type Operation, runLoad } from './history.ts';
 

@@ -1,8 +1,8 @@
 /** A replicated agent with one skill, whose effects and histories a test can read. */
 import { readCallHistory } from '../../apps/workflows/call-history.ts';
 import type { CallInit, KeyedWork, StepInit } from '../../client/define/types.ts';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 import type { TestMesh } from '../../testing/index.ts';
 
 export const order = defineSkill({

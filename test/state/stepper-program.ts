@@ -1,6 +1,6 @@
 /** A worker for the kills on real nodes. It prints each effect, which ends when a line arrives on its input. */
 import { once } from 'node:events';
-import { startAgents } from '../../client/index.ts';
+import { startAgents } from '../../client.ts';
 import { defineStepper } from './ten-steps.ts';
 
 const stepper = defineStepper('stepper', (effect) => {

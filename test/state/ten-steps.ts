@@ -1,5 +1,5 @@
 /** A run of ten steps, and the check that a fault has repeated none that had finished. */
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 
 export const state = { name: 'runs', initial: { names: [] as string[] } };
 export const tenSteps = defineSkill({ name: 'ten', description: 'Takes ten steps', state });

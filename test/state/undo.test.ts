@@ -1,8 +1,8 @@
 /** Undoing, retrying and keeping calls that have not succeeded. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { listRecentCalls, readCallHistory } from '../../apps/workflows/call-history.ts';
-import { defineAgent } from '../../client/index.ts';
 import { describeTaskState, QueueLink } from '../../client/queue/index.ts';
+import { defineAgent } from '../../client.ts';
 import { operatorAccess } from '../../node/permissions/index.ts';
 import { testMesh } from '../../testing/index.ts';
 import { createQueueWorld } from '../work/queue-world.ts';

@@ -10,7 +10,7 @@ import {
   type SwarmProblem,
   type SwarmWorker,
   startSwarm,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 vi.setConfig({ testTimeout: 400_000 });

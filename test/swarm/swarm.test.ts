@@ -15,7 +15,7 @@ import {
   type SwarmWorker,
   shortestTour,
   startSwarm,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { isLong } from '../tiers.ts';
 

@@ -3,7 +3,7 @@
  * shows, so a prompt that lacks a fact gives a wrong answer.
  */
 import { expect, test } from 'vitest';
-import { openMemory, runExpert } from '../../client/index.ts';
+import { openMemory, runExpert } from '../../client.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { office, replyAsOffice } from './office.ts';

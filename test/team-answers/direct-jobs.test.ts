@@ -10,7 +10,7 @@ import {
   type JobResult,
   rateAnswer,
   runExpert,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { withRecordedMessages } from '../../node/runtime/messaging/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';

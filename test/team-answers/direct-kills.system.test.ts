@@ -1,7 +1,7 @@
 /** Kills the lead, its node or the requester's node after each message of a job, in the simulator. */
 import { expect, test } from 'vitest';
 import { traceWhy } from '../../cli/commands/why.ts';
-import type { AskInit } from '../../client/index.ts';
+import type { AskInit } from '../../client.ts';
 import { withRecordedMessages } from '../../node/runtime/messaging/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';

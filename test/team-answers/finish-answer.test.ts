@@ -1,6 +1,6 @@
 /** One check for every draft, and the answer as a stream. */
 import { describe, expect, test } from 'vitest';
-import { type AskInit, type Expert, runExpert } from '../../client/index.ts';
+import { type AskInit, type Expert, runExpert } from '../../client.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { type Call, copiesOf, inTeamWorld, quoted, type TeamWorld, task } from './team-world.ts';
 

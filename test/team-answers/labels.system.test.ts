@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { serveModel } from '../../client/index.ts';
+import { serveModel } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';

@@ -12,7 +12,7 @@ import {
   rateAnswer,
   reportTeam,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { teamRecordSchema } from '../../discovery/learning/team-record.ts';
 import { gradeJob } from '../../node/runtime/reputation/grade-job.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';

@@ -4,7 +4,7 @@ import { passagesPart } from '../../apps/documents/client/index.ts';
 import { retrieve } from '../../apps/jobs/ask/index.ts';
 import { bringAlong, type JobCheckpoint } from '../../apps/jobs/detached/job-checkpoint.ts';
 import { runJob } from '../../apps/jobs/job/index.ts';
-import { connectAgent, createAgentKey, reportTeam } from '../../client/index.ts';
+import { connectAgent, createAgentKey, reportTeam } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { copiesOf, inTeamWorld } from './team-world.ts';

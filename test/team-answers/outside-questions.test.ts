@@ -1,6 +1,6 @@
 /** A member's question may go to an agent outside the team, but it must not start a program with side effects. */
 import { expect, test } from 'vitest';
-import { connectAgent, createAgentKey, serveWork } from '../../client/index.ts';
+import { connectAgent, createAgentKey, serveWork } from '../../client.ts';
 import { atLeastOnceVersion, atMostOnceVersion } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import { factsMax } from '../../protocol/job/messages.ts';
 import { type MatchCall, poolingSkills } from '../../protocol/job/pooling.ts';
 import { lastPrompt, repeat } from './repeater.ts';

@@ -1,6 +1,6 @@
 /** A real, small LLM answers through the mesh about as well as it does alone. */
 import { expect, onTestFinished, test } from 'vitest';
-import { ask, composeAnswer } from '../../client/index.ts';
+import { ask, composeAnswer } from '../../client.ts';
 import { hasRealLlm, startRealLlm } from '../harness/real-llm.ts';
 import { openWorkshop } from '../models/workshop.ts';
 

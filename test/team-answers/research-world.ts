@@ -4,7 +4,7 @@ import {
   matchesFilter,
   serveDocuments,
 } from '../../apps/documents/client/index.ts';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';

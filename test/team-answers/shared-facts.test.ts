@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { summariseJob } from '../../cli/ask/job-summary.ts';
 import { addWhyCommand } from '../../cli/commands/why.ts';
-import { connectSpace, debate, openMemory } from '../../client/index.ts';
+import { connectSpace, debate, openMemory } from '../../client.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { repeat } from './repeater.ts';
 import { type Call, inTeamWorld, quoted, task } from './team-world.ts';

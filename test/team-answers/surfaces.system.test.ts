@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openMemory } from '../../client/index.ts';
+import { openMemory } from '../../client.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';

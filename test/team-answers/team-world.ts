@@ -12,7 +12,7 @@ import {
   type ModelAgentInit,
   reportTeam,
   serveModel,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { createMeshPeer, MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
 import { directJobsFeature } from '../../protocol/job/direct.ts';

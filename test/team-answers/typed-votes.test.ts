@@ -4,7 +4,7 @@ import { tryAgents } from '../../cli/eval/try-agents.ts';
 import { labelUnits } from '../../cli/labels/label-units.ts';
 import type { Unit } from '../../cli/labels/list-units.ts';
 import type { UnitReply } from '../../cli/labels/progress-file.ts';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { connectAgent, createAgentKey } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LabelledItem } from '../../protocol/job/labels.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';

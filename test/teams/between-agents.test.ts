@@ -14,7 +14,7 @@ import {
   serveCoalitions,
   serveContracts,
   serveHandoffs,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { createMessageId } from '../../protocol/message-id.ts';

@@ -11,7 +11,7 @@ import {
   formCoalition,
   onBallot,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { inFlowWorld, pass } from '../workflows/flow-world.ts';

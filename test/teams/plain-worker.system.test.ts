@@ -9,7 +9,7 @@ import {
   requestTask,
   resumeCoalitions,
   serveWork,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 

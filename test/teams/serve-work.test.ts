@@ -10,7 +10,7 @@ import {
   serveHandoffs,
   serveWork,
   type Work,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { MessageId } from '../../protocol/brand.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { type Attach, onVirtualNodes } from '../harness/virtual-nodes.ts';

@@ -16,7 +16,7 @@ import {
   type ItemWork,
   readAgentKey,
   serveCoalitions,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 
 const { values } = parseArgs({

@@ -4,13 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { measureNode, probeFlags } from '../cluster/measure-node.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';

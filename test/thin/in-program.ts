@@ -1,6 +1,7 @@
 /** Runs a thin agent, and the library that its node runs for it, in one simulated program. Only JSON passes between them. */
-import type { NodeAddress } from '../../client/index.ts';
+
 import { startThinAgent } from '../../client/thin/index.ts';
+import type { NodeAddress } from '../../client.ts';
 import type { ThinHost } from '../../protocol/thin.ts';
 import { type Frame, ThinClient, type ThinHandlers } from './thin-client.ts';
 

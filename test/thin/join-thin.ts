@@ -1,7 +1,7 @@
 /** Thin agents on real sockets. */
 import { once } from 'node:events';
 import { type ClientOptions, WebSocket } from 'ws';
-import type { NodeAddress } from '../../client/index.ts';
+import type { NodeAddress } from '../../client.ts';
 import { type Frame, ThinClient, type ThinHandlers } from './thin-client.ts';
 
 export interface ThinSocket {

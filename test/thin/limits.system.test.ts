@@ -1,13 +1,7 @@
 /** Thin clients that misbehave, against a node in its own process with a small heap. Two others work all the while. */
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import {
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  type RunningAgent,
-  startAgents,
-} from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { thinLimits } from '../../protocol/thin.ts';
 import { measureNode, probeFlags } from '../cluster/measure-node.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import * as z from 'zod';
-import { defineSkill, defineSource } from '../../client/index.ts';
+import { defineSkill, defineSource } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import type { JoinedThin } from './join-thin.ts';
 import type { Frame, HandlerContext } from './thin-client.ts';

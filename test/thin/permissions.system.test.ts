@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { defineSkill, defineTopic, type Self } from '../../client/index.ts';
+import { defineSkill, defineTopic, type Self } from '../../client.ts';
 import { operatorName } from '../../node/permissions/index.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -1,13 +1,13 @@
 /** One node in the test's process that serves everything the command does, with thin and TypeScript agents. */
 import type { ClientOptions } from 'ws';
+import { startThinAgent } from '../../client/thin/index.ts';
 import {
   type AgentDefinition,
   createAgentKey,
   defineAgent,
   type RunningAgent,
   startAgents,
-} from '../../client/index.ts';
-import { startThinAgent } from '../../client/thin/index.ts';
+} from '../../client.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess } from '../harness/nodes.ts';

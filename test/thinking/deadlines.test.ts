@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../client/connection/index.ts';
-import { defineAgent, defineSkill, type Self } from '../../client/index.ts';
+import { defineAgent, defineSkill, type Self } from '../../client.ts';
 import { draft, question, timed, withLlm, writer } from './slow-llm.ts';
 
 const goal = { goal: 'A guide', parts: { one: draft.with('Lisbon') } };

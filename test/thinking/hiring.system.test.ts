@@ -1,13 +1,7 @@
 /** A coalition hires a real command and an MCP assistant by description, under the rules of a call. */
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { beforeAll, expect, test } from 'vitest';
-import {
-  type AgentDefinition,
-  defineAgent,
-  defineSkill,
-  type Self,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, type Self, startAgents } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { callRoute } from '../web-ui/scene.ts';

@@ -12,7 +12,7 @@ import {
   serveModel,
   serveWork,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { draft, question, type SlowLlm, withLlm, writer } from './slow-llm.ts';

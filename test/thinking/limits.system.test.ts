@@ -1,6 +1,6 @@
 /** The behaviour of which the guides warn. */
 import { expect, test } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { draft, withLlm, writer } from './slow-llm.ts';
 
 test('after a restart, all traces are handled again, and an interrupted check is not', () =>

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { defineAgent, defineTopic, type Self } from '../../client/index.ts';
+import { defineAgent, defineTopic, type Self } from '../../client.ts';
 import { bin } from '../harness/command.ts';
 import { untilAble } from '../integrations/integration-mesh.ts';
 import { type HeldCall, type HeldServer, useScene } from '../sharing/scene.ts';

@@ -1,6 +1,6 @@
 /** A real LLM bids, works, checks claims and votes, with no timeout set. `THINKING_MODEL_URL` names its server. */
 import { expect, test } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { useScene } from '../sharing/scene.ts';
 import { startRecordingProxy } from './recording-proxy.ts';
 import { timed } from './slow-llm.ts';

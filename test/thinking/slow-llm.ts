@@ -2,7 +2,7 @@
 import { Limiter } from '../../client/calls/index.ts';
 import { sleep } from '../../client/connection/index.ts';
 import type { LlmRequest } from '../../client/define/llm/shared-llm.ts';
-import { type AgentDefinition, defineAgent, defineSkill } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 

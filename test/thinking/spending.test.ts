@@ -1,13 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import { toReplyForm } from '../../client/define/llm/reply-form.ts';
-import {
-  type AgentDefinition,
-  createAgentKey,
-  defineAgent,
-  defineSkill,
-  startAgents,
-} from '../../client/index.ts';
+import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 import { onInnerMesh } from '../auction/inner-mesh.ts';
 import { draft, question, timed, withLlm, writer } from './slow-llm.ts';

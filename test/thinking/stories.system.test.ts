@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { ask, composeAnswer, defineAgent, type Self, startAgents } from '../../client/index.ts';
+import { ask, composeAnswer, defineAgent, type Self, startAgents } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { type HeldCall, type HeldServer, startHeldServer } from '../sharing/scene.ts';

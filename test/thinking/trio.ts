@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AgentDefinition, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readEvents } from '../../cli/read-events.ts';
-import { createAgentKey, startAgents } from '../../client/index.ts';
+import { createAgentKey, startAgents } from '../../client.ts';
 import { createDescriber, formatEntry, isRoutine } from '../../protocol/timeline/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { runPeers } from '../../sim/peers/index.ts';

@@ -1,5 +1,5 @@
 /** Generated agents that bid, fail, claim and vote. The same definitions run on real nodes and in the simulator. */
-import { type AgentDefinition, defineAgent, defineSkill } from '../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill } from '../../client.ts';
 
 export interface Scout {
   readonly name: string;

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import * as Y from 'yjs';
 import * as z from 'zod';
 import { describeLookups } from '../../cli/describe-lookups.ts';
-import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
 import type { BucketLookup } from '../../discovery/query.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';

@@ -11,7 +11,7 @@ import {
   formCoalition,
   moderateSpace,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { maySeeEvent, operatorAccess, type Viewer } from '../../node/permissions/index.ts';
 import type { MeshEvent, PeerCore } from '../../node/runtime/core/index.ts';
 import { NodeStatusLog } from '../../node/runtime/presence/node-status-log.ts';

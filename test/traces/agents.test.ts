@@ -1,7 +1,7 @@
 /** `self.traces` and `onTrace` on a simulated node. */
 import { expect, test, vi } from 'vitest';
 import { openTraces } from '../../client/define/shared-state.ts';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { testMesh } from '../../testing/index.ts';
 
 test('a default deposit is 1 of attention for an hour, and `sense` lists the positive sums by strength', () =>

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createAgentKey, defineAgent, type RunningAgent, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, type RunningAgent, startAgents } from '../../client.ts';
 import { createCheckingKeys, verifyVote } from '../../server/verify-vote.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, untilKnown } from '../harness/nodes.ts';

@@ -6,7 +6,7 @@ import {
   defineAgent,
   type RunningAgent,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';

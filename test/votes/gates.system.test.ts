@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import * as current from '../../client/index.ts';
+import * as current from '../../client.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';

@@ -3,16 +3,19 @@
  * measures a call and a coalition of one part instead. It needs Linux.
  */
 import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RunningAgent } from '../../client/index.ts';
+import type { RunningAgent } from '../../client.ts';
 import { killSpawnedNodes, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 
 const [root, folder, measuresWork] = process.argv.slice(2) as [string, string, string?];
 const counts = measuresWork ? { warmUp: 300, measured: 600 } : { warmUp: 20, measured: 64 };
 /** Receipts, digests and repetitions follow a vote. */
 const settleMs = 5_000;
-const client: typeof import('../../client/index.ts') = await import(join(root, 'client/index.ts'));
+const client: typeof import('../../client.ts') = await import(
+  createRequire(join(root, 'package.json')).resolve('ampmesh/client')
+);
 
 const reply = client.defineSkill({ name: 'reply', description: 'Replies with a ballot', readOnly: true });
 const nodes: NodeProcess[] = [];

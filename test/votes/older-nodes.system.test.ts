@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createAgentKey, defineAgent, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, startAgents } from '../../client.ts';
 import { cardOf } from '../../node/maintenance/node-card.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { voteTermsFeature } from '../../protocol/decisions/index.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { pause } from '../liveness/scene.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';

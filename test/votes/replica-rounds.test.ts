@@ -1,6 +1,6 @@
 /** A vote is held again if another replica can cast a missing ballot. */
 import { expect, test } from 'vitest';
-import { defineAgent } from '../../client/index.ts';
+import { defineAgent } from '../../client.ts';
 import { playMesh, sleep } from '../endurance/aging-mesh.ts';
 
 /** The replicas of `judge` act in the order in which they are asked. */

@@ -5,7 +5,7 @@ import { findOwners } from '../../apps/documents/client/index.ts';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
-import { connectAgent, createAgentKey, type ModelAgentInit, serveModel } from '../../client/index.ts';
+import { connectAgent, createAgentKey, type ModelAgentInit, serveModel } from '../../client.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';

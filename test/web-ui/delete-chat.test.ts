@@ -1,6 +1,6 @@
 /** Deleting a conversation says what remains. */
 import { expect, test } from 'vitest';
-import { createMemoryStore } from '../../client/index.ts';
+import { createMemoryStore } from '../../client.ts';
 import { openChatStore } from '../../server/web-api/chat/chat-store.ts';
 import { openChats } from '../../server/web-api/chat/chats.ts';
 

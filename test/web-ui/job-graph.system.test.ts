@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
-import { type Agent, connectAgent, createAgentKey, serveModel } from '../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, serveModel } from '../../client.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { startSourceMesh, time } from '../sources/source-mesh.ts';

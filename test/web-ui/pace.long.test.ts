@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeId } from '../../client/connection/index.ts';
-import { type Agent, runExpert } from '../../client/index.ts';
+import { type Agent, runExpert } from '../../client.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { hasChromium, inspectView, launchAsChild } from './browser.ts';

@@ -22,7 +22,7 @@ test.runIf(isThere)('promtool passes the alert rules', () => {
 test.runIf(isThere && isLong)(
   'each query of the dashboard has a series, and each rule its metrics',
   async () => {
-    const { ask, requestTask, serveWork } = await import('../../client/index.ts');
+    const { ask, requestTask, serveWork } = await import('../../client.ts');
     const { callRoute, question, startScene } = await import('./scene.ts');
     const { mesh, node, bookkeeper, stop } = await startScene();
     onTestFinished(stop, 60_000);

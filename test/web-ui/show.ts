@@ -1,6 +1,6 @@
 /** `node test/web-ui/show.ts [minutes]`: a lively mesh on loopback, and a link to its page. It ends by itself. */
 import { join } from 'node:path';
-import { askOrRecall } from '../../client/index.ts';
+import { askOrRecall } from '../../client.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 import { callRoute, linkOf, question, sales, startScene } from './scene.ts';
 

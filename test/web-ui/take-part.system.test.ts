@@ -14,7 +14,7 @@ import {
   type Space,
   serveWork,
   startAgents,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { defineShop, order } from '../state/shop.ts';

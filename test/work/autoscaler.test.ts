@@ -6,7 +6,7 @@ import { findCapacity, measureMachine } from '../../apps/launch/autoscaler/host-
 import { judgeVersion } from '../../apps/launch/autoscaler/plan-scaling.ts';
 import { runAutoscaler } from '../../apps/launch/autoscaler/run-autoscaler.ts';
 import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
-import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
+import { type Agent, ask, composeAnswer, getDone } from '../../client.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCommand } from '../../apps/host/member-process.ts';
 import { saveResultFiles } from '../../apps/host/task-files.ts';
 import { createProgram } from '../../cli/main.ts';
-import type { Agent } from '../../client/index.ts';
+import type { Agent } from '../../client.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 
 function createFolder(): string {

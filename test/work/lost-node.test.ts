@@ -2,8 +2,8 @@
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readWorkOf, rejoinSpace } from '../../apps/jobs/detached/job-checkpoint.ts';
-import { connectAgent, createAgentKey, openJobs, requestTask, runExpert } from '../../client/index.ts';
 import { connectSpace } from '../../client/space/index.ts';
+import { connectAgent, createAgentKey, openJobs, requestTask, runExpert } from '../../client.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { JobJournal } from '../../node/observability/job-journal.ts';
 import type { Members } from '../../protocol/records.ts';

@@ -2,7 +2,7 @@
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { ask, composeAnswer, getDone, openJobs } from '../../client/index.ts';
+import { ask, composeAnswer, getDone, openJobs } from '../../client.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';
 import { callLine, obey } from '../models/obedient-model.ts';

@@ -6,7 +6,7 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type AmpError, createAgentKey, type Queue } from '../../client/index.ts';
+import { type AmpError, createAgentKey, type Queue } from '../../client.ts';
 import { findFreePorts, type SpawnNatsInit, spawnNats } from '../../node/local/spawn-nats.ts';
 import { partitionOf } from '../../protocol/queue/partitions/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type Agent, createAgentKey } from '../../client/index.ts';
+import { type Agent, createAgentKey } from '../../client.ts';
 import { openWorkStore } from '../../node/adapters/nats/index.ts';
 import { createBlobStore } from '../../node/blobs/blob-store.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Agent, Queue } from '../../client/index.ts';
+import type { Agent, Queue } from '../../client.ts';
 import { type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import { findKeeperProblems } from '../../node/maintenance/keeper-problems.ts';
 import type { RunningNode } from '../../node/start-node.ts';

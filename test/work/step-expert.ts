@@ -1,5 +1,5 @@
 /** An expert whose part takes steps, with a checkpoint after each. */
-import { type Expert, withCheckpoints } from '../../client/index.ts';
+import { type Expert, withCheckpoints } from '../../client.ts';
 
 export const stepCapability = [{ text: 'Counts sheep slowly' }];
 

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { Agent, Queue } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import type { Agent, Queue } from '../../client.ts';
 import { findNatsVersion, type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { until } from '../harness/nodes.ts';

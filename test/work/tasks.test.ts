@@ -13,7 +13,7 @@ import {
   runExpert,
   serveTasks,
   type TreeResults,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { Breakers } from '../../protocol/work/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';

@@ -1,7 +1,7 @@
 /** An agent to be killed: `node worker-program.ts NODES` serves the queue; with `PART STEPS STEP_MS` it is an expert. */
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectAgent, createAgentKey, runExpert } from '../../client/index.ts';
+import { connectAgent, createAgentKey, runExpert } from '../../client.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 const [nodes, part, stepCount, stepMs] = process.argv.slice(2);

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ask } from '../../client/index.ts';
+import { ask } from '../../client.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';

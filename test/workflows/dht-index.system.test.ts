@@ -11,7 +11,7 @@ import {
   openFlows,
   serveWork,
   type WrittenStep,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -13,7 +13,7 @@ import {
   serveWork,
   type Work,
   type WrittenFlow,
-} from '../../client/index.ts';
+} from '../../client.ts';
 import { operatorAccess } from '../../node/permissions/index.ts';
 import { createMeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { FreshModule } from '../../sim/behaviour/index.ts';

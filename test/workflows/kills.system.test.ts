@@ -1,7 +1,7 @@
 /** Ten steps on five nodes as processes, with `kill -9` of a random one every 5 s. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectAgent, createAgentKey, openFlows, serveWork } from '../../client/index.ts';
+import { connectAgent, createAgentKey, openFlows, serveWork } from '../../client.ts';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';

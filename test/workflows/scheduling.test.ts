@@ -1,6 +1,6 @@
 /** Which agent gets a step and when, which version of a recurring workflow runs, and what reaches the agent. In virtual time. */
 import { expect, test } from 'vitest';
-import { runFlow, serveWork } from '../../client/index.ts';
+import { runFlow, serveWork } from '../../client.ts';
 import { inFlowWorld, pass } from './flow-world.ts';
 
 const who = 'Office clerk';

@@ -1,5 +1,5 @@
 /** A flow of ten steps that each change the world, and what must hold of it whatever is killed. */
-import type { FlowShown, WrittenFlow } from '../../client/index.ts';
+import type { FlowShown, WrittenFlow } from '../../client.ts';
 
 /** Of each step, those before it: a chain that forks twice. */
 const order = [[], [0], [1], [1], [2, 3], [4], [5], [5], [6, 7], [8]];

@@ -9,7 +9,7 @@ const isBuilt = import.meta.url.endsWith('.js');
 const ownRoot = new URL('../../../', import.meta.url).href;
 const ownEntryPoints = new Map([
   ['ampmesh', ownRoot + (isBuilt ? 'lib/index.js' : 'index.ts')],
-  ['ampmesh/client', ownRoot + (isBuilt ? 'lib/client.js' : 'client/index.ts')],
+  ['ampmesh/client', ownRoot + (isBuilt ? 'lib/client.js' : 'client.ts')],
 ]);
 const files = new Set<string>();
 

@@ -13,7 +13,7 @@ import {
   decide,
   onBallot,
   type Space,
-} from '../../../client/index.ts';
+} from '../../../client.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import {
   causes,

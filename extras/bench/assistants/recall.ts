@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { wilsonInterval } from '../../../analysis/intervals.ts';
-import { type Agent, openMemory } from '../../../client/index.ts';
+import { type Agent, openMemory } from '../../../client.ts';
 import { chooseNotes } from '../../../server/assistants/notes/choose-notes.ts';
 import { leadMin, listQueries, measureLead } from '../../../server/assistants/notes/hint-rule.ts';
 import { digestOf } from '../../../server/assistants/notes/lesson.ts';

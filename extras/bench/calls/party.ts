@@ -4,7 +4,7 @@
  */
 import { createInterface } from 'node:readline';
 import * as z from 'zod';
-import type { NodeAddress } from '../../../client/index.ts';
+import type { NodeAddress } from '../../../client.ts';
 import { listReleases } from '../lookup-mesh.ts';
 
 export type PartyInit = { readonly isWorker: boolean } & (

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import type { NodeAddress } from '../../../client/index.ts';
+import type { NodeAddress } from '../../../client.ts';
 import { listReleases } from '../lookup-mesh.ts';
 
 export type StepsPartyInit = { readonly stepCount: number } & (

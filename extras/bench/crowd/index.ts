@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
 import { sleep } from '../../../client/connection/index.ts';
-import { createAgentKey, defineAgent, type RunningAgent, startAgents } from '../../../client/index.ts';
+import { createAgentKey, defineAgent, type RunningAgent, startAgents } from '../../../client.ts';
 import { findNatsVersion, spawnNats } from '../../../node/local/spawn-nats.ts';
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { type Endings, withNodes } from '../links/with-nodes.ts';

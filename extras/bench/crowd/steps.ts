@@ -1,6 +1,6 @@
 /** A crowd of drones and four things that it does together. Each step throws if it has left an agent or an item out. */
 import { sleep } from '../../../client/connection/index.ts';
-import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../../client/index.ts';
+import { type AgentDefinition, defineAgent, defineSkill, type Self } from '../../../client.ts';
 import { votersMax } from '../../../protocol/decisions/index.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findOwners, notFound } from '../../../apps/documents/client/index.ts';
 import { listModels, readAgentFile, readModelKey } from '../../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../../apps/llm/providers/open-model.ts';
-import { ask, composeAnswer, type Model, reportTeam, serveModel } from '../../../client/index.ts';
+import { ask, composeAnswer, type Model, reportTeam, serveModel } from '../../../client.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from '../report.ts';
 import { type Question, readQuestions } from './federated-search.ts';
 import { startOwnerMesh } from './owner-mesh.ts';

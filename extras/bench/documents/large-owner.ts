@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../../analysis/statistics.ts';
-import { searchDocuments } from '../../../client/index.ts';
+import { searchDocuments } from '../../../client.ts';
 import { sentenceDimensions } from '../../../discovery/embed/index.ts';
 import { annexBucket, recordBucket } from '../../../discovery/gossip/gossip-index.ts';
 import { sentenceModels } from '../../../node/adapters/embedders/index.ts';

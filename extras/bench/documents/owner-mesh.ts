@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { serveFolder } from '../../../apps/sources/folder/serve-folder.ts';
-import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../../client.ts';
 import { sentenceModels } from '../../../node/adapters/embedders/index.ts';
 import { findModelFiles } from '../../../node/adapters/embedders/model-files.ts';
 import { defaultModelHome } from '../../../node/adapters/embedders/sentence-embedder.ts';

@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { sleep } from '../../../client/connection/index.ts';
-import type { Agent, NodeAddress } from '../../../client/index.ts';
+import type { Agent, NodeAddress } from '../../../client.ts';
 import { beaconIntervalMs, longIntervalFactor } from '../../../discovery/presence.ts';
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { startSlowLine } from '../../../sim/live/slow-line.ts';

@@ -4,14 +4,7 @@ import type { ModelRequest } from '../../../apps/llm/agent/index.ts';
 import { startOwnNode } from '../../../cli/eval/own-node.ts';
 import { scoreReply, tryAgents } from '../../../cli/eval/try-agents.ts';
 import { labelUnits } from '../../../cli/labels/label-units.ts';
-import {
-  type AskInit,
-  ask,
-  composeAnswer,
-  rateAnswer,
-  reportTeam,
-  serveModel,
-} from '../../../client/index.ts';
+import { type AskInit, ask, composeAnswer, rateAnswer, reportTeam, serveModel } from '../../../client.ts';
 import type { LearningRules } from '../../../node/runtime/reputation/index.ts';
 import type { LabelledItem } from '../../../protocol/job/labels.ts';
 import type { Selection } from '../../../protocol/selection/index.ts';

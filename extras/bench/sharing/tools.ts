@@ -8,7 +8,7 @@ import { createMcpHandler, McpServer } from '@modelcontextprotocol/server';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
 import { openToolShareKind } from '../../../apps/llm/sharing/tool-share.ts';
-import { connectAgent, listTools, searchTools } from '../../../client/index.ts';
+import { connectAgent, listTools, searchTools } from '../../../client.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { toolsTag } from '../../../protocol/own-marks.ts';
 import { readAgentSearchData } from '../discovery/agent-search-data.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { JobResult, Space } from '../../../client/index.ts';
+import type { JobResult, Space } from '../../../client.ts';
 import { leaseMs } from '../../../protocol/job/coordination.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { coordinate, holderOf } from '../../../protocol/job/roles.ts';

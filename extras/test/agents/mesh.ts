@@ -7,7 +7,7 @@ import {
   createAgentKey,
   type JobResult,
   type NodeAddress,
-} from '../../../client/index.ts';
+} from '../../../client.ts';
 import type { RunningNode } from '../../../node/start-node.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { nodesInProcess, until } from '../../../test/harness/nodes.ts';

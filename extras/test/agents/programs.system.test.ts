@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectAgent, connectSpace, createAgentKey } from '../../../client/index.ts';
+import { connectAgent, connectSpace, createAgentKey } from '../../../client.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { catalog, teams } from '../../agents/catalog.ts';
 import { startMesh, type TestMesh } from './mesh.ts';

@@ -4,6 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,7 +20,9 @@ const [root, folder, ...chosen] = process.argv.slice(2) as [string, string, ...(
 const counts = { warmUp: 100, measured: 200, atOnce: 4 };
 /** Batches of outcomes are part of the cost. */
 const settleMs = 3_500;
-const client: typeof import('../../../client/index.ts') = await import(join(root, 'client/index.ts'));
+const client: typeof import('../../../client.ts') = await import(
+  createRequire(join(root, 'package.json')).resolve('ampmesh/client')
+);
 
 const probe = client.defineSkill({ name: 'probe', description: 'Measures soil moisture' });
 const quote = client.defineSkill({ name: 'quote', description: 'Names a price' });

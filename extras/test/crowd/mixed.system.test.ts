@@ -1,7 +1,7 @@
 /** A crowd in which nodes and clients of 0.6.0 and of this tree meet in every combination. */
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import type { RunningAgent } from '../../../client/index.ts';
+import type { RunningAgent } from '../../../client.ts';
 import { nodesAsProcesses } from '../../../test/harness/nodes.ts';
 import { unpackRelease } from '../../../test/package/unpack-release.ts';
 import { createCrowd, stepNames, survey } from '../../bench/crowd/steps.ts';

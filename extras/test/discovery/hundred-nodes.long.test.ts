@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Agent, connectAgent, createAgentKey } from '../../../client/index.ts';
+import { type Agent, connectAgent, createAgentKey } from '../../../client.ts';
 import { compareQuantized } from '../../../discovery/embed/index.ts';
 import { embedLayers } from '../../../discovery/layered-vector.ts';
 import { openWordVectors, sentenceModels } from '../../../node/adapters/embedders/index.ts';

@@ -1,7 +1,7 @@
 /** The two example jobs, with agents from files beside the offline ones. They run in the long tier. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { composeAnswer } from '../../../client/index.ts';
+import { composeAnswer } from '../../../client.ts';
 import { isLongRun, openWorkshop } from '../../../test/models/workshop.ts';
 import { teams } from '../../agents/catalog.ts';
 import { decodeContribution } from '../../agents/wire.ts';

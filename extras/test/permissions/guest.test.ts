@@ -1,6 +1,6 @@
 /** A guest, which may only ask, gets its answer and cannot act as a worker. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ask, connectAgent, createAgentKey } from '../../../client/index.ts';
+import { ask, connectAgent, createAgentKey } from '../../../client.ts';
 import { startMesh, type TestMesh } from '../agents/mesh.ts';
 
 let mesh: TestMesh;

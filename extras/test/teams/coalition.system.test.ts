@@ -9,7 +9,7 @@ import {
   formCoalition,
   resumeCoalitions,
   serveCoalitions,
-} from '../../../client/index.ts';
+} from '../../../client.ts';
 import { nothing } from '../../../protocol/budget/index.ts';
 import { outcomeSignature, teamOutcomeSchema } from '../../../protocol/coalition/index.ts';
 import { checkSignature } from '../../../protocol/signing.ts';

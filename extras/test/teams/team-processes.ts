@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../../../client/index.ts';
+import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../../../client.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { type DemoMesh, startDemoMesh } from '../../demo/demo-mesh.ts';
 

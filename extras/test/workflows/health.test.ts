@@ -1,6 +1,6 @@
 /** The watcher, and agents that drift, in virtual time. */
 import { expect, test } from 'vitest';
-import { ask, type Model, requestTask, runExpert, type Space, serveModel } from '../../../client/index.ts';
+import { ask, type Model, requestTask, runExpert, type Space, serveModel } from '../../../client.ts';
 import { inFlowWorld, pass } from '../../../test/workflows/flow-world.ts';
 import { watchInvited } from '../../agents/watcher.ts';
 

@@ -3,7 +3,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { parseWithDatesAsText } from '../../../client/define/auction/dates-as-text.ts';
 import { findDescribedSkill } from '../../../client/define/auction/described-parts.ts';
 import type { Caller } from '../../../client/define/call-skills.ts';
-import { defineAgent } from '../../../client/index.ts';
+import { defineAgent } from '../../../client.ts';
 import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { startBareWorker } from '../bare-worker.ts';
 import { form, frames, gpu, gpus, listWinners, render, secondsOf, train, work } from '../studio.ts';

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { connectAgent, type Did } from '../../../client/index.ts';
+import { connectAgent, type Did } from '../../../client.ts';
 
 export type AgentReport =
   | { readonly call: number; readonly value?: unknown; readonly error?: string }

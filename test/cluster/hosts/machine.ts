@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import type { Did } from '../../../client/index.ts';
+import type { Did } from '../../../client.ts';
 import { commandFlags } from '../../../node/local/spawn-node.ts';
 import type { AgentCalls, AgentReport } from './host-agent.ts';
 import type { Namespace } from './network.ts';

@@ -1,6 +1,6 @@
 /** The TypeScript agent of the table of operations, as a host runs it. A task `{ op, input }` makes it perform that operation. */
 import * as z from 'zod';
-import { defineAgent, defineSkill } from '../../../client/index.ts';
+import { defineAgent, defineSkill } from '../../../client.ts';
 import { performOperation } from './perform-operation.ts';
 import { skills, voterSkill } from './skills.ts';
 

@@ -1,6 +1,6 @@
 import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
 import { meshOperations } from '../../../apps/llm/tools/mesh-operations.ts';
-import { type Agent, composeAnswer } from '../../../client/index.ts';
+import { type Agent, composeAnswer } from '../../../client.ts';
 
 /** Performs an operation of the table with the TypeScript client, and returns what the agent saw. */
 export async function performOperation(

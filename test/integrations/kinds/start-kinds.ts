@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { makeId } from '../../../client/connection/index.ts';
 import { answerInvitation, isVoteInvitation } from '../../../client/decisions/index.ts';
-import { type Agent, offerForAsks, onBallot, requestTask, serveWork } from '../../../client/index.ts';
+import { type Agent, offerForAsks, onBallot, requestTask, serveWork } from '../../../client.ts';
 import { startModelServer } from '../../models/model-server.ts';
 import { callLine, obey } from '../../models/obedient-model.ts';
 import { ampmesh, fromRoot, untilAble, type useIntegrationMesh } from '../integration-mesh.ts';

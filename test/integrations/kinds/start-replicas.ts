@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { superviseReplica } from '../../../apps/deploy/host/supervise-replica.ts';
-import { createAgentKey } from '../../../client/index.ts';
+import { createAgentKey } from '../../../client.ts';
 import { digestIssuer, signGrant, signInstance } from '../../../protocol/instance-proof.ts';
 import { createVenv } from '../../python/venv.ts';
 import { fromRoot, type useIntegrationMesh } from '../integration-mesh.ts';

@@ -1,6 +1,7 @@
 /** Runs every operation with every kind of agent. Importing this file gives the test its mesh. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
+import { openQueue } from '../../../client/queue/index.ts';
 import {
   type Agent,
   callForProposals,
@@ -13,8 +14,7 @@ import {
   formCoalition,
   openMemory,
   startAgents,
-} from '../../../client/index.ts';
-import { openQueue } from '../../../client/queue/index.ts';
+} from '../../../client.ts';
 import { until } from '../../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integration-mesh.ts';
 import { type KindName, skills, voterSkill } from './skills.ts';

@@ -1,7 +1,7 @@
 /** Scripted leads compute with whole statements. All data is invented. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { ModelRequest } from '../../../apps/llm/agent/index.ts';
-import { serveModel } from '../../../client/index.ts';
+import { serveModel } from '../../../client.ts';
 import { until } from '../../harness/nodes.ts';
 import { startSourceMesh, time } from '../source-mesh.ts';
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { connectSources } from '../../../client/index.ts';
+import { connectSources } from '../../../client.ts';
 import type { QueryResult, Rows } from '../../../protocol/sources/index.ts';
 import { isGate } from '../../tiers.ts';
 import { toAccessLine } from '../central-copy.ts';

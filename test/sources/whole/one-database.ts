@@ -6,7 +6,7 @@ import { listSources } from '../../../apps/sources/client/index.ts';
 import { stackRows } from '../../../apps/sources/client/query-rows.ts';
 import type { Input } from '../../../apps/sources/kinds/index.ts';
 import { openExit } from '../../../apps/sources/serve/open-exit.ts';
-import { connectSources } from '../../../client/index.ts';
+import { connectSources } from '../../../client.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import {
   type OperationReply,
