@@ -1,7 +1,7 @@
 /** A budgeted job in which a script plays the requester and the lead, so that it can delay or refuse a grant. */
 import { type Agent, type Delivered, makeId } from '../../client/connection/index.ts';
+import { callForProposals } from '../../client/patterns/index.ts';
 import { connectSpace, followSpace, type Space } from '../../client/space/index.ts';
-import { callForProposals } from '../../client/work/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import {
   declineMark,

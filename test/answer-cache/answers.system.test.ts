@@ -6,7 +6,8 @@ import { askVia } from '../../apps/jobs/ask/index.ts';
 import { recallAnswer } from '../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { judgeTrial } from '../../cli/eval/trial.ts';
-import { offerForAsks, serveWork } from '../../client/work/index.ts';
+import { serveWork } from '../../client/patterns/index.ts';
+import { offerForAsks } from '../../client/work/index.ts';
 import {
   type Agent,
   askOrRecall,

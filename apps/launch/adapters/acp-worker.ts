@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as acp from '@agentclientprotocol/sdk';
 import { reasonOf, type TeamContent } from '../../../client/internal.ts';
-import type { Work } from '../../../client/work/index.ts';
+import type { Work } from '../../../client/patterns/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';
 import { patchFileName } from '../../../protocol/own-marks.ts';

@@ -1,7 +1,7 @@
 /** Detects and reports tasks that a restart of their worker interrupted. */
 import type { Agent } from '../../../client/connection/index.ts';
 import { sendOrReport } from '../../../client/internal.ts';
-import type { Work } from '../../../client/work/index.ts';
+import type { Work } from '../../../client/patterns/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 
 const bucket = 'started-task/1';

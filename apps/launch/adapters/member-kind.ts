@@ -13,7 +13,8 @@ import {
   unknownOutcomeReason,
   wakeShare,
 } from '../../../client/internal.ts';
-import { offerForAsks, serveWork, type Work, type WorkHandler } from '../../../client/work/index.ts';
+import { serveWork, type Work, type WorkHandler } from '../../../client/patterns/index.ts';
+import { offerForAsks } from '../../../client/work/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { atLeastOnceVersion, atMostOnceVersion } from '../../../protocol/own-marks.ts';

@@ -1,6 +1,6 @@
 /** The interface between the mesh and an external program. */
 import type { TeamContent } from '../../../client/internal.ts';
-import type { Work } from '../../../client/work/index.ts';
+import type { Work } from '../../../client/patterns/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import type { TextBallot } from './ballots.ts';
 import type { TaskFolder } from './task-folder.ts';

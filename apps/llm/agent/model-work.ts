@@ -3,7 +3,7 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Answer, Question } from '../../../client/decisions/index.ts';
 import { abstainFor, readVoteBounds, think, whileWanted } from '../../../client/internal.ts';
-import type { Work, WorkHandler } from '../../../client/work/index.ts';
+import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { AccountAddress } from '../../../protocol/thinking.ts';

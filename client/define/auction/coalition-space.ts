@@ -3,7 +3,7 @@ import { auctionMark } from '../../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { coalitionSizeMax, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import { type Agent, type Delivered, sendOrReport } from '../../connection/index.ts';
-import { signOutcome } from '../../work/index.ts';
+import { signOutcome } from '../../patterns/index.ts';
 
 export class CoalitionSpace {
   /** Only these may ask for an invitation. */

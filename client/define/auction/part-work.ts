@@ -5,16 +5,9 @@ import { AmpError } from '../../../protocol/errors.ts';
 import type { IncomingCall } from '../../calls/index.ts';
 import { type Agent, createMemoryStore, holdRequests, sleep, waitFor } from '../../connection/index.ts';
 import { answerInvitation } from '../../decisions/index.ts';
+import { formCoalition, formNested, openSeatBudget, type Work } from '../../patterns/index.ts';
 import { followSpace, type Space } from '../../space/index.ts';
-import {
-  formCoalition,
-  formNested,
-  modestCost,
-  openSeatBudget,
-  runWork,
-  type Work,
-  type WorkHand,
-} from '../../work/index.ts';
+import { modestCost, runWork, type WorkHand } from '../../work/index.ts';
 import type { SkillRunner } from '../run-skill.ts';
 import type { SkillWork } from '../types.ts';
 

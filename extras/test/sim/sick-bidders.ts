@@ -2,7 +2,7 @@
  * A model of 20 requesters and 40 unequal bidders, of which eight are sick or overbid. It uses the product's record of
  * health and its weighing of bidders. Messages take no time, and reputation is the share of good results.
  */
-import { weighHealth } from '../../../client/work/bidder-health.ts';
+import { weighHealth } from '../../../client/patterns/bidder-health.ts';
 import type { AskerCandidate } from '../../../protocol/coalition/index.ts';
 import { type WorkEnd, WorkerHealth, type WorkerReport } from '../../../protocol/work/index.ts';
 import { createRandom } from '../../../sim/clock/random.ts';

@@ -1,7 +1,7 @@
 /** How the lower-level coalitions and contracts weigh bids. */
 import { expect, test } from 'vitest';
 import type { HealthByWorker } from '../../../client/connection/index.ts';
-import { readPromisedMs, weighHealth } from '../../../client/work/bidder-health.ts';
+import { readPromisedMs, weighHealth } from '../../../client/patterns/bidder-health.ts';
 import { modestCost } from '../../../client/work/own-offer.ts';
 import type { Did, MessageId, Sha256 } from '../../../protocol/brand.ts';
 import { nothing } from '../../../protocol/budget/index.ts';

@@ -1,6 +1,6 @@
 /** The attachments and own passages for a task that one agent does alone. */
 import type { Agent } from '../../../../client/connection/index.ts';
-import type { Work } from '../../../../client/work/index.ts';
+import type { Work } from '../../../../client/patterns/index.ts';
 import { citePassage, type Excerpt } from '../../../documents/client/index.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import { fitsContextWindow } from '../calling/fit-context-window.ts';

@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import { openMemory } from '../../../../client/graph/index.ts';
-import { callForProposals, serveContracts } from '../../../../client/work/index.ts';
+import { callForProposals, serveContracts } from '../../../../client/patterns/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { didField } from '../../../../protocol/contract-net/bodies.ts';
 import { oneLine } from '../../../../protocol/fence.ts';

@@ -1,14 +1,14 @@
 /** Reports the events of a contract for the timeline. */
-import type { Did } from '../../protocol/brand.ts';
+import type { Did } from '../../../protocol/brand.ts';
 import {
   type BidOffer,
   type Cfp,
   type ContractOutcome,
   findUnfitReason,
   scoreBy,
-} from '../../protocol/contract-net/index.ts';
-import type { Agent } from '../connection/index.ts';
-import { type ScoredBid, WorkReporter, wholeTask } from './work-reporter.ts';
+} from '../../../protocol/contract-net/index.ts';
+import type { Agent } from '../../connection/index.ts';
+import { type ScoredBid, WorkReporter, wholeTask } from '../../work/index.ts';
 
 interface ReportedCall {
   readonly cfp: Cfp;

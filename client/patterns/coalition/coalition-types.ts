@@ -1,12 +1,12 @@
 /** The options, events and results of forming a coalition. */
 
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import type { Amount } from '../../protocol/budget/amount.ts';
-import type { Ceiling } from '../../protocol/budget/index.ts';
-import type { AskerCandidate, TeamOutcome, UnsignedOutcome } from '../../protocol/coalition/index.ts';
-import type { LivenessEvent } from '../../protocol/liveness.ts';
-import type { AgentStore, MissingAgent, TeamContent } from '../connection/index.ts';
-import type { Space } from '../space/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import type { Amount } from '../../../protocol/budget/amount.ts';
+import type { Ceiling } from '../../../protocol/budget/index.ts';
+import type { AskerCandidate, TeamOutcome, UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import type { LivenessEvent } from '../../../protocol/liveness.ts';
+import type { AgentStore, MissingAgent, TeamContent } from '../../connection/index.ts';
+import type { Space } from '../../space/index.ts';
 
 export interface CoalitionInit {
   readonly goal: string;

@@ -2,17 +2,16 @@
  * Includes plain workers, which support neither rosters nor heartbeats, in a team. The requester joins as their proxy
  * and sends each its part as an ordinary task.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { type Amount, type Ceiling, sumAmounts } from '../../protocol/budget/amount.ts';
-import type { AskerCandidate } from '../../protocol/coalition/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import { toAmount } from '../../protocol/work/index.ts';
-import type { Agent, TeamContent } from '../connection/index.ts';
-import { endOfError, makeId, trackWork } from '../connection/index.ts';
-import { kindOfSkill } from './bidder-health.ts';
-import { requestTask } from './request-task.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { type Amount, type Ceiling, sumAmounts } from '../../../protocol/budget/amount.ts';
+import type { AskerCandidate } from '../../../protocol/coalition/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { toAmount } from '../../../protocol/work/index.ts';
+import type { Agent, TeamContent } from '../../connection/index.ts';
+import { endOfError, makeId, trackWork } from '../../connection/index.ts';
+import { onceGone, requestTask } from '../../work/index.ts';
+import { kindOfSkill } from '../bidder-health.ts';
 import type { ItemWork } from './team-seat.ts';
-import { onceGone } from './watch-departure.ts';
 
 export interface Hired {
   /** The plain agents for each skill, the best first. */

@@ -1,20 +1,20 @@
 /** Finds candidates for a team: sends the call, collects bids, and weighs each by the bidder's history. */
 import * as z from 'zod';
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import type { Ceiling } from '../../protocol/budget/index.ts';
-import { type AskerCandidate, dealItems } from '../../protocol/coalition/index.ts';
-import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
-import { crowdDelayMs } from '../../protocol/crowds.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import type { Ceiling } from '../../../protocol/budget/index.ts';
+import { type AskerCandidate, dealItems } from '../../../protocol/coalition/index.ts';
+import type { BidOffer, Cfp } from '../../../protocol/contract-net/index.ts';
+import { crowdDelayMs } from '../../../protocol/crowds.ts';
 import {
   type Agent,
   discoverAll,
   type MissingAgent,
   Replies,
   type TeamContent,
-} from '../connection/index.ts';
-import { findAnnouncedSkills } from './announced-skills.ts';
-import { fitMin } from './own-fit.ts';
-import { createMessenger } from './work-messenger.ts';
+} from '../../connection/index.ts';
+import { fitMin } from '../../work/index.ts';
+import { findAnnouncedSkills } from '../announced-skills.ts';
+import { createMessenger } from '../work-messenger.ts';
 
 export interface TeamCall {
   readonly coalition: MessageId;

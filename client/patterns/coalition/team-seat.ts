@@ -2,8 +2,8 @@
  * One agent's membership in one team: runs the member state machine of `protocol/coalition/` and the work that it
  * starts.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import type { Amount } from '../../protocol/budget/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import type { Amount } from '../../../protocol/budget/index.ts';
 import {
   createMember,
   type Invite,
@@ -11,8 +11,8 @@ import {
   type MemberInput,
   memberBucket,
   type WorkItem,
-} from '../../protocol/coalition/index.ts';
-import type { IncomingWork } from '../../protocol/work/index.ts';
+} from '../../../protocol/coalition/index.ts';
+import type { IncomingWork } from '../../../protocol/work/index.ts';
 import {
   type Agent,
   type AgentStore,
@@ -20,12 +20,12 @@ import {
   type OwnEffect,
   runMachine,
   type TeamContent,
-} from '../connection/index.ts';
-import { followSpace, type Space } from '../space/index.ts';
+} from '../../connection/index.ts';
+import { followSpace, type Space } from '../../space/index.ts';
+import { type RunningWork, runWork, type WorkEnd, type WorkHand } from '../../work/index.ts';
+import { createMessenger, toInput } from '../work-messenger.ts';
 import type { Coalition, CoalitionEnd, CoalitionInit } from './coalition-types.ts';
-import { type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
 import type { SeatBudget } from './seat-budget.ts';
-import { createMessenger, toInput } from './work-messenger.ts';
 
 export interface SeatHandler {
   /** Accepts the invitation to the team, or returns a reason to refuse it. @default accepts */

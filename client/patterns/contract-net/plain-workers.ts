@@ -2,9 +2,9 @@
  * Supports plain workers, which only bid, receive an `award` that contains the task, and send a `result`. The requester
  * performs the rest of the contract protocol for them.
  */
-import type { Did } from '../../protocol/brand.ts';
-import type { Award, Cfp } from '../../protocol/contract-net/index.ts';
-import { type Agent, watchLiveness } from '../connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import type { Award, Cfp } from '../../../protocol/contract-net/index.ts';
+import { type Agent, watchLiveness } from '../../connection/index.ts';
 
 export interface PlainWorkersInit {
   readonly cfp: Cfp;

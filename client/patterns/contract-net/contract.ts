@@ -5,8 +5,8 @@
  * @see FIPA SC00029H; R. G. Smith 1980, The Contract Net Protocol
  */
 
-import type { Did } from '../../protocol/brand.ts';
-import type { Ceiling } from '../../protocol/budget/amount.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import type { Ceiling } from '../../../protocol/budget/amount.ts';
 import {
   type BidOffer,
   bidsPerCallMax,
@@ -19,9 +19,9 @@ import {
   initiatorBucket,
   type Partial,
   type Progress,
-} from '../../protocol/contract-net/index.ts';
-import type { WorkEnd } from '../../protocol/work/index.ts';
-import type { Agent } from '../connection/index.ts';
+} from '../../../protocol/contract-net/index.ts';
+import type { WorkEnd } from '../../../protocol/work/index.ts';
+import type { Agent } from '../../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
@@ -35,12 +35,12 @@ import {
   runMachine,
   type TeamContent,
   trackWork,
-} from '../connection/index.ts';
-import { type AnnouncedSkills, findAnnouncedSkills } from './announced-skills.ts';
-import { readPromisedMs } from './bidder-health.ts';
+} from '../../connection/index.ts';
+import { type AnnouncedSkills, findAnnouncedSkills } from '../announced-skills.ts';
+import { readPromisedMs } from '../bidder-health.ts';
+import { createMessenger, toInput } from '../work-messenger.ts';
 import { createPlainWorkers } from './plain-workers.ts';
 import { reportContract } from './report-contract.ts';
-import { createMessenger, toInput } from './work-messenger.ts';
 
 export interface CallInit {
   /** The agents to send the call to. */

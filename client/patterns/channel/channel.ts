@@ -1,5 +1,5 @@
 /** Direct channels as an agent uses them: send with backpressure, read as an async iterator, see how it runs. */
-import type { Did } from '../../protocol/brand.ts';
+import type { Did } from '../../../protocol/brand.ts';
 import {
   type ChannelContent,
   type ChannelEffect,
@@ -12,10 +12,10 @@ import {
   createReplayBuffer,
   readChannelMessage,
   writeChannelMessage,
-} from '../../protocol/channel/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import type { Agent, Saying } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+} from '../../../protocol/channel/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Agent, Saying } from '../../connection/index.ts';
+import { makeId } from '../../connection/index.ts';
 
 export type { ChannelContent };
 

@@ -2,14 +2,20 @@
  * Delegates work to another agent. The result returns along the chain of handoffs to the requester. The handoff
  * protocol itself is in `handoff.ts`.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { amountKinds } from '../../protocol/budget/amount.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import { type Agent, type AgentStore, createMemoryStore, type TeamContent } from '../connection/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { amountKinds } from '../../../protocol/budget/amount.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { type Agent, type AgentStore, createMemoryStore, type TeamContent } from '../../connection/index.ts';
+import {
+  onceGone,
+  openGrant,
+  type RunningWork,
+  runWork,
+  type WorkEnd,
+  type WorkHand,
+} from '../../work/index.ts';
+import { createMessenger } from '../work-messenger.ts';
 import { type HandedTask, type HandoffInit, serveHandoffs } from './handoff.ts';
-import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
-import { onceGone } from './watch-departure.ts';
-import { createMessenger } from './work-messenger.ts';
 
 /** The context to send with the work, and how long the recipient has to accept it. */
 export type HandOnInit = Pick<HandoffInit, 'entries' | 'filter' | 'answerMs'> & {

@@ -3,12 +3,13 @@
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
 
-import { askerBucket, teamSkillsMax } from '../../protocol/coalition/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import { readPrivateOwners } from '../../protocol/privacy/index.ts';
-import type { Agent } from '../connection/index.ts';
-import { type AgentStore, findTravel, readHealth } from '../connection/index.ts';
-import { kindOfSkill, readPromisedMs, weighHealth } from './bidder-health.ts';
+import { askerBucket, teamSkillsMax } from '../../../protocol/coalition/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { readPrivateOwners } from '../../../protocol/privacy/index.ts';
+import type { Agent } from '../../connection/index.ts';
+import { type AgentStore, findTravel, readHealth } from '../../connection/index.ts';
+import { WorkReporter } from '../../work/index.ts';
+import { kindOfSkill, readPromisedMs, weighHealth } from '../bidder-health.ts';
 import {
   gatherBids,
   Ratings,
@@ -21,7 +22,6 @@ import type { Coalition, CoalitionInit } from './coalition-types.ts';
 import { hirePlain } from './hired-seat.ts';
 import { runCoalition } from './run-coalition.ts';
 import { callBucket, type SavedCall, toCall } from './saved-coalition.ts';
-import { WorkReporter } from './work-reporter.ts';
 
 /**
  * Calls for bids, chooses a team and starts it. Resolves once the team is invited; `ended` gives the outcome, which is

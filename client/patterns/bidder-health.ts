@@ -3,7 +3,7 @@ import type { Did } from '../../protocol/brand.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import type { WorkEnd } from '../../protocol/work/index.ts';
 import { type Agent, type HealthByWorker, trackWork } from '../connection/index.ts';
-import type { CoalitionEvent } from './coalition-types.ts';
+import type { CoalitionEvent } from './coalition/coalition-types.ts';
 
 /** An avoided bidder keeps this share of its quality, so that it wins only what nobody else bids for. */
 const avoidedShare = 0.001;

@@ -1,9 +1,9 @@
 /** Bids are weighed by what the mesh learned: a claim is moved towards what was seen, pairs and leaders gain a little. */
 import { expect, it } from 'vitest';
-import type { Did } from '../../protocol/brand.ts';
-import { nothing } from '../../protocol/budget/index.ts';
-import type { Agent } from '../connection/agent-types.ts';
-import { createQueries } from '../connection/queries.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { nothing } from '../../../protocol/budget/index.ts';
+import type { Agent } from '../../connection/agent-types.ts';
+import { createQueries } from '../../connection/queries.ts';
 import { Ratings, TeamExperience, toCandidate } from './coalition-call.ts';
 
 const [ann, bob] = ['did:ann' as Did, 'did:bob' as Did];

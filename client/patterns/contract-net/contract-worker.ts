@@ -3,8 +3,8 @@
  * `protocol/contract-net/`. With an {@link AgentStore}, a restart resumes open awards and resends finished results
  * without redoing the work.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { type Amount, amountMax } from '../../protocol/budget/amount.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { type Amount, amountMax } from '../../../protocol/budget/amount.ts';
 import {
   type Bid,
   type BidOffer,
@@ -14,8 +14,8 @@ import {
   type ParticipantEffect,
   type ParticipantInput,
   participantBucket,
-} from '../../protocol/contract-net/index.ts';
-import type { Agent } from '../connection/index.ts';
+} from '../../../protocol/contract-net/index.ts';
+import type { Agent } from '../../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
@@ -24,9 +24,9 @@ import {
   reasonOf,
   runMachine,
   type TeamContent,
-} from '../connection/index.ts';
-import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
-import { createMessenger, type ReceivedInput, toInput, type WorkMessenger } from './work-messenger.ts';
+} from '../../connection/index.ts';
+import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from '../../work/index.ts';
+import { createMessenger, type ReceivedInput, toInput, type WorkMessenger } from '../work-messenger.ts';
 
 /** Work under an award. */
 export interface ContractTask extends WorkHand {

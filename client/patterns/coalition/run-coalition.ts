@@ -6,10 +6,10 @@
  * restart: state is written before the messages that depend on it, so nothing is accepted twice.
  */
 
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { amountMax, mapAmount } from '../../protocol/budget/index.ts';
-import { toBase64Url } from '../../protocol/bytes.ts';
-import { signingBytes } from '../../protocol/canonical.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { amountMax, mapAmount } from '../../../protocol/budget/index.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
 import {
   type AskerCandidate,
   type AskerEffect,
@@ -23,13 +23,16 @@ import {
   outcomeDomain,
   type TeamOutcome,
   type UnsignedOutcome,
-} from '../../protocol/coalition/index.ts';
-import type { Result } from '../../protocol/contract-net/index.ts';
-import type { IncomingWork, OutgoingWork } from '../../protocol/work/index.ts';
-import type { Agent } from '../connection/index.ts';
-import { createMemoryStore, type OwnEffect, runMachine, sleep } from '../connection/index.ts';
-import { followSpace } from '../space/index.ts';
-import { trackParts } from './bidder-health.ts';
+} from '../../../protocol/coalition/index.ts';
+import type { Result } from '../../../protocol/contract-net/index.ts';
+import type { IncomingWork, OutgoingWork } from '../../../protocol/work/index.ts';
+import type { Agent } from '../../connection/index.ts';
+import { createMemoryStore, type OwnEffect, runMachine, sleep } from '../../connection/index.ts';
+import { followSpace } from '../../space/index.ts';
+import type { WorkReporter } from '../../work/index.ts';
+import { overBudget } from '../../work/index.ts';
+import { trackParts } from '../bidder-health.ts';
+import { createMessenger, toInput } from '../work-messenger.ts';
 import type { Ratings } from './coalition-call.ts';
 import type {
   Coalition,
@@ -40,13 +43,10 @@ import type {
   ItemVerdict,
 } from './coalition-types.ts';
 import { giveToWorkers, type Hired } from './hired-seat.ts';
-import { overBudget } from './run-work.ts';
 import { callBucket, loadResults, resultBucket, type SavedCall } from './saved-coalition.ts';
 import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { watchMembers } from './watch-members.ts';
-import { createMessenger, toInput } from './work-messenger.ts';
-import type { WorkReporter } from './work-reporter.ts';
 
 /** How long to wait for the space to close: several event loop turns of a busy node. */
 const closingMsMax = 2_000;

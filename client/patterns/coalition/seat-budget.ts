@@ -1,10 +1,16 @@
 /** The budget of one seat in a coalition, across all its items. It is persisted in the agent's store. */
-import type { MessageId } from '../../protocol/brand.ts';
-import { type Amount, addAmounts, createLedger, ledgerBucket, nothing } from '../../protocol/budget/index.ts';
-import { type Invite, type NestingPlan, planNesting } from '../../protocol/coalition/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import type { AgentStore } from '../connection/index.ts';
-import type { WorkBudget } from './run-work.ts';
+import type { MessageId } from '../../../protocol/brand.ts';
+import {
+  type Amount,
+  addAmounts,
+  createLedger,
+  ledgerBucket,
+  nothing,
+} from '../../../protocol/budget/index.ts';
+import { type Invite, type NestingPlan, planNesting } from '../../../protocol/coalition/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { AgentStore } from '../../connection/index.ts';
+import type { WorkBudget } from '../../work/index.ts';
 
 export interface SeatBudget extends WorkBudget {
   /** Reserves part of the budget for a nested team. @throws AmpError AMP-1810, AMP-1811 */

@@ -1,7 +1,7 @@
 /** Finds which of a call's skills each agent has announced. A bid that names no skills covers only those. */
 import type { Did } from '../../protocol/brand.ts';
 import { type Agent, discoverAll } from '../connection/index.ts';
-import { fitMin } from './own-fit.ts';
+import { fitMin } from '../work/index.ts';
 
 /** Skills by DID. It is plain data, so that a call can be stored. */
 export type AnnouncedSkills = Readonly<Record<string, readonly string[]>>;

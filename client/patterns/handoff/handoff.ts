@@ -2,9 +2,9 @@
  * Hands a task to another agent, with explicit acceptance, filtered or full context, confirmation and rollback. Cycles
  * are refused, and a task has at most ten holders. Runs both sides of the state machine in `protocol/handoff/`.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { type Amount, nothing } from '../../protocol/budget/amount.ts';
-import type { Result } from '../../protocol/contract-net/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { type Amount, nothing } from '../../../protocol/budget/amount.ts';
+import type { Result } from '../../../protocol/contract-net/index.ts';
 import {
   type ContextEntry,
   type ContextFilter,
@@ -14,8 +14,8 @@ import {
   type HandoffEffect,
   type HandoffInput,
   handoffBucket,
-} from '../../protocol/handoff/index.ts';
-import type { Agent } from '../connection/index.ts';
+} from '../../../protocol/handoff/index.ts';
+import type { Agent } from '../../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
@@ -23,8 +23,8 @@ import {
   type OwnEffect,
   runMachine,
   type TeamContent,
-} from '../connection/index.ts';
-import { createMessenger, type WorkMessenger } from './work-messenger.ts';
+} from '../../connection/index.ts';
+import { createMessenger, type WorkMessenger } from '../work-messenger.ts';
 
 export interface HandoffInit {
   readonly task: MessageId;

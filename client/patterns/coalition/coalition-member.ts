@@ -2,17 +2,17 @@
  * The member side of coalitions: bids for places, and joins each team that invites this agent. See `team-seat.ts` for
  * membership and `seat-budget.ts` for its budget.
  */
-import type { Did, MessageId } from '../../protocol/brand.ts';
-import { type Amount, fitsCeiling } from '../../protocol/budget/index.ts';
-import { type Invite, memberBucket } from '../../protocol/coalition/index.ts';
-import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
-import type { IncomingWork } from '../../protocol/work/index.ts';
-import { type Agent, type AgentStore, createMemoryStore, type Delivered } from '../connection/index.ts';
+import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { type Amount, fitsCeiling } from '../../../protocol/budget/index.ts';
+import { type Invite, memberBucket } from '../../../protocol/coalition/index.ts';
+import type { BidOffer, Cfp } from '../../../protocol/contract-net/index.ts';
+import type { IncomingWork } from '../../../protocol/work/index.ts';
+import { type Agent, type AgentStore, createMemoryStore, type Delivered } from '../../connection/index.ts';
+import { considerCall, type OfferAnswer } from '../contract-net/contract-worker.ts';
+import { createMessenger } from '../work-messenger.ts';
 import { formCoalition } from './coalition.ts';
-import { considerCall, type OfferAnswer } from './contract-worker.ts';
 import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, type SeatHandler, serveSeat } from './team-seat.ts';
-import { createMessenger } from './work-messenger.ts';
 
 export interface CoalitionHandler extends SeatHandler {
   /** Returns a bid or a refusal. `undefined` sends no reply. */
