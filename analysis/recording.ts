@@ -4,8 +4,8 @@
  */
 import { hash } from 'node:crypto';
 import { appendFileSync, closeSync, openSync, readSync, statSync } from 'node:fs';
-import { toCanonicalJson } from '../protocol/canonical.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { toCanonicalJson } from '../protocol/signing/canonical.ts';
 
 /** Everything that determines a response. */
 export interface RecordedQuestion {

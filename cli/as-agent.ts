@@ -8,10 +8,10 @@ import {
   onePerAgent,
 } from '../client/connection/index.ts';
 import { listModels } from '../client/models/index.ts';
-import { isAgentNamed } from '../protocol/agent-name.ts';
 import type { Did } from '../protocol/brand.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { suggest } from '../protocol/suggest.ts';
+import { suggest } from '../protocol/formatting/suggest.ts';
+import { isAgentNamed } from '../protocol/identity/agent-name.ts';
 import type { MemoryFlags } from './commands/memory-access.ts';
 import { findNodes } from './find-nodes.ts';
 

@@ -2,8 +2,8 @@
 
 import { listLocalNodes } from '../node/local/local-nodes.ts';
 import type { MeshMembers, ShownName } from '../node/operator/index.ts';
-import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { isDid } from '../protocol/identity/did.ts';
 import type { NodeChoice } from './find-nodes.ts';
 import { asPerson } from './jobs/as-person.ts';
 import { callAsOperator } from './operator-calls.ts';

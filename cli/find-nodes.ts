@@ -13,8 +13,8 @@ import {
 import { removalMarkOf, removalNotice } from '../node/local/removal-mark.ts';
 import { listStarting } from '../node/local/starting-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { isAlive } from '../protocol/is-alive.ts';
-import { describeNode, type LocalNode, nodesOfProject, originOf } from '../protocol/local-node.ts';
+import { isAlive } from '../protocol/machines/is-alive.ts';
+import { describeNode, type LocalNode, nodesOfProject, originOf } from '../protocol/machines/local-node.ts';
 import { hasService, type ServiceStatus } from '../server/service/service-client.ts';
 import { note, noteOnce } from './screen.ts';
 

@@ -1,6 +1,6 @@
 /** `ampmesh add openai`, `add anthropic` and `add gemini`, which read the variables of each provider's own SDK. */
 import { existsSync } from 'node:fs';
-import { type HostedApi, hostedApiUrls } from '../protocol/shared-models.ts';
+import { type HostedApi, hostedApiUrls } from '../protocol/models/shared-models.ts';
 
 interface HostedProvider {
   readonly api: HostedApi;

@@ -1,7 +1,7 @@
 /** The node's log: JSON lines on a pipe, short lines on a terminal. No payload above debug; secrets never. */
 import { pino } from 'pino';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
-import { escapeHidden } from '../protocol/printable.ts';
+import { escapeHidden } from '../protocol/formatting/printable.ts';
 import { block, type Line, note } from './screen.ts';
 
 export interface NodeLog {

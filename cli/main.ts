@@ -4,7 +4,7 @@ import { followSupervisor } from '../node/local/follow-supervisor.ts';
 import { separateHost } from '../node/local/shared-home.ts';
 import { markStarting } from '../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../node/package-info.ts';
-import { suggest } from '../protocol/suggest.ts';
+import { suggest } from '../protocol/formatting/suggest.ts';
 import { commandGroups, commandModules, mainCommands } from './commands/index.ts';
 import { exitCodeOf, exitCodes, reportError } from './exit.ts';
 import { joinRepeatedLists } from './repeated-lists.ts';

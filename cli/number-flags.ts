@@ -1,6 +1,7 @@
 /** Reads flags whose values are numbers or durations. */
-import { parseDurationMs } from '../protocol/duration.ts';
+
 import { AmpError } from '../protocol/errors.ts';
+import { parseDurationMs } from '../protocol/formatting/duration.ts';
 
 /** @throws AmpError AMP-1502 */
 export function readWhole(flag: string, text: string | undefined): number | undefined {

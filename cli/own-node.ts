@@ -2,7 +2,7 @@
 import { fchmodSync, fstatSync } from 'node:fs';
 import { listLocalNodes } from '../node/local/local-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
-import type { LocalNode } from '../protocol/local-node.ts';
+import type { LocalNode } from '../protocol/machines/local-node.ts';
 import { chooseLinkAddresses, type JoinFacts, readJoinLink } from '../server/join-link.ts';
 import { findNodes } from './find-nodes.ts';
 import { callAsOperator, type OperatorFlags } from './operator-calls.ts';

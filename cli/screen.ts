@@ -3,7 +3,7 @@
  * content or start a line. A string is one line; use `block`, `table` and similar for more.
  */
 import wrapAnsi from 'wrap-ansi';
-import { escapeHidden, printable, printableJson, printableRow } from '../protocol/printable.ts';
+import { escapeHidden, printable, printableJson, printableRow } from '../protocol/formatting/printable.ts';
 import { type Cells, renderTable } from './table.ts';
 
 /** Lines that are safe to print as they are. Only this file makes them. */

@@ -7,8 +7,8 @@ import {
   describeMachines,
 } from '../apps/sources/client/describe-coverage.ts';
 import type { Agent } from '../client/connection/index.ts';
-import { countOf } from '../protocol/count-of.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { countOf } from '../protocol/formatting/count-of.ts';
 import type { FoundRecord, LineFilter, Sources } from '../protocol/sources/index.ts';
 import { describeWindow, hasBound } from '../protocol/sources/window.ts';
 import { exitCodes } from './exit.ts';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listLocalNodes, type NodeAccess } from '../node/local/local-nodes.ts';
 import { readView } from '../node/local/node-client.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { isAlive } from '../protocol/is-alive.ts';
+import { isAlive } from '../protocol/machines/is-alive.ts';
 
 /** A CPU limiter suspends a process again and again, so a single check proves nothing. */
 const checks = { count: 10, everyMs: 200 };

@@ -1,5 +1,5 @@
 /** The records of rated skills and votes as text, for `ampmesh status` and `ampmesh agents`. */
-import { printableLine } from '../protocol/printable.ts';
+import { printableLine } from '../protocol/formatting/printable.ts';
 import { nameRatedAgent, nameRecord } from '../protocol/selection/describe-records.ts';
 import type { SkillRecord } from '../protocol/selection/index.ts';
 import { print, table } from './screen.ts';

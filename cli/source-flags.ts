@@ -1,7 +1,7 @@
 /** What `ampmesh query` and `ampmesh search --grep` share: their connection, their progress and their last lines. */
 
 import { describeGapLines, describeMachines } from '../apps/sources/client/describe-coverage.ts';
-import { lostAfterMs } from '../protocol/liveness.ts';
+import { lostAfterMs } from '../protocol/machines/liveness.ts';
 import type { FileScope, MeshCoverage, SourceEvent, Sources } from '../protocol/sources/index.ts';
 import { readWindow, toIsoWindow } from '../protocol/sources/window.ts';
 import type { AgentFlags } from './as-agent.ts';

@@ -2,7 +2,7 @@
 import Table from 'cli-table3';
 import stringWidth from 'string-width';
 import wrapAnsi from 'wrap-ansi';
-import { printableLine } from '../protocol/printable.ts';
+import { printableLine } from '../protocol/formatting/printable.ts';
 
 export type Cells = readonly (readonly string[])[];
 

@@ -1,6 +1,6 @@
 /** What the mesh has learned about its agents, as text: for `ampmesh agents` and `ampmesh why`. */
 import type { TrackRecord } from '../discovery/learning/index.ts';
-import { printableLine } from '../protocol/printable.ts';
+import { printableLine } from '../protocol/formatting/printable.ts';
 import type { EarlierJob } from './ask/earlier-job.ts';
 import { table } from './screen.ts';
 

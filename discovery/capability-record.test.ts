@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../protocol/bytes.ts';
-import { toCanonicalJson } from '../protocol/canonical.ts';
 import { errorTable } from '../protocol/errors.ts';
+import { toCanonicalJson } from '../protocol/signing/canonical.ts';
 import {
   createStandInKeys,
   draftOf,

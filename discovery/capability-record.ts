@@ -10,7 +10,7 @@ import * as f from '../protocol/message-fields.ts';
 import { documentsCapability, documentsTag, modelsTag, toolsTag } from '../protocol/own-marks.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { attachmentSchema } from '../protocol/records.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { Verified } from '../protocol/signing/signing.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';

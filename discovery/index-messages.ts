@@ -5,7 +5,7 @@ import { matchReceived } from '../protocol/decode.ts';
 import { type Checked, refuse } from '../protocol/errors.ts';
 import { type JsonObject, readJsonObject } from '../protocol/json.ts';
 import * as f from '../protocol/message-fields.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { Verified } from '../protocol/signing/signing.ts';
 import {
   type CapabilityContext,
   capabilityForm,

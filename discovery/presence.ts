@@ -5,7 +5,7 @@ import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
 import type { Keys } from '../protocol/ports.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { Verified } from '../protocol/signing/signing.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';

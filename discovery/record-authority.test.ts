@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Attachment, recordDomains } from '../protocol/records.ts';
-import { signObject } from '../protocol/signing.ts';
+import { signObject } from '../protocol/signing/signing.ts';
 import {
   createStandInKeys,
   draftOf,

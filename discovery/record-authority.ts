@@ -5,7 +5,7 @@
 import type { Did } from '../protocol/brand.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { type Attachment, attachmentSignature, checkAttachment } from '../protocol/records.ts';
-import { checkSignature } from '../protocol/signing.ts';
+import { checkSignature } from '../protocol/signing/signing.ts';
 
 export interface AuthorityContext {
   readonly mesh: string;

@@ -4,8 +4,8 @@
  */
 import type { Did } from '../protocol/brand.ts';
 import { toHex, utf8 } from '../protocol/bytes.ts';
-import type { SignatureDomain } from '../protocol/canonical.ts';
 import type { Keys } from '../protocol/ports.ts';
+import type { SignatureDomain } from '../protocol/signing/canonical.ts';
 import type { SealedBytes } from './sealed.ts';
 
 /** The number of records cached per kind, a few MiB in all. The oldest is evicted first. */

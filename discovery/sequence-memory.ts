@@ -5,7 +5,7 @@
  */
 
 import { compareText } from '../protocol/bytes.ts';
-import { CompactMap } from '../protocol/compact-map.ts';
+import { CompactMap } from '../protocol/collections/compact-map.ts';
 import type { Persist } from '../protocol/machine.ts';
 import type { StoredRow } from '../protocol/ports.ts';
 import { discoveryLimits } from './limits.ts';

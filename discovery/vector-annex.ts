@@ -9,7 +9,7 @@ import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
 import type { Keys } from '../protocol/ports.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { Verified } from '../protocol/signing/signing.ts';
 import type { SealedCapability } from './capability-record.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';

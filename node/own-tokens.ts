@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tokenPrefix } from '../protocol/token-record.ts';
+import { tokenPrefix } from '../protocol/identity/token-record.ts';
 import { hashToken } from './gateway/guards.ts';
 import { type Access, agentAccess, operatorAccess } from './permissions/index.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { signingBytes } from './canonical.ts';
 import { readAgentMessage, readEnvelope } from './decode.ts';
 import { limits } from './limits.ts';
+import { signingBytes } from './signing/canonical.ts';
 
 function refusalOf(message: unknown): { code: string; path: string } {
   const read = readAgentMessage(typeof message === 'string' ? message : JSON.stringify(message));

@@ -4,8 +4,6 @@ import * as z from 'zod';
 import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
 import { isCallType } from './calls/index.ts';
-import { type SignatureDomain, signingBytes } from './canonical.ts';
-import { cutText } from './cut-text.ts';
 import { accept, type Checked, type Refusal, refuse } from './errors.ts';
 import { checkJson, describeLength, type JsonObject, parseJsonObject } from './json.ts';
 import { limits } from './limits.ts';
@@ -20,7 +18,9 @@ import {
   isEnvelopeType,
   laterEnvelopeSchema,
 } from './messages.ts';
-import type { SignatureClaim } from './signing.ts';
+import { type SignatureDomain, signingBytes } from './signing/canonical.ts';
+import type { SignatureClaim } from './signing/signing.ts';
+import { cutText } from './text/cut-text.ts';
 
 export const protocolVersion = '1';
 export const envelopeDomain: SignatureDomain = 'amp/1/envelope';

@@ -1,6 +1,6 @@
 /** The fields that message types share. */
 import * as z from 'zod';
-import { didPattern } from './did.ts';
+import { didPattern } from './identity/did.ts';
 import { limits } from './limits.ts';
 import { messageIdPattern } from './message-id.ts';
 

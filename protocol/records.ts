@@ -4,11 +4,11 @@
  */
 import * as z from 'zod';
 import type { Did } from './brand.ts';
-import { type SignatureDomain, signingBytes } from './canonical.ts';
 import { accept, type Checked, refuse } from './errors.ts';
 import { limits } from './limits.ts';
 import * as f from './message-fields.ts';
-import type { SignatureClaim } from './signing.ts';
+import { type SignatureDomain, signingBytes } from './signing/canonical.ts';
+import type { SignatureClaim } from './signing/signing.ts';
 
 const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 

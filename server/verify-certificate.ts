@@ -1,7 +1,6 @@
 /** `ampmesh certificate verify <file>`: check an outcome with its file alone, without a node and a network. */
 
 import type { Did } from '../protocol/brand.ts';
-import { signingBytes } from '../protocol/canonical.ts';
 import { outcomeSignature, type TeamOutcome, teamOutcomeSchema } from '../protocol/coalition/index.ts';
 import { type VerifiedAgreement, verifyAgreement } from '../protocol/consensus/index.ts';
 import {
@@ -16,10 +15,11 @@ import {
 } from '../protocol/decisions/index.ts';
 import { envelopeDomain, matchSchema } from '../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
+import { printableLine } from '../protocol/formatting/printable.ts';
 import { type JsonObject, readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
-import { printableLine } from '../protocol/printable.ts';
-import { checkSignature } from '../protocol/signing.ts';
+import { signingBytes } from '../protocol/signing/canonical.ts';
+import { checkSignature } from '../protocol/signing/signing.ts';
 
 /** Size limit of a certificate: more than a roster of 31 with attachments and a 64 KiB value needs. */
 const fileBytesMax = 1024 * 1024;

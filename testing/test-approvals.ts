@@ -3,7 +3,7 @@ import { answerAnyApproval, listCallApprovals } from '../node/runtime/all-approv
 import type { PendingApproval } from '../node/runtime/decisions/index.ts';
 import type { MeshPeer } from '../node/runtime/mesh-peer.ts';
 import { readApprovers } from '../protocol/decisions/index.ts';
-import { isDid } from '../protocol/did.ts';
+import { isDid } from '../protocol/identity/did.ts';
 import type { PeerWorld } from '../sim/peers/peer-world.ts';
 
 /** Returns the question, or `undefined` if nothing waits. */

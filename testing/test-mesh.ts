@@ -14,7 +14,7 @@ import {
   startAgentsIn,
 } from '../client/define/index.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { printableLine } from '../protocol/printable.ts';
+import { printableLine } from '../protocol/formatting/printable.ts';
 import { noMachine } from '../sim/machines/index.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
 import { createTestFaults } from './create-test-faults.ts';

@@ -10,7 +10,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { askPerson } from '../../client/decisions/index.ts';
 import { type AwardedTask, askWithRequester, reasonOf } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { startMemberProcess } from '../host/member-process.ts';
 import { createTaskFolder } from '../host/watchdog.ts';
 import { markWorkerFolder } from './git/index.ts';

@@ -1,8 +1,8 @@
 /** Runs agents with one behaviour on real nodes until they are stopped. */
 import { type RunningBehaviour, runBehaviour } from '../../client/connection/index.ts';
 import type { NodeAccess } from '../../node/internal.ts';
-import type { BehaviourFactory, Heard, Said } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
+import type { BehaviourFactory, Heard, Said } from '../../protocol/programs/behaviour.ts';
 
 export interface RunAgentsInit {
   readonly behaviour: BehaviourFactory;

@@ -8,8 +8,8 @@ import {
 } from '../../client/connection/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/internal.ts';
 import { followAddress, type NodeAccess } from '../../node/internal.ts';
-import { durationUnitsMs } from '../../protocol/duration.ts';
-import { qualify } from '../../protocol/environment.ts';
+import { durationUnitsMs } from '../../protocol/formatting/duration.ts';
+import { qualify } from '../../protocol/identity/environment.ts';
 import type { SkillReport } from '../../protocol/work/work-report.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';

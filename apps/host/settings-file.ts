@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { isMap, isScalar, isSeq } from 'yaml';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 import { describeYamlProblem, parseYamlFile } from '../../protocol/text/yaml-file.ts';
 

@@ -17,7 +17,7 @@ import {
   DebateMachine,
 } from '../../protocol/decisions/index.ts';
 import type { Gap, PooledFact } from '../../protocol/job/messages.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { poolAmong } from '../jobs/job/index.ts';
 
 export type DebatePhase = DebateContribution['phase'];

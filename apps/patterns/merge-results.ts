@@ -9,8 +9,8 @@ import {
 } from '../../client/work/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 
 export type MergePolicy =
   /** The answer that most agents gave. */

@@ -1,7 +1,7 @@
 /** The name and state of a run in words, for the command line and the web UI. */
 
 import { describeTaskState, showMoment } from '../../client/internal.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { outputText } from './definition/placeholders.ts';
 import type { FlowShown, Flows } from './open-flows.ts';

@@ -3,11 +3,11 @@
 import type { Agent } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { type CheckFlowInit, checkFlow } from './definition/check-flow.ts';
 import { suggestName, type WrittenFlow } from './definition/flow-fields.ts';
 import { hasEffect, listUsedNames } from './definition/step-references.ts';

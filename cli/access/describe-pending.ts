@@ -1,5 +1,5 @@
 import type { Pending } from '../../apps/sources/consent/list-pending.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 
 /** The list is never cut, because the owner decides by it. */
 export function describePending(

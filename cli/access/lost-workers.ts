@@ -1,8 +1,8 @@
 /** The queue workers that stop when their machines become serve-only. */
 import { QueueLink } from '../../client/queue/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { QueueStats } from '../../protocol/queue/task-record.ts';
 import { asPerson } from '../jobs/as-person.ts';
 import type { OperatorFlags } from '../operator-calls.ts';

@@ -1,10 +1,10 @@
 /** `ampmesh access show` and `access test`, and the check of the expectations before a change. */
 import { reasonOf } from '../../client/connection/index.ts';
 import type { AccessFacts, MachineReport } from '../../node/access/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
-import { suggest } from '../../protocol/suggest.ts';
 import {
   type AccessState,
   expectationsFile,

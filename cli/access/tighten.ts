@@ -2,8 +2,8 @@
 
 import { findByNameOrDid } from '../../node/operator/find-named.ts';
 import type { MeshChanged, MeshMember, MeshMembers } from '../../node/operator/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { confirm } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';

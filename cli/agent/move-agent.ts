@@ -9,8 +9,8 @@ import { agentLoopBuckets, isMemoryRow } from '../../apps/llm/agent/index.ts';
 import { auditFileOf } from '../../apps/llm/agent-file/audit-log.ts';
 import { listModels, readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { fromStore, readAgentKey } from '../../client/connection/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { command, print } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
 

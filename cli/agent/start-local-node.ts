@@ -11,7 +11,7 @@ import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { findLastNode, readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { commandArguments } from '../../node/local/own-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { LocalNode } from '../../protocol/local-node.ts';
+import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { describeMissingNode, waitForStartingNode } from '../find-nodes.ts';
 import { note, print } from '../screen.ts';

@@ -1,7 +1,7 @@
 /** Advice after a question that no LLM has worked on. */
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
-import { rankChatModels } from '../../protocol/shared-models.ts';
+import { rankChatModels } from '../../protocol/models/shared-models.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { suggestProvider } from '../hosted-providers.ts';
 import { note } from '../screen.ts';

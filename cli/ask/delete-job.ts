@@ -1,7 +1,7 @@
 /** `ampmesh jobs delete`: erases one of the user's jobs on every node that took part in it. */
 import { moderateSpace, rateAnswer, readAgentKey } from '../../client.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { forgetFeedback } from '../answer-cache/own-feedback.ts';

@@ -1,5 +1,5 @@
 /** A job's pooled facts as a tree, in which each fact stands below the one that led to it. */
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { EarlierJob } from './earlier-job.ts';
 
 type Facts = NonNullable<NonNullable<EarlierJob['team']>['facts']>;

@@ -1,7 +1,7 @@
 /** `ampmesh why "a sentence"`: from a sentence of the last answer to its claims and their sources. */
 import { wordSimilarity } from '../../protocol/attention/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { block, json, print } from '../screen.ts';
 import { describeFacts, listRelated } from './describe-facts.ts';
 import { type EarlierJob, readEarlierJob } from './earlier-job.ts';

@@ -2,7 +2,7 @@
 import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 
 /** No event tells that another process has finished. */
 const pollMs = 50;

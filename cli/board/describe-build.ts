@@ -10,8 +10,8 @@ import {
   type Plan,
 } from '../../apps/build/team/index.ts';
 import type { Spending } from '../../apps/jobs/job/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts, listBudgetWarnings } from '../ask/budget.ts';
 import { block, type Line } from '../screen.ts';
 

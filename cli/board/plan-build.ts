@@ -21,7 +21,7 @@ import { addSpending, type Spending } from '../../apps/jobs/job/index.ts';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { parseBudget } from '../ask/budget.ts';
 import { type PersonFlags, readWhole } from '../jobs/as-person.ts';
 import { block, json, note, print } from '../screen.ts';

@@ -16,7 +16,7 @@ import {
 import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/yaml/open-builder.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
 import { command, json, note, print } from '../screen.ts';

@@ -7,7 +7,7 @@ import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { commandArguments } from '../../node/local/own-command.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import {
   type ClusterPlan,
   describeLostHost,

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { pipeline, Readable } from 'node:stream';
 import { bulkhead, ExponentialBackoff, handleWhenResult, retry } from 'cockatiel';
 import { commandArguments, commandFile } from '../../node/local/own-command.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import {
   type ClusterPlan,
   describeLostHost,

@@ -11,8 +11,8 @@ import {
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { listSharedFolders } from '../../apps/host/release/registry.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import type { RequestRow } from '../../protocol/privacy/index.ts';
 import { isRemovedShare } from '../../server/access/list-resources.ts';
 import { describeRequests, requestColumns } from '../../server/web-api/browser/access-rows.ts';

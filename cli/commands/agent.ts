@@ -7,9 +7,9 @@ import { type AgentsReport, runBehaviourAgents } from '../../apps/host/run-agent
 import { runKind } from '../../apps/host/run-kind.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
-import type { Heard, Said } from '../../protocol/behaviour.ts';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
+import type { Heard, Said } from '../../protocol/programs/behaviour.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { applyRuleFlags, type RuleFlags } from '../access/rule-flags.ts';
 import { definesAgents } from '../agent/dev/source-files.ts';

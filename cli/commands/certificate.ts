@@ -4,8 +4,8 @@
  */
 import { readFileSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { decodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { decodeDid } from '../../protocol/identity/did.ts';
 import { type VerifiedCertificate, verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { createCheckingKeys } from '../../server/verify-vote.ts';
 import { exitCodes } from '../exit.ts';

@@ -1,7 +1,7 @@
 /** `ampmesh conformance -- COMMAND`: tests an agent in any language against the rules of `docs/reference/protocol.md`. */
 import type { Command } from 'commander';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import { rules } from '../conformance/rules.ts';
 import type { ConformanceReport } from '../conformance/run-conformance.ts';
 import { exitCodes } from '../exit.ts';

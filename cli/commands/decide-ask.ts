@@ -14,7 +14,7 @@ import {
 import type { Did } from '../../protocol/brand.ts';
 import { tiers } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';

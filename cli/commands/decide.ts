@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { readView } from '../../node/local/node-client.ts';
 import type { DecisionOutcome, VoterChoice } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';

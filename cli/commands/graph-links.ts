@@ -1,7 +1,7 @@
 /** `ampmesh graph links`: the graph between names and the shared documents that mention them. */
 import type { Command } from 'commander';
 import { findLinks } from '../../apps/documents/client/index.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { asAgent } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';

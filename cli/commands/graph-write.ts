@@ -9,9 +9,9 @@ import {
   openMemory,
   runBeliefRounds,
 } from '../../client.ts';
-import { countOf } from '../../protocol/count-of.ts';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import { asAgent, findNamed } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
 import { openPersonKey } from '../person-key.ts';

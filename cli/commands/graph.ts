@@ -4,9 +4,9 @@
 
 import type { Command } from 'commander';
 import type { EntityStatus } from '../../crdt/graph/index.ts';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { exitCodes } from '../exit.ts';
 import {
   type ExportedEntity,

@@ -7,7 +7,7 @@ import { type MergeQueueEvent, runMergeQueue } from '../../apps/build/board/merg
 import { listBoardTasks } from '../../apps/build/board/task-states.ts';
 import { openSandbox } from '../../apps/build/sandbox/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { addSandboxFlags, readSandboxFlags, type SandboxFlags } from '../board/sandbox-flags.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs } from '../jobs/as-person.ts';

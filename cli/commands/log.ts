@@ -29,11 +29,11 @@ import {
 } from '../../node/runtime/graph/index.ts';
 import { agentsBucket } from '../../node/runtime/presence/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import type { Keys } from '../../protocol/ports.ts';
 import { type Attachment, attachmentSignature, type Members } from '../../protocol/records.ts';
-import { checkSignature } from '../../protocol/signing.ts';
+import { checkSignature } from '../../protocol/signing/signing.ts';
 import { membersBucket } from '../../protocol/space/space-machine.ts';
 import { exitCodes } from '../exit.ts';
 import { json, print } from '../screen.ts';

@@ -4,9 +4,9 @@ import { readSavedText } from '../../apps/host/settings-file.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
 import type { MeshChanged, MeshMembers } from '../../node/operator/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
-import { signingBytes } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type OperatorRecord, operatorDomain } from '../../protocol/operator-record.ts';
+import { type OperatorRecord, operatorDomain } from '../../protocol/identity/operator-record.ts';
+import { signingBytes } from '../../protocol/signing/canonical.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
 

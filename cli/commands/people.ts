@@ -1,8 +1,8 @@
 /** `ampmesh people` and `group`: the names with which owners share private folders. */
 import type { Command } from 'commander';
 import type { PeopleChanged, ShownName } from '../../node/operator/index.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import { planGroup } from '../access/planned-changes.ts';
 import { refuseBreakingChange } from '../access/show.ts';
 import { exitCodes } from '../exit.ts';

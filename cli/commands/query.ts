@@ -1,9 +1,9 @@
 /** `ampmesh query`: read-only SQL over all sources, or at each of them. */
 import { type Command, Option } from 'commander';
 import { describeLack } from '../../apps/sources/client/describe-coverage.ts';
-import { countOf } from '../../protocol/count-of.ts';
-import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
 import { describeWindow, hasBound, readWindow } from '../../protocol/sources/window.ts';
 import { addNodeFlags } from '../node-flags.ts';

@@ -3,9 +3,9 @@
 import type { Command } from 'commander';
 import { rateAnswer, readAgentKey } from '../../client.ts';
 import { readView } from '../../node/local/node-client.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { nameRatedAgent } from '../../protocol/selection/describe-records.ts';
 import type { SkillRecord } from '../../protocol/selection/index.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';

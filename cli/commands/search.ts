@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { aboutMasked } from '../../apps/sources/client/about-masked.ts';
 import { readLocalView } from '../../node/local/node-client.ts';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { askService } from '../../server/service/service-client.ts';
 import type { ShownSearch } from '../../server/web-api/search.ts';
 import { exitCodes } from '../exit.ts';

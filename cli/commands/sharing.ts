@@ -6,9 +6,9 @@ import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts'
 import type { Agent } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
-import { describeLeft, describeLimit, describeReset } from '../../protocol/model-budgets.ts';
-import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/shared-models.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
+import { describeLeft, describeLimit, describeReset } from '../../protocol/models/model-budgets.ts';
+import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/models/shared-models.ts';
 import type { SkillFlags } from '../call-skill.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';

@@ -28,7 +28,7 @@ import {
   reasonOf,
 } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { openWhenFree } from '../../server/mcp/assistant-home.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';

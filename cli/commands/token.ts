@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
-import { isAgentNamed } from '../../protocol/agent-name.ts';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
+import { isAgentNamed } from '../../protocol/identity/agent-name.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import { exitCodes } from '../exit.ts';
 import {

@@ -4,8 +4,8 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { batchSeparator } from '../../protocol/batch-frame.ts';
-import { thinSubprotocol } from '../../protocol/thin.ts';
+import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
+import { thinSubprotocol } from '../../protocol/connections/thin.ts';
 
 const subprotocols = ['amp.v1.json', thinSubprotocol] as const;
 

@@ -10,7 +10,7 @@ import {
   type ShownDeployment,
   type Surveyor,
 } from '../../apps/deploy/survey.ts';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { describeEnvironment } from '../agent/dev/choose-environment.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';

@@ -9,7 +9,7 @@ import { readLocalView } from '../../node/local/node-client.ts';
 import { setTitle } from '../../node/local/own-command.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { addPart, listParts, type PartStatus, removePart } from '../../server/service/index.ts';
 import { passFileOf } from '../../server/service/parts/deployer-part.ts';
 import { askService } from '../../server/service/service-client.ts';

@@ -2,9 +2,9 @@
 import type { EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeVerdict, verdictCasesMin } from '../../protocol/selection/index.ts';
 import { type AgentFlags, asAgent, findMembers } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';

@@ -1,8 +1,8 @@
 /** Finds the user's corrections and low ratings of an agent's answers, from `ampmesh ask` and from the chat. */
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView, request } from '../../node/local/node-client.ts';
-import { isAgentNamed } from '../../protocol/agent-name.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { isAgentNamed } from '../../protocol/identity/agent-name.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { Chat, ChatHead } from '../../server/web-api/browser/chat-types.ts';
 import { clipFeedback, type Feedback, listOwnFeedback } from '../answer-cache/own-feedback.ts';

@@ -2,9 +2,9 @@
 import { rmSync } from 'node:fs';
 import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import { confirm } from '../confirm.ts';
 import { readEditable, replaceFile } from '../edit-file.ts';

@@ -9,7 +9,7 @@ import {
   type ModelOption,
   readWindow,
 } from '../../apps/llm/agent/index.ts';
-import { fenceRule, revealHidden } from '../../protocol/fence.ts';
+import { fenceRule, revealHidden } from '../../protocol/models/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import type { Attempt, Reply } from './search-instructions.ts';
 

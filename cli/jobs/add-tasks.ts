@@ -9,8 +9,8 @@ import { checkTaskFiles, upload } from '../../apps/documents/files/attachments.t
 import { saveResultFiles } from '../../apps/host/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { QueueStats, ScheduleOverlap, TaskEnded, TaskShown } from '../../protocol/queue/task-record.ts';

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { durationUnitsMs } from '../../protocol/duration.ts';
+import { durationUnitsMs } from '../../protocol/formatting/duration.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
 import { watchQueueRequests } from './queue-notices.ts';

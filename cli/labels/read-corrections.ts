@@ -1,8 +1,8 @@
 /** Reads cases from a CSV file: a `labels.csv` that a person has corrected, or a table of texts and their right labels. */
 import { readFileSync } from 'node:fs';
 import type { EvalCase } from '../../analysis/cases.ts';
-import { readCsvField } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readCsvField } from '../../protocol/formatting/csv.ts';
 import { readRows } from './read-rows.ts';
 
 export interface LabelCases {

@@ -1,8 +1,8 @@
 /** What a person has corrected, checked or added in the previous `labels.csv`. A new run keeps it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readCsvField } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readCsvField } from '../../protocol/formatting/csv.ts';
 import { type LabelledItem, labelColumns, labelsFile } from '../../protocol/job/labels.ts';
 import type { Asked } from '../../protocol/selection/index.ts';
 import type { Unit } from './list-units.ts';

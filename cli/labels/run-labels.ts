@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createFileNames } from '../../apps/host/file-names.ts';
 import { connectAgent, createAgentKey, makeId } from '../../client/connection/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import {
   type LabelledItem,
   labelsFile,

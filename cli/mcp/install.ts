@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { readConsent } from '../../server/assistants/consent.ts';
 import { registryFolder } from '../../server/assistants/hook-socket.ts';
 import { readingTools } from '../../server/mcp/short-list.ts';

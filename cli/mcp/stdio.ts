@@ -14,7 +14,7 @@ import { saveFile } from '../../apps/host/fetch-file.ts';
 import { fromStore, reasonOf } from '../../client/connection/index.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { fenceText } from '../../protocol/fence.ts';
+import { fenceText } from '../../protocol/models/fence.ts';
 import { type ConsentFlags, needsHooks, readConsent } from '../../server/assistants/consent.ts';
 import type { IntegrationCaller } from '../../server/callers/delegate.ts';
 import { type Assistant, openAssistant } from '../../server/mcp/assistant.ts';

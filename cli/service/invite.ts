@@ -1,8 +1,8 @@
 /** `ampmesh invite`. */
 
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readServerLabels, serverSight } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';

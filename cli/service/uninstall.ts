@@ -16,7 +16,7 @@ import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { hostMarkFile } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { describeNode } from '../../protocol/local-node.ts';
+import { describeNode } from '../../protocol/machines/local-node.ts';
 import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
 import { confirm } from '../confirm.ts';
 import { print } from '../screen.ts';

@@ -1,7 +1,7 @@
 /** `ampmesh sim validate|new|replay|shrink`: write a scenario, and find out what went wrong in one run of it. */
 
 import { type Command, Option } from 'commander';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { listUnknownMetrics } from '../../sim/scenario/caveats.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';

@@ -11,7 +11,7 @@ import { openMeshModel } from '../../apps/llm/providers/mesh-model.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { meshModelPrefix } from '../../protocol/shared-models.ts';
+import { meshModelPrefix } from '../../protocol/models/shared-models.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
 import { note, progress } from '../screen.ts';
 

@@ -1,7 +1,7 @@
 /** The summary that `ampmesh sim` prints after an experiment: metrics, thresholds, and how to inspect failures. */
 
 import { join } from 'node:path';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { type Ablation, findAblation } from '../../sim/scenario/ablation.ts';
 import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
 import { isAllRefused, listCaveats, listUnrecordedMetrics } from '../../sim/scenario/caveats.ts';

@@ -1,8 +1,8 @@
 /** Runs a scenario with user-written agents on real local nodes, in real time and over real sockets. */
 
 import { runBehaviourAgents } from '../../apps/host/run-agents.ts';
-import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/programs/behaviour.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { Sampler, type SimModelService } from '../../sim/llm/index.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';

@@ -6,8 +6,8 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { comparePairs, describe, type SampleComparison } from '../../analysis/intervals.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { SimModelService } from '../../sim/llm/index.ts';
 import { type PeersScenario, peersModel } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';

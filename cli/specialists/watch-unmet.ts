@@ -2,7 +2,7 @@
 import { digestText } from '../../apps/documents/client/index.ts';
 import { requestReportSchema } from '../../apps/jobs/cache/report-request.ts';
 import type { Agent, DeliveredOf } from '../../client.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 
 /** A rating counts if it comes within this many requests. */
 const rememberedMax = 10_000;

@@ -8,8 +8,8 @@ import {
   type SwarmView,
   showChange,
 } from '../../apps/swarm/client/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { section } from '../board/describe-build.ts';
 import type { Line } from '../screen.ts';

@@ -15,9 +15,9 @@ import {
   type RepositoryTerms,
 } from '../../apps/swarm/host/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts, listBudgetWarnings, parseBudget } from '../ask/budget.ts';
 import { lastLines, section } from '../board/describe-build.ts';
 import { chooseProtected, type Terminal } from '../board/plan-build.ts';

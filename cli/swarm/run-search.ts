@@ -17,8 +17,8 @@ import {
 } from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
-import { originOf } from '../../protocol/local-node.ts';
+import { originOf } from '../../protocol/machines/local-node.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import type { Terminal } from '../board/plan-build.ts';
 import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';

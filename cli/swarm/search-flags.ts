@@ -1,7 +1,7 @@
 /** The flags that turn `ampmesh build` into a swarm search. */
 import { type Command, Option } from 'commander';
-import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import type { BuildFlags } from '../board/plan-build.ts';
 
 type TextFlag =

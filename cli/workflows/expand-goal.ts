@@ -4,7 +4,7 @@
  */
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { inlineSteps } from './inline-steps.ts';
 import { type Method, type MethodSteps, type Subgoal, subgoalSchema } from './methods.ts';
 

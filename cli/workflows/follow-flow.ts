@@ -16,9 +16,9 @@ import {
   outputText,
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { exitCodes } from '../exit.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { block, command, json, type Line, note, print } from '../screen.ts';

@@ -21,10 +21,10 @@ import {
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { isDid } from '../../protocol/identity/did.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { note } from '../screen.ts';
 import { type Expansion, expandGoal } from './expand-goal.ts';

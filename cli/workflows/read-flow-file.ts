@@ -4,7 +4,7 @@ import { distance } from 'fastest-levenshtein';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { describeYamlProblem, parseYamlFile, type YamlProblem } from '../../protocol/text/yaml-file.ts';
 
 export interface FlowFile<Written = WrittenFlow> {

@@ -7,10 +7,10 @@ import {
   type FlowShown,
   outputText,
 } from '../../apps/workflows/index.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import { showMoment } from '../jobs/show-task.ts';
 import { block, command, json, type Line, print, table } from '../screen.ts';
 

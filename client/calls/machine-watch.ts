@@ -1,6 +1,6 @@
 /** Follows the node's verdicts on the machines of workers that do not answer. A healthy call needs none. */
 import type { Did } from '../../protocol/brand.ts';
-import type { LivenessEvent } from '../../protocol/liveness.ts';
+import type { LivenessEvent } from '../../protocol/machines/liveness.ts';
 import type { CallLink } from './link.ts';
 
 interface Watch {

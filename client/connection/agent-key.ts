@@ -1,8 +1,8 @@
 /** An agent's own Ed25519 key, by WebCrypto: the same in Node and in a browser. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
-import { encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 
 export interface AgentKey {
   readonly did: Did;

@@ -1,7 +1,7 @@
 /** Discovery that returns agents instead of capability records. */
 
 import type { Did } from '../../protocol/brand.ts';
-import { isSameEnvironment } from '../../protocol/environment.ts';
+import { isSameEnvironment } from '../../protocol/identity/environment.ts';
 import type { Agent } from './agent-types.ts';
 import { discoverAll } from './discover-all.ts';
 

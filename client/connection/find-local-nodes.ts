@@ -1,14 +1,14 @@
 /** Finds this machine's nodes as the command line does. It loads Node.js modules at run time, so browsers can import it. */
 
 import { AmpError } from '../../protocol/errors.ts';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import {
   isElsewhere,
   type LocalNode,
   nodesOfProject,
   originOf,
   readMachine,
-} from '../../protocol/local-node.ts';
+} from '../../protocol/machines/local-node.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 
 interface FoundNode {

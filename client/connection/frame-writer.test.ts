@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { batchMessagesMax, batchSeparator } from '../../protocol/batch-frame.ts';
+import { batchMessagesMax, batchSeparator } from '../../protocol/connections/batch-frame.ts';
 import { createFrameWriter } from './frame-writer.ts';
 
 function openWriter() {

@@ -1,7 +1,6 @@
 /** The I/O shell that runs an agent's state machines: timers, storage and hashing. */
 
 import { sha256 } from '@noble/hashes/sha2.js';
-import { cutText } from '../../protocol/cut-text.ts';
 import type {
   CancelTimer,
   Machine,
@@ -11,6 +10,7 @@ import type {
   SetTimer,
   TimerFired,
 } from '../../protocol/machine.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { maskSecrets } from '../mask-secrets.ts';
 import type { AgentStore } from './agent-store.ts';
 

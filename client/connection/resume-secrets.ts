@@ -3,7 +3,7 @@
  * `$AMPMESH_HOME/agents`; in a browser, only if a store is given.
  */
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import type { AgentStore } from './agent-store.ts';
 import { findHomeFolder, findTokenFile } from './find-local-nodes.ts';
 import { hashing } from './machine-shell.ts';

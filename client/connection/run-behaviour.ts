@@ -5,10 +5,11 @@
  * - Clock, alarms and randomness are real. A real node also limits the message rate (AMP-1203), which the agent
  *   receives as an `error`.
  */
-import type { Behaviour, BehaviourContext, Heard, Said } from '../../protocol/behaviour.ts';
+
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
+import type { Behaviour, BehaviourContext, Heard, Said } from '../../protocol/programs/behaviour.ts';
 import { makeId } from '../make-id.ts';
 import type { AgentInit } from './agent-types.ts';
 import { connectAgent } from './connect-agent.ts';

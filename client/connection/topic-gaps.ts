@@ -1,6 +1,6 @@
 /** Counts the messages that one subscription has missed. python/ampmesh/topic_gaps.py has the same rules. */
 import type { Did } from '../../protocol/brand.ts';
-import { streamsMax, type TopicHead, type TopicPosition } from '../../protocol/topic-position.ts';
+import { streamsMax, type TopicHead, type TopicPosition } from '../../protocol/delivery/topic-position.ts';
 
 /** Messages of one publisher that did not reach a subscriber. */
 export interface TopicGap {

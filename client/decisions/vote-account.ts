@@ -1,7 +1,7 @@
 /** A defined agent's vote has one id for all its rounds, which also names its account. */
 import type { Did } from '../../protocol/brand.ts';
 import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
-import { thinkingLimits, toAccountAddress } from '../../protocol/thinking.ts';
+import { thinkingLimits, toAccountAddress } from '../../protocol/models/thinking.ts';
 
 /** In an invitation: the vote's id. Voters up to 0.9.0 read it only there. */
 export const voteMark = 'amp/vote';

@@ -1,6 +1,6 @@
 /** Gives a call with a `budget` or `onUsage` an account of its own. */
 import { AmpError } from '../../protocol/errors.ts';
-import { nothingSpent, type Usage } from '../../protocol/thinking.ts';
+import { nothingSpent, type Usage } from '../../protocol/models/thinking.ts';
 import { type CallRequest, startSpan } from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
 import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';

@@ -1,5 +1,10 @@
 /** Gives agents the identity of a deployment's replicas, where no deployment runs them. */
-import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
+import {
+  describeProof,
+  digestIssuer,
+  signGrant,
+  signInstance,
+} from '../../protocol/identity/instance-proof.ts';
 import { createAgentKey } from '../connection/index.ts';
 import type { StartAgentsInit } from './start-agents.ts';
 

@@ -1,6 +1,6 @@
 /** What `self.formCoalition` takes and returns. */
-import type { Spending } from '../../protocol/spending.ts';
-import type { Usage } from '../../protocol/thinking.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
+import type { Usage } from '../../protocol/models/thinking.ts';
 import type { WorkReceipt } from './receipts.ts';
 
 /** A part for the agents that fit a description best. A plain text is both the description and the input. */

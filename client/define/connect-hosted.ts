@@ -1,6 +1,6 @@
 /** Connects a defined agent whose library runs inside its node. The node holds its key, and it never reconnects. */
 import type { Did } from '../../protocol/brand.ts';
-import type { ThinHost } from '../../protocol/thin.ts';
+import type { ThinHost } from '../../protocol/connections/thin.ts';
 import {
   type Agent,
   type AgentInit,

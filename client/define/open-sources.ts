@@ -1,5 +1,5 @@
 /** `self.sources`. The agent's node asks the sources, with the permissions of the agent's token. */
-import { environmentOf } from '../../protocol/environment.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
 import { type Agent, holdDeadline, postToSources } from '../connection/index.ts';
 import { fail } from './options.ts';

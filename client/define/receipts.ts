@@ -1,10 +1,10 @@
 /** The receipt of a coalition or a vote: who has done what, so that it can be rated later. */
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
-import { cutText } from '../../protocol/cut-text.ts';
-import { environmentOf } from '../../protocol/environment.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
 import * as f from '../../protocol/message-fields.ts';
 import { subjectCharsMax, versionMark } from '../../protocol/selection/index.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { type Agent, identityOf } from '../connection/index.ts';
 
 const author = { agent: f.did, version: z.string().optional() };

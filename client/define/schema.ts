@@ -5,7 +5,7 @@
  */
 
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { fromBase64 } from '../calls/index.ts';
 import { reasonOf } from '../connection/index.ts';
 import { convertSchema, type JsonSchema, nativeKeyword } from './json-schema.ts';

@@ -1,6 +1,6 @@
 /** What a caller without a skill's definition needs to know about it. It is read from the skill's capability. */
 import { callsTag, idempotentTag } from '../../protocol/calls/index.ts';
-import { environmentOf } from '../../protocol/environment.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
 import type { Agent, FoundSkill } from '../connection/index.ts';
 import { tagOf } from './define-skill.ts';
 import type { JsonSchema } from './json-schema.ts';

@@ -1,7 +1,7 @@
 /** An agent's view of a space's knowledge graph: reactions to its claims, and what members are currently looking at. */
 
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { type Agent, sha256 } from '../connection/index.ts';
 import { openMemory } from './memory.ts';
 import type { Known } from './memory-types.ts';

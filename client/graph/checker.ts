@@ -1,8 +1,8 @@
 /** Verifies signatures asynchronously with WebCrypto, in Node.js and in browsers. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
-import { decodeDid } from '../../protocol/did.ts';
-import type { SignatureClaim } from '../../protocol/signing.ts';
+import { decodeDid } from '../../protocol/identity/did.ts';
+import type { SignatureClaim } from '../../protocol/signing/signing.ts';
 
 /** The size of the cache of imported public keys. */
 const keysMax = 4_096;

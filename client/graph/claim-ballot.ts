@@ -1,7 +1,7 @@
 /** The ballot that makes a claim a fact by certificate: put it to all members with `decide`. */
 import { claimDecision, contentDigest } from '../../crdt/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { sha256 } from '../connection/index.ts';
 import type { Known } from './memory-types.ts';
 

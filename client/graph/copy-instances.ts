@@ -9,7 +9,7 @@ import {
   instanceProofSchema,
   listSignatures,
   scopeOf,
-} from '../../protocol/instance-proof.ts';
+} from '../../protocol/identity/instance-proof.ts';
 import type { CheckSignature } from './checker.ts';
 
 export function createCopyInstances(mesh: string, isSigned: CheckSignature) {

@@ -1,6 +1,7 @@
 /** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
+
+import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { addSpending, type Spending } from '../../protocol/spending.ts';
 
 /** The job or task for which a call is made, with its requester's budget. */
 interface CallContext {

@@ -10,7 +10,7 @@ import {
   type TextSimilarity,
   wordSimilarity,
 } from '../../protocol/attention/index.ts';
-import { cutText } from '../../protocol/cut-text.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
 
 export interface ContextChange {

@@ -4,9 +4,9 @@
  */
 
 import type { Did } from '../../protocol/brand.ts';
-import { cutText } from '../../protocol/cut-text.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { type Agent, type Delivered, makeId, waitFor } from '../connection/index.ts';
 import { openMemory } from '../graph/index.ts';
 

@@ -5,8 +5,8 @@
  */
 import { RE2JS } from 're2js';
 import * as z from 'zod';
-import { cutText } from '../../protocol/cut-text.ts';
-import { thinLimits } from '../../protocol/thin.ts';
+import { thinLimits } from '../../protocol/connections/thin.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { encodeValue } from '../calls/index.ts';
 import { reasonOf } from '../connection/index.ts';
 import { fail, type Schema } from '../define/index.ts';

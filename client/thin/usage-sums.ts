@@ -1,7 +1,7 @@
 /** Stores what a thin agent has spent of its own budget. It keeps two sums, so that an agent cannot fill its node's disk. */
 import type { Did } from '../../protocol/brand.ts';
-import { addSpending, type Spending } from '../../protocol/spending.ts';
-import type { ThinHost } from '../../protocol/thin.ts';
+import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
+import type { ThinHost } from '../../protocol/connections/thin.ts';
 import type { UsageLog } from '../models/index.ts';
 
 interface Sums {

@@ -8,7 +8,7 @@ import {
   thinkingMark,
   thinkingReport,
   thinkingSkill,
-} from '../../protocol/thinking.ts';
+} from '../../protocol/models/thinking.ts';
 import { type Agent, sleep } from '../connection/index.ts';
 import { answerOwnReports, type Delivery, sendReport } from './send-report.ts';
 import { noteClosed } from './while-wanted.ts';

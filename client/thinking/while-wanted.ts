@@ -1,6 +1,6 @@
 /** Finds out whether the requester of a bid, an offer or a ballot still waits for it. */
 import { AmpError } from '../../protocol/errors.ts';
-import { type AccountAddress, thinkingLimits } from '../../protocol/thinking.ts';
+import { type AccountAddress, thinkingLimits } from '../../protocol/models/thinking.ts';
 import { type Agent, sleep, within } from '../connection/index.ts';
 import { type Delivery, sendReport } from './send-report.ts';
 

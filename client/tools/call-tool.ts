@@ -1,6 +1,6 @@
 /** Calls a shared tool once. Nothing repeats the call. */
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { type Agent, explainAbsence } from '../connection/index.ts';
 import { findToolServers } from './find-tools.ts';
 import { requestServer, type ToolRequestInit } from './request-server.ts';

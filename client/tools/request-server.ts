@@ -1,7 +1,7 @@
 /** Sends one request to a tool server: as a call, or as a task where calls are not available. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { lostAfterMs } from '../../protocol/liveness.ts';
+import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import { onceGone, requestTask } from '../work/index.ts';

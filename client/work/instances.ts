@@ -1,6 +1,6 @@
 /** What a deployed or autoscaled agent knows about its other instances, and how it retires in their favour. */
 import type { Did } from '../../protocol/brand.ts';
-import { isProofCapability } from '../../protocol/instance-proof.ts';
+import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import type { Agent, AttachedAgent } from '../connection/index.ts';
 
 /** No event announces a new instance. */

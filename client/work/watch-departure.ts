@@ -1,6 +1,6 @@
 /** Decides from the node's liveness events that an agent has left, such as a requester or worker that was killed. */
 import type { Did } from '../../protocol/brand.ts';
-import { describeSilence, type LivenessEvent } from '../../protocol/liveness.ts';
+import { describeSilence, type LivenessEvent } from '../../protocol/machines/liveness.ts';
 import { type Agent, makeId, watchIfSlow } from '../connection/index.ts';
 
 export interface DepartureInit {

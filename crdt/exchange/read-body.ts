@@ -3,7 +3,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { SignatureClaim, Verified } from '../../protocol/signing.ts';
+import type { SignatureClaim, Verified } from '../../protocol/signing/signing.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import { type Checkpoint, checkpointSignature, readCheckpoint } from '../frames/checkpoint.ts';
 import { type ForkProof, forkProofSignatures, readForkProof } from '../frames/fork-proof.ts';

@@ -5,10 +5,10 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
-import { type SignatureDomain, signingBytes } from '../../protocol/canonical.ts';
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { SignatureClaim } from '../../protocol/signing.ts';
+import { isDid } from '../../protocol/identity/did.ts';
+import { type SignatureDomain, signingBytes } from '../../protocol/signing/canonical.ts';
+import type { SignatureClaim } from '../../protocol/signing/signing.ts';
 
 export const checkpointDomain: SignatureDomain = 'amp/1/checkpoint';
 /** Earlier epochs one checkpoint may replace. */

@@ -7,7 +7,7 @@
  */
 import { compareBytes } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { SignatureClaim } from '../../protocol/signing.ts';
+import type { SignatureClaim } from '../../protocol/signing/signing.ts';
 import {
   type Frame,
   type FrameRecord,

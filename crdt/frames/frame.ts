@@ -7,10 +7,10 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url, toHex, utf8 } from '../../protocol/bytes.ts';
-import type { SignatureDomain } from '../../protocol/canonical.ts';
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { SignatureClaim } from '../../protocol/signing.ts';
+import { isDid } from '../../protocol/identity/did.ts';
+import type { SignatureDomain } from '../../protocol/signing/canonical.ts';
+import type { SignatureClaim } from '../../protocol/signing/signing.ts';
 import { updateBytesMax } from './update-parser.ts';
 
 export const frameDomain: SignatureDomain = 'amp/1/frame';

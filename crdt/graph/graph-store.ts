@@ -4,7 +4,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { createdAt, type EntityNode, type EntityStatus, type Relation } from './graph-entity.ts';
 import type { EntityType } from './graph-entry.ts';
 

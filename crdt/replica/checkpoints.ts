@@ -1,5 +1,5 @@
 /** Applies checkpoints. Earlier epochs are dropped once the replica has their successor up to the named head. */
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
 import { checkpointBucket } from './frame-rows.ts';
 import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-state.ts';

@@ -4,7 +4,7 @@
  * stay and are flagged as written by an equivocating author.
  */
 import type { NodeId } from '../../protocol/brand.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { type ForkProof, proveFork, toForkProofRecord } from '../frames/fork-proof.ts';
 import type { Frame } from '../frames/frame.ts';
 import { type EpochLog, logId } from './epoch-log.ts';

@@ -5,7 +5,7 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import type { Store } from '../../protocol/ports.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';

@@ -1,7 +1,7 @@
 /** Validates peers' summaries and range requests before a replica sees them. */
 
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import { rangesMax } from './catch-up.ts';
 import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
 import { bucketCount, headsMax } from './sync.ts';

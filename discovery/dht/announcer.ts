@@ -5,7 +5,7 @@
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
-import { CompactMap } from '../../protocol/compact-map.ts';
+import { CompactMap } from '../../protocol/collections/compact-map.ts';
 import { capabilityKey, capabilityText } from '../capability-record.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { bucketOf } from '../gossip/record-table.ts';

@@ -8,7 +8,7 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareText, toBase64Url } from '../../protocol/bytes.ts';
-import { CompactMap } from '../../protocol/compact-map.ts';
+import { CompactMap } from '../../protocol/collections/compact-map.ts';
 import {
   cutIntoPages,
   entryBytes,

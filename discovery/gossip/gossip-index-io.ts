@@ -2,7 +2,7 @@
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Ignored, MachineInput, Persist, SetTimer } from '../../protocol/machine.ts';
 import type { Keys, StoredRow } from '../../protocol/ports.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import type { CapabilityRecord, SealedCapability } from '../capability-record.ts';
 import type { IndexMessageOf, OpenedBeacon, OpenedEntry } from '../index-messages.ts';
 import type { BeaconDraft, SealedBeacon } from '../presence.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import type { SealedCapability } from '../capability-record.ts';
 import type { SealedBeacon } from '../presence.ts';
 import type { SealedAnnex } from '../vector-annex.ts';

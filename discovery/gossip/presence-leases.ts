@@ -13,7 +13,7 @@ import {
   type MachineInput,
   type SetTimer,
 } from '../../protocol/machine.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { discoveryLimits } from '../limits.ts';
 import { leaseMsAmong, leaseMsOf, type SealedBeacon } from '../presence.ts';
 import { type KnownNode, KnownNodes, type Named } from './known-nodes.ts';

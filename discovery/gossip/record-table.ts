@@ -2,8 +2,8 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import { CompactMap } from '../../protocol/compact-map.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import { CompactMap } from '../../protocol/collections/compact-map.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import type { SealedCapability } from '../capability-record.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { HeldSequence, HeldSequences } from '../sequence-memory.ts';

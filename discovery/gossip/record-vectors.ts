@@ -2,7 +2,7 @@
  * The vectors of the stored records, with one index per embedding space. Texts are embedded lazily at search time, so a
  * node whose agents never search stores none. Ten thousand records take 0.2 s at the first search.
  */
-import { CompactMap } from '../../protocol/compact-map.ts';
+import { CompactMap } from '../../protocol/collections/compact-map.ts';
 import { sentenceDimensions, sentenceSpace } from '../embed/index.ts';
 import { embedRecord } from '../layered-vector.ts';
 import { readVector } from '../vector-annex.ts';

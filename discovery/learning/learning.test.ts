@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import {
   type Action,

@@ -7,7 +7,7 @@ import { limits } from '../../protocol/limits.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { Keys } from '../../protocol/ports.ts';
 import { attachmentSchema } from '../../protocol/records.ts';
-import { signObject, type Verified } from '../../protocol/signing.ts';
+import { signObject, type Verified } from '../../protocol/signing/signing.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { SealedBytes } from '../sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';

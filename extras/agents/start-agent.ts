@@ -21,7 +21,7 @@ import {
 import { createBuiltinEmbedder, createSimilarity } from '../../discovery/embed/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableJson } from '../../protocol/printable.ts';
+import { printableJson } from '../../protocol/formatting/printable.ts';
 import { expertOf } from './expert-of.ts';
 import { createLook } from './peek-file.ts';
 import type { Similarity, WorkModule } from './work/work.ts';

@@ -3,9 +3,9 @@ import Table from 'cli-table3';
 import { type Command, Option } from 'commander';
 import { exitCodes } from '../../cli/exit.ts';
 import { block, json, note, print } from '../../cli/screen.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { type BenchFlags, type BenchSize, benches, benchSizes } from './index.ts';
 import type { BenchGoal, BenchReport } from './report.ts';
 

@@ -24,7 +24,12 @@ import {
   timeoutsForDelay,
 } from '../../protocol/consensus/index.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import { checkSignature, hashObject, type SignatureClaim, type Verified } from '../../protocol/signing.ts';
+import {
+  checkSignature,
+  hashObject,
+  type SignatureClaim,
+  type Verified,
+} from '../../protocol/signing/signing.ts';
 import { createMapStore } from './map-store.ts';
 import { atLeast, type BenchReport, describeMachine, spread } from './report.ts';
 

@@ -27,7 +27,7 @@ import { GossipService } from '../../node/runtime/delivery/index.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { TransportEvent } from '../../protocol/ports.ts';
 import { type Attachment, attachmentScopes, recordDomains } from '../../protocol/records.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 import { createMapStore } from './map-store.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, spread } from './report.ts';
 

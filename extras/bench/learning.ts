@@ -22,7 +22,7 @@ import {
 import type { Did } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { dealItems } from '../../protocol/coalition/index.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { rankWorkers } from '../sim/models/rank-workers.ts';
 import { measureDrift } from './learning-drift.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type RawData, WebSocket, WebSocketServer } from 'ws';
-import { batchSeparator } from '../../protocol/batch-frame.ts';
+import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
 
 export function createMessageCounter(endings: (() => unknown)[]) {
   /** `all` has both directions, with receipts and queries. `signed` counts what agents send to each other. */

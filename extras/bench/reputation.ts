@@ -14,8 +14,8 @@ import { weighCandidate } from '../../discovery/rank.ts';
 import type { OutcomeRecord, SealedOutcome } from '../../discovery/reputation/outcome-record.ts';
 import { ReputationTable, trustTimer } from '../../discovery/reputation/reputation-table.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { encodeDid } from '../../protocol/did.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { atLeast, type BenchReport, describeMachine, spread } from './report.ts';
 

@@ -12,7 +12,7 @@ import { runAsk } from '../../cli/run-ask.ts';
 import { block, json, print } from '../../cli/screen.ts';
 import { fetchModels } from '../../client/models/index.ts';
 import { readView } from '../../node/local/node-client.ts';
-import { rankChatModels } from '../../protocol/shared-models.ts';
+import { rankChatModels } from '../../protocol/models/shared-models.ts';
 import { startDemoMesh } from './demo-mesh.ts';
 import { type DemoInit, hostAgents } from './demo-team.ts';
 

@@ -6,7 +6,7 @@ import { startShop } from '../../examples/on-call/practice/shop.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { DemoInit } from './demo-team.ts';
 import { type Machines, runIncidentDemo, type Sequel } from './incident-demo.ts';
 import type { MachineName } from './on-call-agents.ts';

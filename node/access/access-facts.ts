@@ -1,5 +1,6 @@
 /** What `ampmesh access show` needs from a node: everybody's identities, and the rules of what runs on it. */
 import type { CapabilityRecord } from '../../discovery/capability-record.ts';
+import { modelOfferSchema } from '../../protocol/models/shared-models.ts';
 import { documentsTag, modelsTag, toolsTag } from '../../protocol/own-marks.ts';
 import {
   type Identity,
@@ -7,7 +8,6 @@ import {
   readAudienceTags,
   restrictedTag,
 } from '../../protocol/privacy/index.ts';
-import { modelOfferSchema } from '../../protocol/shared-models.ts';
 import { sourceSkill } from '../../protocol/sources/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';

@@ -3,7 +3,7 @@ import { publicKeyFromRaw } from '@libp2p/crypto/keys';
 import type { PeerId } from '@libp2p/interface';
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
 import type { NodeId } from '../../protocol/brand.ts';
-import { decodeDid, encodeDid } from '../../protocol/did.ts';
+import { decodeDid, encodeDid } from '../../protocol/identity/did.ts';
 import { BoundedCache } from './bounded-cache.ts';
 
 /** Cache of conversions, because one is needed for every incoming message. */

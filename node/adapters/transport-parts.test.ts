@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
 import { SimKernel } from '../../sim/clock/kernel.ts';
 import { createSimClock, createSimDisk, createSimRng } from '../../sim/shell/index.ts';

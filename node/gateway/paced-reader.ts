@@ -1,6 +1,6 @@
 /** Reads an agent's socket, and applies backpressure when the agent sends too fast or repeatedly exceeds a quota. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { batchMessagesMax, batchSeparator } from '../../protocol/batch-frame.ts';
+import { batchMessagesMax, batchSeparator } from '../../protocol/connections/batch-frame.ts';
 import { renderError } from '../runtime/presence/index.ts';
 import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
 import type { SessionSocket } from './session-socket.ts';

@@ -1,6 +1,6 @@
 /** The Ed25519 key that is derived from a token. Other nodes know only the token's hash, which does not give the key. */
 import { createHmac, createPrivateKey, createPublicKey, sign } from 'node:crypto';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import type { TokenKey } from '../permissions/index.ts';
 
 /** RFC 8410: the PKCS #8 encoding of an Ed25519 private key is this prefix and the 32-byte seed. */

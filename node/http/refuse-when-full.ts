@@ -1,6 +1,6 @@
 /** Refuses an operator's changes on a full disk, where their write would stop the node. */
 import type { RequestHandler } from 'express';
-import { fullDiskMessage } from '../../protocol/full-disk.ts';
+import { fullDiskMessage } from '../../protocol/machines/full-disk.ts';
 import type { Route } from '../permissions/index.ts';
 
 /** `POST /members` decides by itself, because a full machine can still retire. */

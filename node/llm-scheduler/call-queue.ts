@@ -1,5 +1,5 @@
 /** The queue of calls waiting for one LLM server, and the policy that picks the next one. */
-import { type CallPriority, callPriorities } from '../../protocol/model-slots.ts';
+import { type CallPriority, callPriorities } from '../../protocol/models/model-slots.ts';
 
 /**
  * `round-robin` gives each slot to the caller with the fewest running calls, and among those to the one that has waited

@@ -1,6 +1,6 @@
 /** Prometheus metrics for LLM calls, by agent and model. */
 import { Counter, type Registry } from 'prom-client';
-import type { SlotUsage } from '../../protocol/model-slots.ts';
+import type { SlotUsage } from '../../protocol/models/model-slots.ts';
 
 interface CountedCall extends SlotUsage {
   readonly name: string;

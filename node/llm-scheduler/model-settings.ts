@@ -1,6 +1,6 @@
 /** Parses a node's settings for LLM scheduling and machine resources. */
 import { AmpError } from '../../protocol/errors.ts';
-import { endpointOf } from '../../protocol/model-slots.ts';
+import { endpointOf } from '../../protocol/models/model-slots.ts';
 import type { CallOrder } from './call-queue.ts';
 
 export interface ModelSettings {

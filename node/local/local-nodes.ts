@@ -6,14 +6,14 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import {
   isElsewhere,
   isOneMesh,
   type LocalNode,
   type MeshMark,
   readMachine,
-} from '../../protocol/local-node.ts';
+} from '../../protocol/machines/local-node.ts';
 import { homeFolder } from './home-folder.ts';
 import { writeJsonOrUseSpare } from './spare-file.ts';
 import { markStarted } from './starting-nodes.ts';

@@ -1,6 +1,6 @@
 /** Reads a node's HTTP side for the command line. */
 import { json } from 'node:stream/consumers';
-import { findCertificateError } from '../../protocol/certificate-error.ts';
+import { findCertificateError } from '../../protocol/connections/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import type { NodeAccess } from './local-nodes.ts';
 

@@ -1,5 +1,5 @@
 /** Health checks for the replicated log that stores jobs, queues and workflow runs. */
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { countSpareKeepers, describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';

@@ -1,7 +1,7 @@
 /** One call's request at one server, from the caller's side. */
 import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import type { NodeId } from '../../protocol/brand.ts';
-import type { InferenceRoute } from '../../protocol/shared-models.ts';
+import type { InferenceRoute } from '../../protocol/models/shared-models.ts';
 import type { Tunnels } from './tunnel.ts';
 import { type CallHead, callEnded, encodeHead, wireHeaders } from './wire.ts';
 

@@ -1,9 +1,9 @@
 /** The shared models that this node knows from capability records. */
 import type { CapabilityRecord } from '../../discovery/capability-record.ts';
 import type { NodeId } from '../../protocol/brand.ts';
+import { type ModelFacts, type ModelOffer, modelOfferSchema } from '../../protocol/models/shared-models.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';
 import { type AudienceRule, readAudienceTags } from '../../protocol/privacy/index.ts';
-import { type ModelFacts, type ModelOffer, modelOfferSchema } from '../../protocol/shared-models.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { listOffers } from '../runtime/roster/index.ts';
 

@@ -3,7 +3,7 @@
  * of its loading. A request for one that does not fit waits until another has finished its calls and is unloaded.
  */
 import * as z from 'zod';
-import { isSameModel, type ModelServer } from '../../protocol/shared-models.ts';
+import { isSameModel, type ModelServer } from '../../protocol/models/shared-models.ts';
 import { BoundedCache } from '../adapters/bounded-cache.ts';
 
 export const loadedPath = '/loaded';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { ModelServer } from '../../protocol/shared-models.ts';
+import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import { LoadedModels } from './loaded-models.ts';
 
 test('a model that `ollama cp` has named again counts as loaded under both names', async () => {

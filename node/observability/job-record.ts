@@ -1,8 +1,9 @@
 /**
  * Job details that are not part of the job's space: which agents received the request, which made offers, and the cost.
  */
-import { cutText } from '../../protocol/cut-text.ts';
+
 import type { Envelope } from '../../protocol/messages.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 
 export interface Spent {
   readonly calls: number;

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import type { GraphAnswer } from '../../crdt/index.ts';
 import type { Envelope } from '../../protocol/messages.ts';
-import type { SlotUsage } from '../../protocol/model-slots.ts';
+import type { SlotUsage } from '../../protocol/models/model-slots.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { JobHead, JobJournal } from './job-journal.ts';

@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cutText } from '../../protocol/cut-text.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { proxyFetch } from '../adapters/proxy-fetch.ts';
 
 export interface Notice {

@@ -1,5 +1,5 @@
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, type ErrorCode, refuse } from '../../protocol/errors.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import { nameMachines } from '../../protocol/machines/index.ts';
 
 /** Resolves a name, DID suffix, `NAME/SUFFIX` or full DID to a DID. Names are not unique, so an ambiguous one is an error. */

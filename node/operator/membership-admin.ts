@@ -4,10 +4,10 @@
  */
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import { fullDiskMessage } from '../../protocol/full-disk.ts';
-import { type OperatorRecord, operatorRecordSchema } from '../../protocol/operator-record.ts';
+import { isDid } from '../../protocol/identity/did.ts';
+import { type OperatorRecord, operatorRecordSchema } from '../../protocol/identity/operator-record.ts';
+import { fullDiskMessage } from '../../protocol/machines/full-disk.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { serverLabelsSchema } from '../../protocol/privacy/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';

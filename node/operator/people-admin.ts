@@ -1,7 +1,7 @@
 /** The operator's changes to people and groups. */
 import * as z from 'zod';
-import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import type { NameChange, NameRecord } from '../runtime/tokens/index.ts';

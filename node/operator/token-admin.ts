@@ -1,8 +1,8 @@
 /** Token administration for the operator. It generates each token's secret and shows it only once. */
 
 import { type Checked, refuse } from '../../protocol/errors.ts';
+import type { TokenRecord } from '../../protocol/identity/token-record.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
-import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
 import { deriveTokenKey } from '../gateway/token-key.ts';
 import { createToken } from '../own-tokens.ts';

@@ -1,7 +1,7 @@
 /** Read authorization: whether a caller may see a given message or event. */
 
 import type { Did } from '../../protocol/brand.ts';
-import { isCommons } from '../../protocol/environment.ts';
+import { isCommons } from '../../protocol/identity/environment.ts';
 import { type Access, hasRight } from './access.ts';
 
 /** The caller. Without `agent` it has only a token, and sees only public data unless it is the operator. */

@@ -1,7 +1,7 @@
 /** The status reports that a node serves over HTTP and to the CLI. Field names are stable. */
 
 import type { Did } from '../../protocol/brand.ts';
-import { describeReactionAlarm, reactionAlarm } from '../../protocol/thinking.ts';
+import { describeReactionAlarm, reactionAlarm } from '../../protocol/models/thinking.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
 export interface NodeViewInit {

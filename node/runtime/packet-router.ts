@@ -1,12 +1,12 @@
 /** Decodes each packet from another node and dispatches it to the service that handles it. */
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
-import { cutText } from '../../protocol/cut-text.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
 import { isKeeperPacket } from '../../protocol/raft/index.ts';
 import { receiptsSignature } from '../../protocol/records.ts';
-import { checkSignature } from '../../protocol/signing.ts';
+import { checkSignature } from '../../protocol/signing/signing.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { isCallPacket, judgeBundle } from './core/index.ts';
 import type { Modules } from './modules.ts';

@@ -1,7 +1,7 @@
 /** Completes a stored event for a reader: it adds names and the text of a claim, and removes what has been erased. */
 
 import type { Did, SpaceId } from '../../protocol/brand.ts';
-import { cutText } from '../../protocol/cut-text.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
 import { stepTextMax } from '../../protocol/timeline/index.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 import { blankTexts, type MeshEvent } from './core/index.ts';

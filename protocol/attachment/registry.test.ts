@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
 import type { Attachment } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import { AttachmentRegistry } from './registry.ts';
 
 const agent = 'agent' as Did;

@@ -5,11 +5,11 @@
 
 import type { Did, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { limits } from '../limits.ts';
 import { type Ignored, ignore, type Machine, type MachineInput } from '../machine.ts';
 import type { Attachment } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import { AgentTable } from './agent-table.ts';
 
 export type RegistryInput =

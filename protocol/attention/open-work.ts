@@ -4,7 +4,7 @@
  */
 
 import type { Did } from '../brand.ts';
-import { hashShare } from '../hash-share.ts';
+import { hashShare } from '../collections/hash-share.ts';
 import type { JobConcern, JobView, RequirementStatus } from '../job/job-view.ts';
 import { holderOf } from '../job/roles.ts';
 

@@ -1,7 +1,7 @@
 /** The messages and limits of the channel protocol, independent of the transport. */
 import { utf8 } from '../bytes.ts';
-import { toCanonicalJson } from '../canonical.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
+import { toCanonicalJson } from '../signing/canonical.ts';
 
 export type ChannelContent = string | Readonly<Record<string, unknown>>;
 

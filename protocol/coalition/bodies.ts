@@ -5,10 +5,10 @@
 import * as z from 'zod';
 import type { Did, MessageId } from '../brand.ts';
 import { amountSchema } from '../budget/amount.ts';
-import { type SignatureDomain, signingBytes } from '../canonical.ts';
 import { didField, fencingField, taskField } from '../contract-net/bodies.ts';
 import * as f from '../message-fields.ts';
-import type { SignatureClaim } from '../signing.ts';
+import { type SignatureDomain, signingBytes } from '../signing/canonical.ts';
+import type { SignatureClaim } from '../signing/signing.ts';
 
 /** Largest team, equal to the largest BFT roster. Larger groups need nested teams. */
 export const coalitionSizeMax = 31;

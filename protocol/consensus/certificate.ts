@@ -1,6 +1,6 @@
 /** Validates quorum certificates, and lists the signatures that the runtime must verify beforehand. */
 import { accept, type Checked, refuse } from '../errors.ts';
-import type { SignatureClaim } from '../signing.ts';
+import type { SignatureClaim } from '../signing/signing.ts';
 import { type ConsensusInstance, isOfInstance } from './instance.ts';
 import type { Certificate, ConsensusMessage, Proposal, Undecided, Vote } from './records.ts';
 import { recordBytes } from './sign-bytes.ts';

@@ -3,9 +3,9 @@
  * halves its size. Decoding returns a value or an error and never throws.
  */
 import type { Sha256 } from '../brand.ts';
-import { toCanonicalJson } from '../canonical.ts';
 import { compileIfHot } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
+import { toCanonicalJson } from '../signing/canonical.ts';
 import {
   type Certificate,
   type CertificateWire,

@@ -1,7 +1,7 @@
 /** Validates incoming votes and proposals against the instance, stores them, and turns equivocation into evidence. */
 
 import type { Did } from '../brand.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { checkCertificate } from './certificate.ts';
 import { checkEvidence, culpritOf, findAmnesia } from './evidence.ts';
 import { isOfInstance } from './instance.ts';

@@ -1,7 +1,7 @@
 /** Inputs, effects and settings of the consensus machine. */
 import type { Did, Sha256 } from '../brand.ts';
 import type { CancelTimer, Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../machine.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import type { ConsensusInstance } from './instance.ts';
 import type {
   Certificate,

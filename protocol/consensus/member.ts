@@ -1,5 +1,5 @@
 /** The state shared by the components of one member's state machine: settings, logs and the effect buffer. */
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import type { CancelTimer, SetTimer } from '../machine.ts';
 import type { InstanceName } from './instance.ts';
 import type { ConsensusComponents, ConsensusEffect, ConsensusInit } from './machine-types.ts';

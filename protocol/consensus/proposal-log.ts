@@ -1,7 +1,7 @@
 /** The proposals of one instance, one per round, and the values that are known with their ids. */
 
 import type { Sha256 } from '../brand.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { isDoubleProposal } from './evidence.ts';
 import { type ConsensusInstance, isOfInstance, proposerIndex } from './instance.ts';
 import type { ConsensusComponents } from './machine-types.ts';

@@ -9,7 +9,7 @@ import { compareText, toHex, utf8 } from '../bytes.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import * as f from '../message-fields.ts';
 import type { Keys } from '../ports.ts';
-import { hashObject } from '../signing.ts';
+import { hashObject } from '../signing/signing.ts';
 import { faultMax, rosterMax, rosterMin } from './quorum.ts';
 
 /** The name of the selection rule. It is part of the roster's hash, so a different rule gives a different roster. */

@@ -1,12 +1,12 @@
 /**
- * Fast serialization of the bytes to sign. The result equals `signingBytes` in protocol/canonical.ts, which a test
+ * Fast serialization of the bytes to sign. The result equals `signingBytes` in protocol/signing/canonical.ts, which a test
  * checks. Listing the keys in sorted order lets `JSON.stringify` do the work, since RFC 8785 and ECMAScript agree on
  * strings and integers.
  */
 import type { Did } from '../brand.ts';
 import { pooledUtf8, toBase64Url } from '../bytes.ts';
-import type { SignatureDomain } from '../canonical.ts';
 import type { Keys } from '../ports.ts';
+import type { SignatureDomain } from '../signing/canonical.ts';
 import type { UnsignedProposal, UnsignedUndecided, UnsignedVote } from './records.ts';
 
 export const voteDomain: SignatureDomain = 'amp/1/vote';

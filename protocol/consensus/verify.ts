@@ -7,7 +7,7 @@ import type { Did, Sha256 } from '../brand.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { Keys } from '../ports.ts';
 import { attachmentSchema, attachmentSignature } from '../records.ts';
-import { checkSignature, hashObject } from '../signing.ts';
+import { checkSignature, hashObject } from '../signing/signing.ts';
 import { checkCertificate, listConsensusSignatures } from './certificate.ts';
 import { decodeConsensusMessage } from './decode.ts';
 import { checkEvidence, culpritOf } from './evidence.ts';

@@ -7,7 +7,7 @@
  */
 
 import type { Sha256 } from '../brand.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import type { ConsensusInstance } from './instance.ts';
 import { bitCount } from './quorum.ts';
 import type { Certificate, UnsignedVote, Vote, VoteType } from './records.ts';

@@ -1,7 +1,7 @@
 /** Classifies bids, computes their content hashes, and implements the commitment for sealed bids. */
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import type { Keys } from '../ports.ts';
-import { hashObject } from '../signing.ts';
+import { hashObject } from '../signing/signing.ts';
 import type { Bid, BidOffer } from './bodies.ts';
 
 export type BidForm = 'open' | 'sealed' | 'opening' | 'malformed';

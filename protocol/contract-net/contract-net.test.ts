@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import type { Did, MessageId } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
-import { encodeDid } from '../did.ts';
+import { encodeDid } from '../identity/did.ts';
 import type { Keys } from '../ports.ts';
 import {
   type Award,

@@ -5,7 +5,7 @@
 import type { Did } from '../brand.ts';
 import { ignore, type Machine, type MachineInput, type ShellEffect, type TimerFired } from '../machine.ts';
 import type { Keys } from '../ports.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import { type BallotCertificate, checkBallot, closeDecision, hashDecision } from './decision-certificate.ts';
 import { electLeader } from './leader.ts';
 import type { Ballot, DecisionRecord, TieBreak } from './records.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import {
   convergenceDefault,
   type DebateContribution,

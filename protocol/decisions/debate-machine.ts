@@ -14,7 +14,7 @@ import {
   type SetTimer,
   type TimerFired,
 } from '../machine.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import type { DecisionRule, Voter } from './records.ts';
 
 export const debatePhases = ['propose', 'critique', 'revise'] as const;

@@ -7,7 +7,7 @@ import { matchReceived } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { Keys } from '../ports.ts';
 import { attachmentSchema } from '../records.ts';
-import { checkSignature, hashObject } from '../signing.ts';
+import { checkSignature, hashObject } from '../signing/signing.ts';
 import { electLeader } from './leader.ts';
 import {
   type Ballot,

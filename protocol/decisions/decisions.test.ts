@@ -5,7 +5,7 @@ import type { Did } from '../brand.ts';
 import { fromBase64Url, toBase64Url } from '../bytes.ts';
 import type { MachineEffect } from '../machine.ts';
 import type { Keys } from '../ports.ts';
-import { signObject, type Verified } from '../signing.ts';
+import { signObject, type Verified } from '../signing/signing.ts';
 import { BallotMachine } from './ballot-machine.ts';
 import { checkBallot, closeDecision, hashDecision, verifyBallotCertificate } from './decision-certificate.ts';
 import { gatherEscalation } from './escalation.ts';

@@ -9,7 +9,7 @@ import { matchReceived } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { Keys } from '../ports.ts';
 import { type Attachment, attachmentSchema, attachmentSignature } from '../records.ts';
-import { checkSignature } from '../signing.ts';
+import { checkSignature } from '../signing/signing.ts';
 import type { BallotCertificate } from './decision-certificate.ts';
 import { votersMax } from './records.ts';
 

@@ -1,9 +1,9 @@
 /** The signed records of a simple vote: the decision, its ballots, a tie-break and a person's approval. */
 import * as z from 'zod';
 import type { Did } from '../brand.ts';
-import { type SignatureDomain, signingBytes } from '../canonical.ts';
 import * as f from '../message-fields.ts';
-import type { SignatureClaim } from '../signing.ts';
+import { type SignatureDomain, signingBytes } from '../signing/canonical.ts';
+import type { SignatureClaim } from '../signing/signing.ts';
 
 /** The largest electorate, limited by what fits in one certificate. A heuristic value. */
 export const votersMax = 256;

@@ -1,5 +1,5 @@
 /** The dead-letter queue: undeliverable messages with their reasons, retained until they are resent or evicted. */
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { type DeadLetter, eraseDead, saveDead } from './saved-mail.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 

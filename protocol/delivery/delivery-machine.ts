@@ -6,7 +6,7 @@
 
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { ignore, type Machine } from '../machine.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { type DeliveryWindow, Mailbox, type WaitingMail } from './mailbox.ts';

@@ -1,7 +1,7 @@
 /** One agent's queue of incoming messages on this node, and its window of in-flight deliveries. */
 
-import { CompactMap } from '../compact-map.ts';
-import { FairShare } from '../fair-share.ts';
+import { CompactMap } from '../collections/compact-map.ts';
+import { FairShare } from '../collections/fair-share.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
 export interface WaitingMail {

@@ -4,7 +4,7 @@
  * agent therefore does not block other traffic.
  */
 import type { Did } from '../brand.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import type { Mail } from './types.ts';
 
 export class OutboxCapacity {

@@ -3,7 +3,7 @@
  * `processed` receipt that comes long after the delivery.
  */
 import type { Did, MessageId, NodeId } from '../brand.ts';
-import { LongCompactMap } from '../compact-map.ts';
+import { LongCompactMap } from '../collections/compact-map.ts';
 import type { Mail } from './types.ts';
 
 export type DeliveredLevel = 'delivered' | 'processed';

@@ -4,9 +4,9 @@
  */
 
 import type { Did } from '../brand.ts';
-import { cutText } from '../cut-text.ts';
-import { hashShare } from '../hash-share.ts';
+import { hashShare } from '../collections/hash-share.ts';
 import type { FileReference } from '../messages.ts';
+import { cutText } from '../text/cut-text.ts';
 import type { JobMessage } from './messages.ts';
 import { type JobOffer, listUnread } from './offer.ts';
 

@@ -3,8 +3,8 @@
  * running job as a reader.
  */
 import { utf8 } from '../bytes.ts';
-import { toCanonicalJson } from '../canonical.ts';
 import type { Envelope } from '../messages.ts';
+import { toCanonicalJson } from '../signing/canonical.ts';
 
 export interface AskFacts {
   readonly baseCommit?: string | undefined;

@@ -3,7 +3,7 @@
  * open, no part is outdated, and a quiet period has passed. Abandoned items are not waited for but are reported.
  * Heartbeats extend a job, and an idle timeout ends it.
  */
-import { cutText } from '../cut-text.ts';
+import { cutText } from '../text/cut-text.ts';
 import { listGivenUp } from './coordination.ts';
 import type { JobView, RequirementStatus, WantedChange } from './job-view.ts';
 import { listOutdated } from './outdated.ts';

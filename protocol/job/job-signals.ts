@@ -4,8 +4,8 @@
  */
 
 import type { Did } from '../brand.ts';
-import { cutText } from '../cut-text.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
+import { cutText } from '../text/cut-text.ts';
 import { type JobMessage, readJobMessage } from './messages.ts';
 
 /** A member's announcement that it is working on something, valid until a given time. */

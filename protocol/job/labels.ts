@@ -1,5 +1,5 @@
 /** The results of a vote on each of many items, and their table for people. */
-import { stringifyCsv } from '../csv.ts';
+import { stringifyCsv } from '../formatting/csv.ts';
 import type { Asked, ReplyTally } from '../selection/index.ts';
 import type { TeamView } from './team.ts';
 

@@ -6,9 +6,9 @@
  */
 
 import * as z from 'zod';
-import { toCanonicalJson } from '../canonical.ts';
 import { didField } from '../contract-net/bodies.ts';
 import { compileIfHot } from '../decode.ts';
+import { toCanonicalJson } from '../signing/canonical.ts';
 
 import {
   briefSchema,

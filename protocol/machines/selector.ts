@@ -1,6 +1,6 @@
 /** The selector `on`: names, patterns, ranges, labels and clusters. `,` unites, `&` intersects and `!` excludes. */
 import { AmpError } from '../errors.ts';
-import { oneLine } from '../fence.ts';
+import { oneLine } from '../models/fence.ts';
 import { foldNames } from './fold-names.ts';
 import type { Machine } from './machine.ts';
 

@@ -1,7 +1,7 @@
 /** The message types for scheduling calls to a model server. */
 import * as f from '../message-fields.ts';
-import { slotBodies } from '../model-slots.ts';
-import { modelServerSchema } from '../shared-models.ts';
+import { slotBodies } from '../models/model-slots.ts';
+import { modelServerSchema } from '../models/shared-models.ts';
 import { withNode } from './define.ts';
 
 export const slotTypes = {

@@ -1,9 +1,9 @@
 /** The signed, expiring statement with which the members of a job act with their requester's permissions. */
 import * as z from 'zod';
-import type { SignatureDomain } from '../canonical.ts';
-import { encodeDid } from '../did.ts';
+import { encodeDid } from '../identity/did.ts';
 import * as f from '../message-fields.ts';
 import { attachmentSchema } from '../records.ts';
+import type { SignatureDomain } from '../signing/canonical.ts';
 import { credentialSchema, signatureField } from './identity.ts';
 
 /** With the requester, this stays below the 32 nodes from which a space's entries are gossiped to the whole mesh. */

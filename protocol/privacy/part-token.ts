@@ -3,8 +3,8 @@
  * it, in any language. An older node does not know such a token, so the part fails instead of being open.
  */
 import * as z from 'zod';
-import { isDid } from '../did.ts';
 import { AmpError } from '../errors.ts';
+import { isDid } from '../identity/did.ts';
 import { personNamePattern } from './identity.ts';
 
 export interface PartRule {

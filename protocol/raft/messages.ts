@@ -6,7 +6,7 @@ import * as z from 'zod';
 import type { NodeId } from '../brand.ts';
 import { readUtf8, utf8, utf8Lines } from '../bytes.ts';
 import { compileIfHot } from '../decode.ts';
-import { didPattern } from '../did.ts';
+import { didPattern } from '../identity/did.ts';
 import type { Persist } from '../machine.ts';
 import * as f from '../message-fields.ts';
 import type { StoreCall } from './external/work-store.ts';

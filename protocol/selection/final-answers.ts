@@ -1,5 +1,5 @@
 /** Finds the final answer in each of several independent replies, and groups the replies that agree. It needs no LLM. */
-import { oneLine } from '../fence.ts';
+import { oneLine } from '../models/fence.ts';
 import {
   findData,
   findMarkedAnswer,

@@ -1,6 +1,6 @@
 /** Which requests are the same task. Evidence from one task gives no confidence in another. */
 import { compareText } from '../bytes.ts';
-import { hashShare } from '../hash-share.ts';
+import { hashShare } from '../collections/hash-share.ts';
 import type { Asked } from './final-answers.ts';
 
 /** Records and plans name a label by its position in this list, so that the order of the options does not matter. */

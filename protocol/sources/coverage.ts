@@ -1,7 +1,7 @@
 /** What a source has read for one request, and what it has not. Every reply has it. */
 import * as z from 'zod';
-import { countOf } from '../count-of.ts';
-import { oneLine } from '../fence.ts';
+import { countOf } from '../formatting/count-of.ts';
+import { oneLine } from '../models/fence.ts';
 import { severities } from './severities.ts';
 
 const readMax = 16;

@@ -1,5 +1,5 @@
 /** Masking makes different values equal, so a filter, a join or a distinct count on them is incomplete. */
-import { oneLine } from '../fence.ts';
+import { oneLine } from '../models/fence.ts';
 import type { Gap } from './coverage.ts';
 
 /** A query may have changed the mask's case, and `field` drops its last bracket. */

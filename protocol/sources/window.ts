@@ -1,7 +1,8 @@
 /** The time window of a question. */
-import { parseDurationMs } from '../duration.ts';
+
 import { AmpError } from '../errors.ts';
-import { oneLine } from '../fence.ts';
+import { parseDurationMs } from '../formatting/duration.ts';
+import { oneLine } from '../models/fence.ts';
 
 /** Unix ms. Both ends are included. */
 export interface TimeWindow {

@@ -1,10 +1,10 @@
 /** The contents of one space: its membership and its message log, with a digest for anti-entropy. */
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { readPrivateOwners } from '../privacy/index.ts';
 import type { Members } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 
 /** A signed message in a space, with the fields that the state machine needs. */
 export interface SpaceEntry {

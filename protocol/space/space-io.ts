@@ -3,7 +3,7 @@
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import type { CancelTimer, Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../machine.ts';
 import type { Members } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import type { SavedMembers, SpaceDigest, SpaceEntry } from './space-content.ts';
 
 /** The replication messages between the nodes that hold a space. */

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import type { Members } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import { entryKeyOf, type SpaceEntry } from './space-content.ts';
 import type { SpaceEffect } from './space-io.ts';
 import { SpaceMachine } from './space-machine.ts';

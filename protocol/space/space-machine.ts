@@ -6,10 +6,10 @@
 
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
-import { CompactMap } from '../compact-map.ts';
+import { CompactMap } from '../collections/compact-map.ts';
 import { ignore, type Machine } from '../machine.ts';
 import type { Members } from '../records.ts';
-import type { Verified } from '../signing.ts';
+import type { Verified } from '../signing/signing.ts';
 import {
   addAuthors,
   addEntry,

@@ -1,5 +1,5 @@
 /** Describes the machines that are suspected, lost or back. Each node judges alone, and the first one is quoted. */
-import { countOf } from '../count-of.ts';
+import { countOf } from '../formatting/count-of.ts';
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
 import { RecentMap } from './recent-map.ts';
 

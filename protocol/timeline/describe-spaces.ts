@@ -1,5 +1,5 @@
 /** Describes the members and messages of a space, such as that of a job. */
-import { cutText } from '../cut-text.ts';
+import { cutText } from '../text/cut-text.ts';
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
 import { RecentMap } from './recent-map.ts';
 

@@ -1,5 +1,5 @@
 /** Describes votes. Several nodes log the same question, ballot and outcome, and each is described once. */
-import { countOf } from '../count-of.ts';
+import { countOf } from '../formatting/count-of.ts';
 import { type LoggedEvent, listMissing, nameIn, type Sentence } from './entry.ts';
 import { RecentMap } from './recent-map.ts';
 import { listedMax } from './work-step.ts';

@@ -1,7 +1,7 @@
 /** Describes the steps of coalitions and contracts. */
 
-import { countOf } from '../count-of.ts';
-import { describeSpent, reactionAlarm } from '../thinking.ts';
+import { countOf } from '../formatting/count-of.ts';
+import { describeSpent, reactionAlarm } from '../models/thinking.ts';
 import { type LoggedEvent, listMissing, nameIn, type Sentence } from './entry.ts';
 import type { AwardReason, ReportedBid, WorkStep } from './work-step.ts';
 

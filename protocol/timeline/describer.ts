@@ -1,6 +1,6 @@
 /** Turns the events of one or more nodes into the entries of a timeline. */
 
-import { countOf } from '../count-of.ts';
+import { countOf } from '../formatting/count-of.ts';
 import { createClaimDescriber } from './describe-claims.ts';
 import { createMachineDescriber } from './describe-machines.ts';
 import { createSpaceDescriber } from './describe-spaces.ts';

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { talliesForm } from '../auction/tallies.ts';
 import * as f from '../message-fields.ts';
-import { usageForm } from '../thinking.ts';
+import { usageForm } from '../models/thinking.ts';
 
 /** The node takes `report_work`, and `filter.hops` in the query `discover`. */
 export const timelineFeature = 'timeline';

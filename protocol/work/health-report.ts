@@ -1,5 +1,5 @@
 /** What a node or a queue reports about sick workers. */
-import { printableLine } from '../printable.ts';
+import { printableLine } from '../formatting/printable.ts';
 import type { Avoidance } from './worker-health.ts';
 
 /** The node takes `track_work`, and answers the query `health`. */

@@ -1,4 +1,4 @@
-"""The names of agents, skills, states and topics within an environment. See protocol/environment.ts."""
+"""The names of agents, skills, states and topics within an environment. See protocol/identity/environment.ts."""
 
 import os
 import re

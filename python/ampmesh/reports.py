@@ -1,4 +1,4 @@
-"""Sends reports to a requester's account. protocol/thinking.ts describes them."""
+"""Sends reports to a requester's account. protocol/models/thinking.ts describes them."""
 
 import asyncio
 import hashlib

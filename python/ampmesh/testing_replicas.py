@@ -84,7 +84,7 @@ class Deployment:
             await self._mesh._start({replica: node}, stack)
 
     async def _certify(self, connection: Connection) -> None:
-        """protocol/instance-proof.ts describes the proof."""
+        """protocol/identity/instance-proof.ts describes the proof."""
         owner = self._owner
         issuer = base64.urlsafe_b64encode(hashlib.sha256(owner.did.encode()).digest()).decode()[:20]
         scope = {"owner": owner.did, "environment": "", "deployment": "test"}

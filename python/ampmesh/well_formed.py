@@ -1,4 +1,4 @@
-"""Cuts and mends texts, as protocol/cut-text.ts and mend-texts.ts do. Half a surrogate pair cannot be signed."""
+"""Cuts and mends texts, as protocol/text/cut-text.ts and mend-texts.ts do. Half a surrogate pair cannot be signed."""
 
 import json
 from collections.abc import Sequence

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 
 export interface CardInit {
   readonly name: string;

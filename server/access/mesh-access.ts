@@ -1,7 +1,7 @@
 /** What one machine tells trusted ones of its parts and expectations, and how they read that. It names no path. */
 import * as z from 'zod';
 import type { AccessFacts, MachineReport } from '../../node/access/index.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { sourceRuleSchema } from '../../protocol/privacy/index.ts';
 import { type Expectation, findNamed, findShares, readExpectations } from './expectations.ts';
 import { type ListedResource, listResources } from './list-resources.ts';

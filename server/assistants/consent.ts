@@ -1,7 +1,7 @@
 /** What an assistant's owner has allowed. `mcp install` writes it as flags of `ampmesh mcp`, and without them nothing is. */
 import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { dailySchema, partRuleFields } from '../../protocol/privacy/index.ts';
-import { suggest } from '../../protocol/suggest.ts';
 
 const shareKinds = ['work', 'lessons', 'graph', 'memory', 'queries'] as const;
 export type ShareKind = (typeof shareKinds)[number];

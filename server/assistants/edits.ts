@@ -2,7 +2,7 @@
 import { listFreshEdits } from '../../apps/build/board/file-traces.ts';
 import type { Board } from '../../apps/build/board/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { fenceText, oneLine } from '../../protocol/fence.ts';
+import { fenceText, oneLine } from '../../protocol/models/fence.ts';
 import { predictClashes } from '../../protocol/negotiation/index.ts';
 import { readWork } from '../mcp/announcements.ts';
 import type { Reminder } from './reminders.ts';

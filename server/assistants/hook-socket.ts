@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { reasonOf } from '../../client/connection/index.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import {
   type HookEvent,
   type HookInput,

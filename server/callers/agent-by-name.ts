@@ -1,9 +1,9 @@
 /** Resolves an agent's name, as people and models use it, to its DID. */
 import { type Agent, type AttachedAgent, onePerAgent } from '../../client/connection/index.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
+import { isDid } from '../../protocol/identity/did.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 
 /** The most that a node lists at once. */
 const listedMax = 1_000;

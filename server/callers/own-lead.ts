@@ -15,7 +15,7 @@ import type { IntegrationHandler, IntegrationHost } from '../../node/http/integr
 import { type Access, hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import * as f from '../../protocol/message-fields.ts';
-import { matchModels } from '../../protocol/shared-models.ts';
+import { matchModels } from '../../protocol/models/shared-models.ts';
 import { accessOfCall, type Callers } from './callers.ts';
 import type { IntegrationCaller } from './delegate.ts';
 

@@ -2,7 +2,7 @@
 import type { RunnerEvent } from '../../apps/jobs/ask/index.ts';
 import { makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { askForCaller, type CallerAnswer, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import type { Delegate, IntegrationCaller } from '../callers/delegate.ts';

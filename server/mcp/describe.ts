@@ -4,9 +4,9 @@
  */
 
 import type { AttachedAgent } from '../../client/connection/index.ts';
-import { type ForeignText, fenceText, oneLine } from '../../protocol/fence.ts';
 import { describeLacks } from '../../protocol/job/verdict.ts';
 import type { FileReference } from '../../protocol/messages.ts';
+import { type ForeignText, fenceText, oneLine } from '../../protocol/models/fence.ts';
 import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
 import type { InboxMessage, SentMessage } from './mailbox.ts';

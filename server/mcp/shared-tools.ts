@@ -2,7 +2,7 @@
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import * as z from 'zod';
 import { callTool, describeFoundTools, searchTools } from '../../client/tools/index.ts';
-import { fenceText } from '../../protocol/fence.ts';
+import { fenceText } from '../../protocol/models/fence.ts';
 import type { McpCall } from './mcp-call.ts';
 
 /** Many clients end a call after a minute without progress. */

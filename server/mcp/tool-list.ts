@@ -2,7 +2,7 @@
 import type { Tool } from '@modelcontextprotocol/server';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import type { McpTool } from './mcp-call.ts';
 import { type ShortEntry, shortList } from './short-list.ts';
 

@@ -1,9 +1,9 @@
 /** Writes a job's answer as an OpenAI chat completion, in one response or as server-sent events. */
 
 import type { Response } from 'express';
-import { oneLine } from '../../protocol/fence.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
 import { verdicts } from '../../protocol/job/verdict.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 import { type ChatRequest, correctionMark } from './chat-request.ts';
 import type { JobListeners } from './open-jobs.ts';

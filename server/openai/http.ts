@@ -9,7 +9,7 @@ import { type Agent, makeId, reasonOf } from '../../client/connection/index.ts';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
-import { suggestAutoModel } from '../../protocol/shared-models.ts';
+import { suggestAutoModel } from '../../protocol/models/shared-models.ts';
 import { findAgentByName, listAllAgents, listRivals } from '../callers/agent-by-name.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import type { Callers } from '../callers/callers.ts';

@@ -1,5 +1,5 @@
 /** The IPC messages between the supervisor and a process that hosts parts. */
-import type { LocalNode } from '../../protocol/local-node.ts';
+import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import type { PartHealth } from './service-client.ts';
 import type { ServiceState } from './service-file.ts';
 

@@ -20,7 +20,7 @@ import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { forgetAgent } from './forget-removed.ts';
 import { moveExclusions } from './move-exclusions.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../../protocol/suggest.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { resolveSettings, type SettingName, settingNames, settings, toVariable } from '../settings.ts';
 import { serviceFile } from './service-client.ts';
 import { resolveStatePath, type ServiceState } from './service-file.ts';

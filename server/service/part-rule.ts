@@ -1,6 +1,6 @@
 /** Gives a part its rule. The node enforces the rule that is attached to the token with which the part connects. */
 import { accessOf, type NodeAccess, readTokenFile } from '../../node/local/local-nodes.ts';
-import type { LocalNode } from '../../protocol/local-node.ts';
+import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import { attachPartRule } from '../../protocol/privacy/index.ts';
 import { describeEntry } from './part-kinds.ts';
 import type { PartEntry } from './service-file.ts';

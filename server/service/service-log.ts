@@ -1,6 +1,6 @@
 /** The log of the service and its parts: lines of `TIME<tab>PART<tab>TEXT`, in a current and a previous file. */
 import { appendFileSync, existsSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { logFile } from './service-client.ts';
 
 const fileBytesMax = 2 * 2 ** 20;

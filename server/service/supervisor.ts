@@ -23,7 +23,7 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { lowMemoryLaunch } from '../../node/local/shrink-when-idle.ts';
 import { markStarted } from '../../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
-import type { LocalNode } from '../../protocol/local-node.ts';
+import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import { describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { resolveSettings } from '../settings.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';

@@ -3,7 +3,7 @@ import { listEditsByAgent } from '../../apps/build/board/file-traces.ts';
 import { describeLimits, listDocuments } from '../../apps/documents/client/index.ts';
 import { listOpenAssistants } from '../../apps/sources/client/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
-import { isDid } from '../../protocol/did.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import { digestOf, withoutDigests } from '../assistants/notes/lesson.ts';
 import { findClaim, isDisputed, listPublished } from '../assistants/notes/lesson-claims.ts';
 import { isLessonFile } from '../assistants/notes/note-folders.ts';

@@ -5,7 +5,7 @@ import { excludesRequester, readDirectory, searchDocuments } from '../../apps/do
 import { connectSources, listSources } from '../../apps/sources/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { lostAfterMs } from '../../protocol/liveness.ts';
+import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import { did } from '../../protocol/message-fields.ts';
 import type { Sources } from '../../protocol/sources/index.ts';
 import { takeFinalResult, takeFirstResult } from './final-results.ts';

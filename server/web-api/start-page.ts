@@ -2,7 +2,7 @@
 import { listOwners } from '../../apps/documents/client/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import type { Observability } from '../../node/observability/index.ts';
-import { isProofCapability } from '../../protocol/instance-proof.ts';
+import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import { listPublic } from './agents.ts';
 import type { StartPage } from './browser/api-types.ts';
 import type { PageViewer } from './person.ts';

@@ -1,7 +1,7 @@
 /** Validates a behaviour before a run: its module must load and must create agents. */
 import { createContext, Script } from 'node:vm';
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import { RandomStream } from '../clock/random.ts';
 import type { BehaviourProgram } from './program.ts';
 import { Realm } from './realm.ts';

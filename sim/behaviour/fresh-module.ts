@@ -1,8 +1,8 @@
 /** Loads a user's module so that no variable outlives a run, and maps errors to locations in the user's files. */
 
-import { type BehaviourSettings, fitSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { agentMark, listExportedAgents } from '../../protocol/study.ts';
+import { type BehaviourSettings, fitSettings } from '../../protocol/programs/behaviour.ts';
+import { agentMark, listExportedAgents } from '../../protocol/programs/study.ts';
 import { CallFailure } from '../llm/index.ts';
 import { settingsHook } from './declared-settings.ts';
 import { type Exports, ModuleContext } from './module-context.ts';

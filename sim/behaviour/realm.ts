@@ -1,4 +1,6 @@
 /** A behaviour's module for one run: its agents, the environment that they share, and its observer. */
+
+import { AmpError } from '../../protocol/errors.ts';
 import {
   type Behaviour,
   type BehaviourContext,
@@ -6,14 +8,13 @@ import {
   type BehaviourSettings,
   findBehaviourFault,
   type Heard,
-} from '../../protocol/behaviour.ts';
-import { AmpError } from '../../protocol/errors.ts';
+} from '../../protocol/programs/behaviour.ts';
 import type {
   EnvironmentContext,
   ObserverContext,
   StepAgent,
   StepObserverContext,
-} from '../../protocol/study.ts';
+} from '../../protocol/programs/study.ts';
 import { badBehaviour, FreshModule } from './fresh-module.ts';
 import { MisnamedHandlers } from './misnamed-handlers.ts';
 import { OutsideReader } from './outside.ts';

@@ -17,7 +17,7 @@ import type {
   Undecided,
   Vote,
 } from '../../protocol/consensus/index.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { SimKernel } from '../clock/kernel.ts';
 import type { Engine } from './engine.ts';
 import { createFakeKeys, type FakeKeys, valueIdOf } from './fake-keys.ts';

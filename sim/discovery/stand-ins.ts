@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import type { CapabilityDraft } from '../../discovery/capability-record.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import type { Keys } from '../../protocol/ports.ts';
 
 export function hashParts(...parts: (string | Uint8Array)[]): Uint8Array {

@@ -1,6 +1,6 @@
 /** Agent addresses in the light mode. They are valid DIDs that end in the agent's index, so no lookup table is needed. */
 import type { Did } from '../../protocol/brand.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 
 const alphabet = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
 /** Four base-58 digits number eleven million agents. */

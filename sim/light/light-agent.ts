@@ -1,6 +1,7 @@
 /** One agent of the light mode. It is also the context of its behaviour, which keeps an agent at a few hundred bytes. */
-import type { Said, ThinkingContext } from '../../protocol/behaviour.ts';
+
 import type { Did } from '../../protocol/brand.ts';
+import type { Said, ThinkingContext } from '../../protocol/programs/behaviour.ts';
 import type { RandomStream } from '../clock/random.ts';
 
 /** The operations behind an agent's context. */

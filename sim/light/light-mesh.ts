@@ -3,12 +3,12 @@
  * spaces, traces and votes. If no packet can be lost, a message costs one event and no acknowledgement.
  */
 import type { VectorSource } from '../../discovery/vector-source.ts';
-import type { Behaviour, Heard, Said } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import { planResendMs } from '../../protocol/delivery/retry.ts';
 import type { Refusal } from '../../protocol/errors.ts';
 import { type EdgeMessageOf, isEdgeType } from '../../protocol/messages.ts';
+import type { Behaviour, Heard, Said } from '../../protocol/programs/behaviour.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
 import type { Thinker } from '../llm/index.ts';

@@ -1,10 +1,10 @@
 /** Votes in the light mode. The requester counts unsigned ballots with the same rules and tie-breaker as a node. */
 import { recordRules } from '../../node/runtime/decisions/index.ts';
-import type { Heard } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { type Ballot, type DecisionRecord, electLeader, tally } from '../../protocol/decisions/index.ts';
 import type { Refusal } from '../../protocol/errors.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
+import type { Heard } from '../../protocol/programs/behaviour.ts';
 import { hashBytes } from '../shell/sim-keys.ts';
 import { needsFullMode } from './light-agent.ts';
 import type { LightWorld } from './light-world.ts';

@@ -5,7 +5,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import { planResendMs } from '../../protocol/delivery/retry.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';

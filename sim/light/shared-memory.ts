@@ -24,7 +24,7 @@ import {
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { hashBytes } from '../shell/sim-keys.ts';
 import { envelopeBytes, type LightWorld } from './light-world.ts';

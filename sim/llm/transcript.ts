@@ -1,6 +1,6 @@
 /** The LLM calls of a run as plain data, with their tokens and cost. */
 import type { RecordedAnswer } from '../../analysis/recording.ts';
-import type { ChatMessage } from '../../protocol/study.ts';
+import type { ChatMessage } from '../../protocol/programs/study.ts';
 import type { CallUsage } from './model-settings.ts';
 import type { Asked } from './thread-channel.ts';
 

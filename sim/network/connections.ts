@@ -2,8 +2,12 @@
  * What libp2p costs on top of the links: headers, handshakes, keep-alive traffic, relays for hidden nodes, and the limit on
  * connections. The sizes come from real nodes; `ampmesh bench links` compares the two.
  */
-import { CallPartners, chooseEvicted, planConnectionsMax } from '../../protocol/connection-limit.ts';
-import { connectRoundTrips } from '../../protocol/travel-time.ts';
+import {
+  CallPartners,
+  chooseEvicted,
+  planConnectionsMax,
+} from '../../protocol/connections/connection-limit.ts';
+import { connectRoundTrips } from '../../protocol/connections/travel-time.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
 import { type LinkModel, lost } from './link-model.ts';

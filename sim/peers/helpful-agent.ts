@@ -7,7 +7,7 @@ import {
   type BehaviourContext,
   defineBehaviour,
   type Heard,
-} from '../../protocol/behaviour.ts';
+} from '../../protocol/programs/behaviour.ts';
 import { capabilityOf } from './capability-texts.ts';
 
 /** The invitation goals that distinguish a job's space from a long-lived space. */

@@ -13,7 +13,7 @@ export {
   type BehaviourContext,
   defineBehaviour,
   type Heard,
-} from '../../protocol/behaviour.ts';
+} from '../../protocol/programs/behaviour.ts';
 export { linkPeers, PeerWorld, type PeerWorldInit } from './peer-world.ts';
 export { peersModel, runInMode, runPeers } from './peers-model.ts';
 export type { PeersScenario } from './peers-scenario.ts';

@@ -3,8 +3,8 @@
  * is delivered twice, and that no acknowledged message is lost.
  */
 
-import type { Heard } from '../../protocol/behaviour.ts';
 import type { NodeId } from '../../protocol/brand.ts';
+import type { Heard } from '../../protocol/programs/behaviour.ts';
 import { type Breach, type Checker, Coverage } from '../check/invariants.ts';
 import type { PeerWorld } from './peer-world.ts';
 import type { SeenAgent, Witness } from './sim-agent.ts';

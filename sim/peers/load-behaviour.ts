@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
+import { AmpError } from '../../protocol/errors.ts';
 import {
   type BehaviourFactory,
   type BehaviourSettings,
   findBehaviourFault,
   fitSettings,
-} from '../../protocol/behaviour.ts';
-import { AmpError } from '../../protocol/errors.ts';
+} from '../../protocol/programs/behaviour.ts';
 
 export type ReadBehaviour =
   | { readonly ok: true; readonly value: BehaviourFactory }

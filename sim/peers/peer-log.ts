@@ -3,8 +3,9 @@
  * When the log is full, it drops every second conversation, so that the remaining ones are complete and spread over the
  * run. The first event reports how many remain.
  */
-import type { Heard } from '../../protocol/behaviour.ts';
+
 import type { NodeId } from '../../protocol/brand.ts';
+import type { Heard } from '../../protocol/programs/behaviour.ts';
 import { conversationsMax, drawnEdgesMax, drawnNodesMax } from '../light/run-log.ts';
 import type { RunEvent, RunResult, Topology } from '../scenario/model.ts';
 import type { PeerWorld } from './peer-world.ts';

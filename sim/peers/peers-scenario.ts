@@ -1,9 +1,9 @@
 /** The keys and validation of a `peers` scenario. */
 import { readFileSync } from 'node:fs';
 import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { meshModelPrefix } from '../../protocol/shared-models.ts';
+import { meshModelPrefix } from '../../protocol/models/shared-models.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import {
   type BehaviourProgram,
   FreshModule,

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { parse as parseCsv } from 'csv-parse/sync';
 import { parse as parseYaml } from 'yaml';
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 import type { RandomStream } from '../clock/random.ts';
 import {

@@ -2,12 +2,12 @@
 
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { attachmentBytes, LocalAgent } from '../../node/runtime/presence/index.ts';
-import type { Behaviour, Heard, ThinkingContext } from '../../protocol/behaviour.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
-import { LongCompactMap } from '../../protocol/compact-map.ts';
+import { LongCompactMap } from '../../protocol/collections/compact-map.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
+import type { Behaviour, Heard, ThinkingContext } from '../../protocol/programs/behaviour.ts';
 import type { TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';

@@ -4,7 +4,7 @@
  */
 import { createCipheriv, createDecipheriv, hash } from 'node:crypto';
 import { toHex } from '../../protocol/bytes.ts';
-import { decodeDid, encodeDid } from '../../protocol/did.ts';
+import { decodeDid, encodeDid } from '../../protocol/identity/did.ts';
 import type { Keys } from '../../protocol/ports.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { Loop } from './event-loop.ts';

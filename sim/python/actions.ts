@@ -1,5 +1,5 @@
 /** What the Python process asks of the simulator. This format is private, and changes with `python/ampmesh/virtual`. */
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 
 /** `id` names the receiver of the events that follow from the action. */
 export type NetworkAction =

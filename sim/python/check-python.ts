@@ -1,6 +1,7 @@
 /** Validates a scenario with a Python file before its runs. */
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+
 import { AmpError } from '../../protocol/errors.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import { type BehaviourProgram, readProgram } from '../behaviour/index.ts';
 import { PeerWorld } from '../peers/peer-world.ts';
 import type { Fail } from '../scenario/model.ts';

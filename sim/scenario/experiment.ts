@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { idOf } from '../../analysis/recording.ts';
-import { stringifyCsv } from '../../protocol/csv.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import { findChanged } from '../behaviour/index.ts';
 import type { CallModel } from '../llm/index.ts';
 import { fingerprintCode } from './code-version.ts';

@@ -1,5 +1,5 @@
 /** Describes the LLM responses of an experiment: their tokens and cost, and how many were replayed, cut off or empty. */
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import type { CallUsage } from '../llm/index.ts';
 import type { RunResult } from './model.ts';
 

@@ -1,7 +1,7 @@
 /** One run of an experiment, as plain data that can be stored or sent to a worker. */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import type { BehaviourProgram } from '../behaviour/index.ts';
 import { RunDigest } from '../clock/digest.ts';
 import { type FilmPart, filmModel } from '../watch/index.ts';

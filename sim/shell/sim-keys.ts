@@ -4,9 +4,9 @@
  */
 import { hash as nodeHash, verify } from 'node:crypto';
 import type { Did } from '../../protocol/brand.ts';
-import { CompactMap } from '../../protocol/compact-map.ts';
-import { decodeDid, encodeDid } from '../../protocol/did.ts';
+import { CompactMap } from '../../protocol/collections/compact-map.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { decodeDid, encodeDid } from '../../protocol/identity/did.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
 
 const keysBucket = 'keys';

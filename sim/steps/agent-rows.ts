@@ -1,6 +1,7 @@
 /** The table with one row for each living agent and recorded step, as CSV. */
-import { stringifyCsv } from '../../protocol/csv.ts';
+
 import { AmpError } from '../../protocol/errors.ts';
+import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import type { StepState } from './step-context.ts';
 import type { StepScenario } from './step-keys.ts';
 

@@ -1,5 +1,5 @@
 /** The agents of a stepped run, as they are born and removed. An index is never given to a second agent. */
-import type { StepAgent } from '../../protocol/study.ts';
+import type { StepAgent } from '../../protocol/programs/study.ts';
 
 export class Roster {
   /** By index, with `undefined` for a removed agent. */

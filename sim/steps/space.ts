@@ -2,7 +2,7 @@
  * The positions of agents on a grid or in a continuous rectangle. Agents are kept in buckets, so a move takes constant
  * time, and a query takes time in proportion to the area that it covers.
  */
-import type { Position, StepContext } from '../../protocol/study.ts';
+import type { Position, StepContext } from '../../protocol/programs/study.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { SpaceSettings } from './step-keys.ts';
 

@@ -1,5 +1,11 @@
 /** The state of a stepped run, and the context through which the user's agents act on it. */
-import type { LlmOptions, Position, StepAgent, StepContext, StepWorld } from '../../protocol/study.ts';
+import type {
+  LlmOptions,
+  Position,
+  StepAgent,
+  StepContext,
+  StepWorld,
+} from '../../protocol/programs/study.ts';
 import { noAgent } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { TranscriptCall } from '../llm/index.ts';

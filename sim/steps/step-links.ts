@@ -1,5 +1,5 @@
 /** Connects the agents of a stepped model to the simulated network of the light or the full mode. */
-import type { BehaviourContext, BehaviourFactory } from '../../protocol/behaviour.ts';
+import type { BehaviourContext, BehaviourFactory } from '../../protocol/programs/behaviour.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 
 export interface StepClock {

@@ -3,8 +3,8 @@
  * order of the calls, so the order in which a server finishes them has no effect.
  */
 import * as z from 'zod';
-import { toReplyType } from '../../protocol/reply-type.ts';
-import type { LlmOptions } from '../../protocol/study.ts';
+import { toReplyType } from '../../protocol/models/reply-type.ts';
+import type { LlmOptions } from '../../protocol/programs/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { Thinker } from '../llm/index.ts';
 import { PromiseRunner } from '../programs/promise-runner.ts';

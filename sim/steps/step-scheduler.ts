@@ -1,6 +1,6 @@
 /** Runs a stepped model: creates its agents, activates them in each step, and delivers their messages. */
-import type { BehaviourSettings } from '../../protocol/behaviour.ts';
-import type { Position, StepAgent, StepWorld } from '../../protocol/study.ts';
+import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
+import type { Position, StepAgent, StepWorld } from '../../protocol/programs/study.ts';
 import { badBehaviour, enterAgent, noAgent, type Realm, rejectPromise } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { Thinker } from '../llm/index.ts';

@@ -1,5 +1,5 @@
 /** A number in each cell of a space, which diffuses and decays in each step. */
-import type { StepField } from '../../protocol/study.ts';
+import type { StepField } from '../../protocol/programs/study.ts';
 import type { FieldSettings, SpaceSettings } from './step-keys.ts';
 
 /** Smaller values become 0, because arithmetic is very slow near the smallest floating-point numbers. */

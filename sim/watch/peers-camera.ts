@@ -1,6 +1,6 @@
 /** Records animation frames of a `peers` run. It is read-only and does not change the run. */
 
-import type { Heard } from '../../protocol/behaviour.ts';
+import type { Heard } from '../../protocol/programs/behaviour.ts';
 import { formatEntry, type TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { AgentFigures } from '../peers/agent-figures.ts';
 import type { Follower } from '../peers/peers-model.ts';

@@ -1,7 +1,12 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { StartAgentsInit } from '../../client/define/index.ts';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
-import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
+import {
+  describeProof,
+  digestIssuer,
+  signGrant,
+  signInstance,
+} from '../../protocol/identity/instance-proof.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { testMesh } from '../../testing/index.ts';
 import { runVirtually } from '../../testing/virtual-world.ts';

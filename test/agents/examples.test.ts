@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { testMesh } from 'ampmesh/testing';
 import { describe, expect, test } from 'vitest';
 import type { AgentDefinition } from '../../client.ts';
-import { listExportedAgents } from '../../protocol/study.ts';
+import { listExportedAgents } from '../../protocol/programs/study.ts';
 
 const logs: Readonly<Record<string, readonly (string | RegExp)[]>> = {
   first: ['reader: counter {"words":3}'],

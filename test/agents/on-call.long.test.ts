@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { hashShare } from '../../protocol/hash-share.ts';
+import { hashShare } from '../../protocol/collections/hash-share.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { hasPostgres } from '../sources/postgres-server.ts';
 import { nginxPath, startNginxShop } from './nginx-shop.ts';

@@ -11,7 +11,7 @@ import { checkFlow } from '../../apps/workflows/index.ts';
 import { readAgentSources } from '../../cli/agent/agent-sources.ts';
 import { readTaskLines } from '../../cli/jobs/add-tasks.ts';
 import { readFlowFile } from '../../cli/workflows/read-flow-file.ts';
-import { parseDurationMs } from '../../protocol/duration.ts';
+import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import { readJsonObject } from '../../protocol/json.ts';
 import { resolveSettings } from '../../server/settings.ts';
 

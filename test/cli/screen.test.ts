@@ -13,7 +13,7 @@ import { note, shellWord } from '../../cli/screen.ts';
 import { createTimeline } from '../../cli/timeline.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { closeDecision, decisionDomains, hashDecision } from '../../protocol/decisions/index.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 
 const columns = 80;
 /** Between what is to be seen and what is to pass for a line of the program's own. */

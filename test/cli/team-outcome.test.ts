@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { outcomeDomain } from '../../protocol/coalition/index.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 import { bin } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-outcome-'));

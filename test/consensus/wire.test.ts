@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { signingBytes } from '../../protocol/canonical.ts';
 import {
   decodeConsensusMessage,
   encodeConsensusMessage,
@@ -10,7 +9,8 @@ import {
 import { undecidedDomain, voteDomain } from '../../protocol/consensus/sign-bytes.ts';
 import { closeDecision, decisionDomains, hashDecision } from '../../protocol/decisions/index.ts';
 import { recordDomains } from '../../protocol/records.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signingBytes } from '../../protocol/signing/canonical.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { realEngine } from '../../sim/consensus/engine.ts';
 import { World } from '../../sim/consensus/world.ts';

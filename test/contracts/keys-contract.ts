@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { isDid } from '../../protocol/did.ts';
+import { isDid } from '../../protocol/identity/did.ts';
 import type { Keys } from '../../protocol/ports.ts';
 
 export interface KeysWorld {

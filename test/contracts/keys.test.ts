@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { createSimDisk, createSimKeyRegistry, createSimKeys, createSimRng } from '../../sim/shell/index.ts';
 import { describeKeysContract } from './keys-contract.ts';

@@ -21,9 +21,9 @@ import {
   readFrameRecord,
   toFrameRecord,
 } from '../../crdt/index.ts';
-import { decodeDid } from '../../protocol/did.ts';
+import { decodeDid } from '../../protocol/identity/did.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import { checkSignature, type Verified } from '../../protocol/signing.ts';
+import { checkSignature, type Verified } from '../../protocol/signing/signing.ts';
 import {
   didOf,
   everyoneMayWrite,

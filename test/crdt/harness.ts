@@ -36,9 +36,9 @@ import {
 } from '../../crdt/index.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { toBase64Url, toHex, utf8 } from '../../protocol/bytes.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
-import type { SignatureClaim, Verified } from '../../protocol/signing.ts';
+import type { SignatureClaim, Verified } from '../../protocol/signing/signing.ts';
 import type { RandomStream } from '../../sim/clock/random.ts';
 
 export const mesh = 'test-mesh';

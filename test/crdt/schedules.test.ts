@@ -21,7 +21,7 @@ import {
 import { type Frame, frameSignature } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
 import {

@@ -6,7 +6,7 @@ import {
   sealCapability,
 } from '../../discovery/capability-record.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { createStandInKeys, draftOf, hashParts } from '../../sim/discovery/stand-ins.ts';
 
 export {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { MeshLibp2p } from '../../node/adapters/libp2p-node.ts';
 import { toPeerId } from '../../node/adapters/node-id.ts';
 import { watchConnections } from '../../node/adapters/peers/connection-watch.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { ConnectionModel } from '../../sim/network/connections.ts';
 import { createSimRng } from '../../sim/shell/index.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createMeshPeer, type MeshPeer, type MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
-import { encodeDid } from '../../protocol/did.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
 import { createSimRng } from '../../sim/shell/index.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { makeFolder } from '../sources/local-share.ts';

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { listSignatures } from '../../protocol/decode.ts';
 import type { Envelope } from '../../protocol/messages.ts';
-import { checkSignature } from '../../protocol/signing.ts';
+import { checkSignature } from '../../protocol/signing/signing.ts';
 import { createCheckingKeys } from '../../server/verify-vote.ts';
 import { bin as script, spawnNode } from '../harness/command.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';

@@ -9,7 +9,7 @@ import { dot } from '../../discovery/dht/bucket-keys.ts';
 import { commonOf } from '../../discovery/vector-source.ts';
 import { readOwners, readVouchers } from '../../node/runtime/graph/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import type { Verified } from '../../protocol/signing/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { commons, createDiskMesh, type DiskMesh } from './disk-mesh.ts';

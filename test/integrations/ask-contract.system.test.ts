@@ -21,7 +21,7 @@ import {
   searchDocuments,
   serveModel,
 } from '../../client.ts';
-import { batchSeparator } from '../../protocol/batch-frame.ts';
+import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';

@@ -6,7 +6,7 @@ import {
   digestIssuer,
   signGrant,
   signInstance,
-} from '../../protocol/instance-proof.ts';
+} from '../../protocol/identity/instance-proof.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 
 const mesh = nodesInProcess({ index: 'dht' });

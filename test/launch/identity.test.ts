@@ -14,7 +14,12 @@ import {
   defineTopic,
   listTools,
 } from '../../client.ts';
-import { deriveIdentity, describeProof, digestIssuer, signInstance } from '../../protocol/instance-proof.ts';
+import {
+  deriveIdentity,
+  describeProof,
+  digestIssuer,
+  signInstance,
+} from '../../protocol/identity/instance-proof.ts';
 import { findAgentByName } from '../../server/callers/agent-by-name.ts';
 import { testMesh } from '../../testing/index.ts';
 import { openDeployment } from './replicas.ts';

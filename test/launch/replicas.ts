@@ -1,6 +1,11 @@
 /** Starts replicas in the test mesh, with the proofs that their hosts would issue. */
 import { type AgentDefinition, createAgentKey, type RunningAgent, startAgents } from '../../client.ts';
-import { describeProof, digestIssuer, signGrant, signInstance } from '../../protocol/instance-proof.ts';
+import {
+  describeProof,
+  digestIssuer,
+  signGrant,
+  signInstance,
+} from '../../protocol/identity/instance-proof.ts';
 import type { TestMesh } from '../../testing/index.ts';
 
 export async function openDeployment(mesh: TestMesh, environment = '') {

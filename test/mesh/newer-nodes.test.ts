@@ -4,9 +4,9 @@ import { type Agent, type AgentKey, connectAgent, createAgentKey, type Delivered
 import type { RunningNode } from '../../node/start-node.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { toBase64Url, utf8 } from '../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const mesh = nodesInProcess();

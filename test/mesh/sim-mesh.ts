@@ -10,7 +10,7 @@ import type { LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { envelopeDomain } from '../../protocol/decode.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 import { PeerWorld, type PeerWorldInit } from '../../sim/peers/index.ts';
 
 export type Heard = Record<string, unknown> & { readonly type: string };

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, connectAgent, createAgentKey } from '../../client.ts';
-import { FairShare } from '../../protocol/fair-share.ts';
+import { FairShare } from '../../protocol/collections/fair-share.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';

@@ -1,7 +1,7 @@
 /** No work waits while a replica is idle, and places neither deadlock nor overflow. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { callForProposals, defineAgent, defineSkill, getDone, type Self } from '../../client.ts';
-import { readAccount, writeAccount } from '../../protocol/thinking.ts';
+import { readAccount, writeAccount } from '../../protocol/models/thinking.ts';
 import { chat, hour, label, play, range, report, scan, settle, sleep } from './scene.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());

@@ -7,7 +7,7 @@ import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { readModelServer } from '../../apps/llm/sharing/model-share.ts';
 import { hostedProviders, suggestProvider } from '../../cli/hosted-providers.ts';
 import { readModelShare, type ShareFlags } from '../../cli/share-flags.ts';
-import { rankChatModels } from '../../protocol/shared-models.ts';
+import { rankChatModels } from '../../protocol/models/shared-models.ts';
 import { startProvider } from './loopback-providers.ts';
 
 async function add(env: object, target: string, flags: ShareFlags = {}) {

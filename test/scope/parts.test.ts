@@ -3,8 +3,8 @@ import { defineAgent, defineSkill, openMemory, type Self, type SkillWork } from 
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
+import { readAccount, writeAccount } from '../../protocol/models/thinking.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import { readAccount, writeAccount } from '../../protocol/thinking.ts';
 
 const pack = defineSkill({ name: 'pack', description: 'Packs a parcel' });
 const ship = defineSkill({ name: 'ship', description: 'Ships an order', state: { name: 'orders' } });

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import { awaitService, notResponding } from '../../server/service/service-client.ts';
 import { until } from '../harness/nodes.ts';
 import { reservePort } from '../harness/reserve-port.ts';

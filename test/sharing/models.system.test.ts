@@ -6,7 +6,7 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../apps/llm/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../apps/llm/sharing/share-settings.ts';
-import type { SharedModel, UsageReport } from '../../protocol/shared-models.ts';
+import type { SharedModel, UsageReport } from '../../protocol/models/shared-models.ts';
 import { until } from '../harness/nodes.ts';
 import { recordTraffic } from './node-traffic.ts';
 import { type HeldServer, useScene } from './scene.ts';

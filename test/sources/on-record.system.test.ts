@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
-import { isAlive } from '../../protocol/is-alive.ts';
+import { isAlive } from '../../protocol/machines/is-alive.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 

@@ -1,7 +1,7 @@
 /** Compares real values with the schemas that the reference publishes. */
 import * as z from 'zod';
 import { frameSchemas, handlers, methods } from '../../client/thin/index.ts';
-import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 
 /** A schema drops the fields that it lacks, so this also finds undocumented ones. */
 function checkForm(what: string, schema: z.ZodType, value: unknown): void {

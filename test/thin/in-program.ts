@@ -2,7 +2,7 @@
 
 import { startThinAgent } from '../../client/thin/index.ts';
 import type { NodeAddress } from '../../client.ts';
-import type { ThinHost } from '../../protocol/thin.ts';
+import type { ThinHost } from '../../protocol/connections/thin.ts';
 import { type Frame, ThinClient, type ThinHandlers } from './thin-client.ts';
 
 export function joinInProgram(node: NodeAddress, join: Frame, handlers: ThinHandlers): ThinClient {

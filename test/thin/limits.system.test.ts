@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
-import { thinLimits } from '../../protocol/thin.ts';
+import { thinLimits } from '../../protocol/connections/thin.ts';
 import { measureNode, probeFlags } from '../cluster/measure-node.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { type JoinedThin, joinThin } from './join-thin.ts';

@@ -17,7 +17,7 @@ import {
 import type { Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import { signObject } from '../../protocol/signing.ts';
+import { signObject } from '../../protocol/signing/signing.ts';
 import { didOf, fakeSign, hash, MemoryRows } from '../crdt/harness.ts';
 import { partial } from '../harness/partial.ts';
 

@@ -1,7 +1,7 @@
 /** For the simulator: each call for a node starts its carrier again, and at node 4 the expert; the first at node 0 also asks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { carryJobs, connectAgent, createAgentKey, openJobs, runExpert } from '../../client.ts';
-import type { ProgramContext } from '../../protocol/study.ts';
+import type { ProgramContext } from '../../protocol/programs/study.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 const stepCount = 240;

@@ -1,5 +1,5 @@
 /** The parts of a film that have arrived, in the form in which the player looks things up. */
-import { printable } from '../../protocol/printable.ts';
+import { printable } from '../../protocol/formatting/printable.ts';
 import type { FilmPart } from '../../sim/watch/index.ts';
 
 /** Agents have written a film's texts. A hidden character, such as U+202E, would change how its row reads. */

@@ -6,7 +6,7 @@ import {
   describeRule,
   type SharedFolderAccess,
 } from '../../apps/documents/client/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import {
   type AccessOverview,
   describePermission,

@@ -1,7 +1,7 @@
 /** Draws a claim among its neighbours, its sources, and the agents that support or dispute it. */
 import { h } from 'preact';
 import type { Known, KnownRelation } from '../../client/graph/index.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { claimPlace, type NameOf } from './claims.ts';
 import { shortly } from './parts/format.ts';
 

@@ -2,7 +2,7 @@
 import { type ComponentChildren, h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { InboxItem, ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { type NameOf, useNames } from './claims.ts';
 import { FileList } from './parts/agent-files.ts';

@@ -1,7 +1,7 @@
 /** Nodes as boxes with their agents. Places follow from names, so nothing moves while the mesh stays the same. */
 import { h } from 'preact';
 import { compareText } from '../../protocol/bytes.ts';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { ShownAgents, ShownNode } from '../../server/web-api/browser/api-types.ts';
 import { type Dot, type DotGroup, MeshView } from '../widgets/index.ts';
 import { counted, shortly } from './parts/format.ts';

@@ -1,7 +1,7 @@
 /** The overview page: items that need attention, then the mesh and its work. */
 import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { printableLine } from '../../protocol/printable.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { Attention, ShownAgents, ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { CurveView, EventList } from '../widgets/index.ts';
 import { AskForm } from './ask-form.ts';

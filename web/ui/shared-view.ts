@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListResult } from '../../apps/documents/client/index.ts';
-import type { SharedModel } from '../../protocol/shared-models.ts';
+import type { SharedModel } from '../../protocol/models/shared-models.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';
 import { SourcePanel } from './chat/source-panel.ts';

@@ -1,5 +1,5 @@
 /** Board tasks as text for LLMs and people. Text that other agents wrote is always inside a fence. */
-import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import { fenceText, oneLine } from '../../../protocol/models/fence.ts';
 import type { BoardSession, HandIn } from './board-session.ts';
 import type { TakenTask } from './take-task.ts';
 import { type BoardTask, type BoardTaskDetails, boardStates } from './task-states.ts';

@@ -1,7 +1,7 @@
 /** Reads the tasks of a file: one for each line, or one for each open item of a Markdown list. */
 import { lexer, type MarkedToken, type Token, type Tokens, walkTokens } from 'marked';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 
 export interface TaskList {
   /** Not validated yet. */

@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { findNodeProgram } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { networkChoices } from '../../host/network-choices.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
 import { findAppArmorAdvice } from './apparmor.ts';

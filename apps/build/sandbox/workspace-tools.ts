@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import * as z from 'zod';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { decodeUtf8 } from '../../../protocol/text/index.ts';
 import { type AgentTool, defineTool, type ToolUse } from '../../llm/agent/index.ts';
 import { workspacePath } from './open-sandbox.ts';

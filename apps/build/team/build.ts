@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { type Agent, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { TaskRecord, TaskShown } from '../../../protocol/queue/task-record.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { Board, boardNamePattern } from '../board/board.ts';

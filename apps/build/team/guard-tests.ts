@@ -1,7 +1,7 @@
 /** Keeps workers from changing the user's checks, and finds the changes that may weaken other tests. */
 import { posix } from 'node:path';
 import * as z from 'zod';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { git, listChangedPaths, listCommits, tryGit, type WorkingCopy } from '../git/index.ts';
 
 /** The file names and folders that the common test runners use. */

@@ -1,6 +1,6 @@
 /** Runs all checks on a build's latest commit, and says what passed and what is missing. It uses no LLM. */
 
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import { runCheck } from '../board/run-check.ts';
 import { runSetup } from '../board/run-setup.ts';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
 import { type BoardWorkerInit, type CodingTask, serveBoard } from '../board/board-worker.ts';

@@ -2,7 +2,7 @@
 
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { type Block, defineTool, readAnswer } from '../../llm/agent/index.ts';
 import { runSetup } from '../board/run-setup.ts';
 import type { WorkingCopy } from '../git/index.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Grant, signInstance } from '../../../protocol/instance-proof.ts';
+import { type Grant, signInstance } from '../../../protocol/identity/instance-proof.ts';
 import type { Pass } from '../plan/pass.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
 import type { BundleFolders } from './bundle-folders.ts';

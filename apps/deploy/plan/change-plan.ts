@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { digestIssuer, signGrant } from '../../../protocol/instance-proof.ts';
-import { suggest } from '../../../protocol/suggest.ts';
+import { suggest } from '../../../protocol/formatting/suggest.ts';
+import { digestIssuer, signGrant } from '../../../protocol/identity/instance-proof.ts';
 import { derivePass, type Pass, type Secrets } from './pass.ts';
 import {
   type Deployment,

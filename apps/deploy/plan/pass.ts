@@ -16,8 +16,8 @@ import {
 import * as z from 'zod';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
-import { decodeDid, didPattern, encodeDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { decodeDid, didPattern, encodeDid } from '../../../protocol/identity/did.ts';
 
 export type Secrets = Readonly<Record<string, string>>;
 type Signer = Pick<AgentKey, 'did' | 'sign'>;

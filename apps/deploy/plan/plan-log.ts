@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { Agent, AgentKey } from '../../../client/connection/index.ts';
 import { QueueLink } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { describeProof } from '../../../protocol/instance-proof.ts';
+import { describeProof } from '../../../protocol/identity/instance-proof.ts';
 import { deploymentsQueue } from '../../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../../protocol/queue/task-record.ts';
 import { renewGrants, sealSecrets } from './change-plan.ts';

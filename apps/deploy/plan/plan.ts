@@ -3,10 +3,10 @@
 import * as z from 'zod';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
-import { signingBytes } from '../../../protocol/canonical.ts';
-import { didPattern } from '../../../protocol/did.ts';
-import { environmentPattern } from '../../../protocol/environment.ts';
-import { grantSchema } from '../../../protocol/instance-proof.ts';
+import { didPattern } from '../../../protocol/identity/did.ts';
+import { environmentPattern } from '../../../protocol/identity/environment.ts';
+import { grantSchema } from '../../../protocol/identity/instance-proof.ts';
+import { signingBytes } from '../../../protocol/signing/canonical.ts';
 import { bundleLimits, isSafePath } from '../bundle/archive.ts';
 import { isSignedBy } from './pass.ts';
 

@@ -1,5 +1,5 @@
 /** An owner's side of `list`, `read`, `query` and `download`. The caller has checked that the sender may use the documents. */
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { DownloadRequest, FileSource, QueryRequest, ReadRequest } from './file-schemas.ts';
 import { digestText } from './notes/note.ts';
 import type { DocumentSource, Excerpt } from './passage.ts';

@@ -1,9 +1,9 @@
 /** A search result in words, for people and for LLMs. */
-import { countOf } from '../../../protocol/count-of.ts';
-import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Note } from '../../../protocol/job/brief.ts';
 import { notFound, textOfNote } from '../../../protocol/job/notes.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
+import { fenceText, oneLine } from '../../../protocol/models/fence.ts';
 import { unescapeHostRanges } from './host-ranges.ts';
 import {
   citePassage,

@@ -2,10 +2,10 @@
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
-import { countOf } from '../../../protocol/count-of.ts';
-import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Note } from '../../../protocol/job/brief.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { fenceText, oneLine } from '../../../protocol/models/fence.ts';
 import {
   describeLimits,
   describeNotices,

@@ -1,7 +1,7 @@
 /** Document passages, and an agent's local passage index. */
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { AudienceRule, Decision, Identity, Label } from '../../../protocol/privacy/index.ts';
 import type {
   OperationReply,

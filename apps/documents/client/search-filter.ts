@@ -1,9 +1,9 @@
 /** Limits a search to some owners, paths or dates. */
 
 import * as z from 'zod';
-import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { isAgentNamed } from '../../../protocol/identity/agent-name.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 
 export interface DocumentFilter {
   /** A file or folder at any depth, in any case. `*` matches any characters, as in `contracts/*.pdf`. */

@@ -1,6 +1,6 @@
 /** Finds the sources of nodes that keep no roster. A search is complete only with the gossip index. */
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import { isSameEnvironment } from '../../../protocol/environment.ts';
+import { isSameEnvironment } from '../../../protocol/identity/environment.ts';
 import { type Machine, type MachineSource, nameMachines } from '../../../protocol/machines/index.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { sourceSkill } from '../../../protocol/sources/index.ts';

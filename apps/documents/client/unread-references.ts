@@ -1,7 +1,7 @@
 /** Reports the documents that name a source but were not read. Words alone cannot show whether one of them amends it. */
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Naming } from './find-references.ts';
 import { isSameFile } from './later-versions.ts';
 

@@ -1,8 +1,8 @@
 /** The rule of a shared folder, in a file that `ampmesh access set` changes while the owner runs. */
 import { existsSync, utimesSync } from 'node:fs';
 import { writePrivateFile } from '../../../node/internal.ts';
-import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import {
   audienceFileOf,

@@ -1,5 +1,5 @@
 /** Describes the content of a shared folder for the owner's log. */
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 
 /** `files` have passages in the index. `unread` are the files with a problem, and may include some of `files`. */
 export function describeShare(

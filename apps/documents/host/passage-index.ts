@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { basename, extname } from 'node:path';
 import { toIndexText } from '../../../discovery/internal.ts';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   type Excerpt,
   type Extracted,

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { isDid } from '../../../protocol/did.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import { personNamePattern } from '../../../protocol/privacy/index.ts';
 
 const namesMax = 256;

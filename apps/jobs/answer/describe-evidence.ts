@@ -1,8 +1,8 @@
 /** A job's evidence and coverage in words, for an answer that no LLM has written and below one that it has. */
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { isIdentifier } from '../../../protocol/sources/index.ts';
 import { quotePassage } from '../../documents/client/index.ts';
 import { describeMachines } from '../../sources/client/index.ts';

@@ -1,6 +1,6 @@
 /** Converts Markdown to plain text. */
 import { lexer, type Token, type Tokens } from 'marked';
-import { printable } from '../../../protocol/printable.ts';
+import { printable } from '../../../protocol/formatting/printable.ts';
 
 /** Returns the first paragraph, heading or list as one line of plain text. */
 export function firstParagraph(markdown: string): string {

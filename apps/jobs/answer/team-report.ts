@@ -1,9 +1,10 @@
 /** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
-import { oneLine } from '../../../protocol/fence.ts';
+
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { readAnswerNotes, readFirstSearch } from '../../../protocol/job/notes.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { mergeLimits, notFound, unescapeHostRanges } from '../../documents/client/index.ts';
 import { describeEvidence, evidenceHeadings, summariseChecked } from './describe-evidence.ts';
 import { readableText } from './readable.ts';

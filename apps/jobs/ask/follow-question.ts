@@ -1,7 +1,7 @@
 /** The second half of retrieval: follows the question and its best passages through all sources. */
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
-import { lostAfterMs } from '../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';

@@ -6,7 +6,7 @@
 import type { Known, Memory } from '../../../client/graph/index.ts';
 import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
-import { hasOriginMark } from '../../../protocol/fence.ts';
+import { hasOriginMark } from '../../../protocol/models/fence.ts';
 
 /** A claim as the team finds it in `context.known`. */
 export interface GivenClaim {

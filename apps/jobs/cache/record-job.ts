@@ -2,8 +2,8 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { type Claim, openMemory } from '../../../client/graph/index.ts';
-import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { composeAnswer, readableText } from '../answer/index.ts';
 import type { JobLog, JobResult } from '../job/index.ts';
 import type { GivenClaim } from './known-claims.ts';

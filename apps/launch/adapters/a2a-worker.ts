@@ -25,7 +25,7 @@ import { ExponentialBackoff, handleType, retry } from 'cockatiel';
 import { reasonOf, type TeamContent } from '../../../client/internal.ts';
 import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { createFileNames } from '../../host/file-names.ts';
 import { readSavedText } from '../../host/settings-file.ts';

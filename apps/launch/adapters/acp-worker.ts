@@ -11,7 +11,7 @@ import type * as acp from '@agentclientprotocol/sdk';
 import { reasonOf, type TeamContent } from '../../../client/internal.ts';
 import type { Work } from '../../../client/patterns/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import { fenceText, oneLine } from '../../../protocol/models/fence.ts';
 import { patchFileName } from '../../../protocol/own-marks.ts';
 import { type AcpUsage, checkAcpCommand, runAcpSession } from '../../build/acp-session.ts';
 import { keepFolder } from '../../build/board/kept-work.ts';

@@ -3,7 +3,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import type { Question } from '../../../client/decisions/index.ts';
 import { type TeamContent, waitFor } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 
 export type TextBallot = Pick<Question, 'question' | 'options' | 'rule'>;
 

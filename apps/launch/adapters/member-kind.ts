@@ -15,8 +15,8 @@ import {
 } from '../../../client/internal.ts';
 import { serveWork, type Work, type WorkHandler } from '../../../client/patterns/index.ts';
 import { offerForAsks } from '../../../client/work/index.ts';
-import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { atLeastOnceVersion, atMostOnceVersion } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { notifyRequester, recordStart } from './interrupted-tasks.ts';

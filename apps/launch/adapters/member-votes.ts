@@ -9,8 +9,8 @@ import {
   reasonOf,
 } from '../../../client/internal.ts';
 import type { MessageId } from '../../../protocol/brand.ts';
-import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { describeBallot, readVote, type TextVote } from './ballots.ts';
 import { withTaskFolder } from './task-folder.ts';

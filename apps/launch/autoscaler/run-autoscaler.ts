@@ -9,7 +9,7 @@ import { connectAgent, createAgentKey, openTopic } from '../../../client/connect
 import { readAutoscalerKey, reasonOf } from '../../../client/internal.ts';
 import { followAddress, type NodeAccess, relocateNode } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { digestIssuer, signGrant, signInstance } from '../../../protocol/instance-proof.ts';
+import { digestIssuer, signGrant, signInstance } from '../../../protocol/identity/instance-proof.ts';
 import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';
 import { findCapacity, measureMachine } from './host-capacity.ts';

@@ -4,8 +4,8 @@ import { parse as parsePath } from 'node:path';
 import * as z from 'zod';
 import { readGpuMemory } from '../../../node/internal.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
-import { parseDurationMs } from '../../../protocol/duration.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { parseDurationMs } from '../../../protocol/formatting/duration.ts';
 import { agentFields } from '../../llm/agent-file/agent-fields.ts';
 import { parseAgentYaml, readAgentFile } from '../../llm/agent-file/read-agent-file.ts';
 

@@ -1,7 +1,7 @@
 /** An agent host that runs unattended, for `add`, `agent serve` and `deploy`. Each start loads the files and runs their agents. */
 
-import { oneLine } from '../../../protocol/fence.ts';
-import { describeProof, type InstanceProof } from '../../../protocol/instance-proof.ts';
+import { describeProof, type InstanceProof } from '../../../protocol/identity/instance-proof.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { cutLine, logLineCharsMax } from '../../host/process-channel.ts';
 import { type Launch, SupervisedProcess } from '../../host/supervised-process.ts';
 import { hostChannel } from './host-process.ts';

@@ -2,7 +2,7 @@
 import { registerHooks } from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
-import { listExportedAgents } from '../../../protocol/study.ts';
+import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
 
 const isBuilt = import.meta.url.endsWith('.js');

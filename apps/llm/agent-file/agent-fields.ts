@@ -2,11 +2,11 @@
 
 import * as z from 'zod';
 import { readGpuMemory } from '../../../node/internal.ts';
-import { didPattern } from '../../../protocol/did.ts';
-import { parseDurationMs } from '../../../protocol/duration.ts';
-import { callPriorities } from '../../../protocol/model-slots.ts';
-import { meshModelPrefix } from '../../../protocol/shared-models.ts';
-import { suggest } from '../../../protocol/suggest.ts';
+import { parseDurationMs } from '../../../protocol/formatting/duration.ts';
+import { suggest } from '../../../protocol/formatting/suggest.ts';
+import { didPattern } from '../../../protocol/identity/did.ts';
+import { callPriorities } from '../../../protocol/models/model-slots.ts';
+import { meshModelPrefix } from '../../../protocol/models/shared-models.ts';
 import { audienceListSchema } from '../../documents/host/audience-file.ts';
 import { networkChoices } from '../../host/network-choices.ts';
 

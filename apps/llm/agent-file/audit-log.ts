@@ -17,11 +17,11 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { writePrivateFile } from '../../../node/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
-import { signingBytes } from '../../../protocol/canonical.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Keys } from '../../../protocol/ports.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { signingBytes } from '../../../protocol/signing/canonical.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import type { Audit, AuditedCall } from '../agent/index.ts';
 

@@ -2,7 +2,7 @@
 
 import { fetchModels, findLocalNodes, type OpenAiAccess, sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { matchModels, rankChatModels } from '../../../protocol/shared-models.ts';
+import { matchModels, rankChatModels } from '../../../protocol/models/shared-models.ts';
 import { describeServer } from '../providers/describe-server.ts';
 import { type AgentFile, autoModel, type ModelChoice, meshUrl } from './agent-fields.ts';
 

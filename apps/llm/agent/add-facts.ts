@@ -6,9 +6,9 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Known, Memory } from '../../../client/graph/index.ts';
 import { type IncomingCall, makeId } from '../../../client/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
 import { factsMax } from '../../../protocol/job/messages.ts';
 import { factCharsMax, poolingSkills, questionCharsMax } from '../../../protocol/job/pooling.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { matchScoreMin, strongMatch } from '../../jobs/job/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
 import { reviewForm } from './answers.ts';

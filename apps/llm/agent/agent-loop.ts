@@ -5,9 +5,9 @@
 
 import { makeId, truncationNote } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceRule, quotesOriginMark } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
-import type { CallPriority } from '../../../protocol/model-slots.ts';
+import { fenceRule, quotesOriginMark } from '../../../protocol/models/fence.ts';
+import type { CallPriority } from '../../../protocol/models/model-slots.ts';
 import { addSpending, errorTextOf, type Spending } from '../../jobs/job/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
 import type { CallContext } from './call-context.ts';

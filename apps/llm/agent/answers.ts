@@ -3,7 +3,7 @@
  * prose around it, or leave it unfinished.
  */
 import { jsonrepair } from 'jsonrepair';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Verdict } from '../../jobs/job/index.ts';
 
 /** A structured answer format: its JSON schema, an example, and a parser. */

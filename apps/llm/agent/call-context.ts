@@ -2,8 +2,8 @@
 
 import type { Thought } from '../../../client/internal.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
+import { toReaderKey } from '../../../protocol/models/shared-models.ts';
 import type { Delegation, GuestLimits } from '../../../protocol/privacy/index.ts';
-import { toReaderKey } from '../../../protocol/shared-models.ts';
 import type { AttachedFile } from '../../documents/client/index.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 

@@ -1,7 +1,7 @@
 /** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
 
-import { oneLine } from '../../../protocol/fence.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { addSpending, type GrantedCall, type Intent, type Spending } from '../../jobs/job/index.ts';
 import type { CallContext } from './call-context.ts';

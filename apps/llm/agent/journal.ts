@@ -3,8 +3,8 @@
 import { type AgentStore, createMemoryStore } from '../../../client/connection/index.ts';
 import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { delegationLifetimeMsMax } from '../../../protocol/privacy/index.ts';
+import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 
 /** Rows of JSON. */
 export interface Rows {

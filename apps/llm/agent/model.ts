@@ -1,5 +1,5 @@
 /** The `Model` interface: any LLM behind one function. */
-import type { TokenCounts } from '../../../protocol/model-prices.ts';
+import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
 
 export interface ModelRequest {
   /** The system prompt. */

@@ -2,7 +2,7 @@
  * Builds prompts that quote untrusted text safely and fit a context window. Trusted text is never cut. Quoted text goes
  * in a fence that it cannot close, labelled with its source. If needed, the longest quoted texts are truncated first.
  */
-import { type ForeignText, fenceText } from '../../../protocol/fence.ts';
+import { type ForeignText, fenceText } from '../../../protocol/models/fence.ts';
 import type { ModelImage } from './model.ts';
 
 /** A piece of a prompt: trusted text, or quoted text from another source. */

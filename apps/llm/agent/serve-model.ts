@@ -4,7 +4,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { answerBallots } from '../../../client/internal.ts';
 import { serveWork } from '../../../client/patterns/index.ts';
 import { callMark } from '../../../protocol/calls/index.ts';
-import { readAccount } from '../../../protocol/thinking.ts';
+import { readAccount } from '../../../protocol/models/thinking.ts';
 import { type Expert, type StopServing, serveJobs } from '../../jobs/job/index.ts';
 import { onDebate } from '../../patterns/index.ts';
 import { answerBroadcasts } from './answer-broadcasts.ts';

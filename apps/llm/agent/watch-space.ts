@@ -7,7 +7,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { type Known, type Memory, monitorMemory, openMemory } from '../../../client/graph/index.ts';
 import { waitFor } from '../../../client/internal.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import { addFacts, describeFacts, findRequest, isFact, isRequest, listFacts } from './add-facts.ts';
 import type { AgentLoop } from './agent-loop.ts';

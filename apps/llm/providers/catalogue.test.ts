@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { completePrice } from '../../../protocol/model-prices.ts';
+import { completePrice } from '../../../protocol/models/model-prices.ts';
 import { lookUpModel } from './catalogue.ts';
 
 test('cached input has the catalogue’s prices, in proportion to a price that the owner gives', async () => {

@@ -4,7 +4,7 @@ import {
   type HostedApi,
   hostedApiUrls,
   type ModelFacts,
-} from '../../../protocol/shared-models.ts';
+} from '../../../protocol/models/shared-models.ts';
 
 /** A prompt fills 70 % of the window at most. It then stays below 200,000 tokens, where prices rise and OpenAI's input ends. */
 const windowTokensMax = 272_000;

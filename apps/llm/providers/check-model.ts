@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import * as z from 'zod';
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Model, ModelRequest } from '../agent/index.ts';
 import { windowTokensDefault } from '../agent/index.ts';
 import type { ModelChoice } from '../agent-file/agent-fields.ts';

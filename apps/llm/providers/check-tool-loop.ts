@@ -1,6 +1,6 @@
 /** `agent check --live`: what a research asks of a provider, in four calls. Hosted APIs refuse requests that mocks accept. */
 import { randomInt } from 'node:crypto';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Model, ModelAnswer, ToolTurn } from '../agent/index.ts';
 import { detailOf, type Finding } from './check-model.ts';
 

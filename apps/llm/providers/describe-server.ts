@@ -1,7 +1,7 @@
 /** Reads the models of an OpenAI-compatible server with what it states about them. It loads no model. */
 import * as z from 'zod';
 import { proxyFetch } from '../../../node/internal.ts';
-import type { ModelFacts } from '../../../protocol/shared-models.ts';
+import type { ModelFacts } from '../../../protocol/models/shared-models.ts';
 
 export interface ServerAddress {
   readonly url: string;

@@ -2,14 +2,14 @@
 
 import { fetchModels, type OpenAiAccess } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { recogniseChatModel } from '../../../protocol/provider-models.ts';
+import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
 import {
   matchModels,
   meshEndpoint,
   meshModelPrefix,
   type SharedModel,
   toReaderKey,
-} from '../../../protocol/shared-models.ts';
+} from '../../../protocol/models/shared-models.ts';
 import type { Model, ModelOption } from '../agent/index.ts';
 import type { ModelChoice } from '../agent-file/agent-fields.ts';
 import { readSizeInName } from './model-size.ts';

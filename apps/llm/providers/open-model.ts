@@ -7,7 +7,8 @@ import * as z from 'zod';
 import { readRetryAfter } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { recogniseChatModel } from '../../../protocol/provider-models.ts';
+import { suggest } from '../../../protocol/formatting/suggest.ts';
+import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
 import {
   findHostedApi,
   type HostedApi,
@@ -16,8 +17,7 @@ import {
   meshModelPrefix,
   modelHeaders,
   withoutPatterns,
-} from '../../../protocol/shared-models.ts';
-import { suggest } from '../../../protocol/suggest.ts';
+} from '../../../protocol/models/shared-models.ts';
 import { countTokens, type Model } from '../agent/index.ts';
 import type { ModelChoice } from '../agent-file/agent-fields.ts';
 import { fetchToolSupport, isOllama, watchContextWindow } from './context-window.ts';

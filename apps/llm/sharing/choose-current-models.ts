@@ -1,6 +1,6 @@
 /** Chooses the models of a hosted provider that are shared if the owner names none. */
-import { recogniseChatModel } from '../../../protocol/provider-models.ts';
-import type { HostedApi, ModelFacts } from '../../../protocol/shared-models.ts';
+import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
+import type { HostedApi, ModelFacts } from '../../../protocol/models/shared-models.ts';
 import { lookUpProviderModel } from '../providers/catalogue.ts';
 
 /** The second takes the calls that the first refuses, as when an account may not use it yet. */

@@ -1,8 +1,8 @@
 /** The line about a shared server that `ampmesh add` and `ampmesh status` show. */
 
-import { countOf } from '../../../protocol/count-of.ts';
-import { describeLimit, listLimits } from '../../../protocol/model-budgets.ts';
-import type { ModelServer } from '../../../protocol/shared-models.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
+import { describeLimit, listLimits } from '../../../protocol/models/model-budgets.ts';
+import type { ModelServer } from '../../../protocol/models/shared-models.ts';
 import type { AgentTool } from '../agent/index.ts';
 
 const namesMax = 8;

@@ -1,6 +1,6 @@
 /** The settings of a shared model server and of a shared MCP server. */
 import * as z from 'zod';
-import { modelPriceSchema } from '../../../protocol/model-prices.ts';
+import { modelPriceSchema } from '../../../protocol/models/model-prices.ts';
 import { audienceListSchema } from '../../documents/host/audience-file.ts';
 import { modelShape, toolShape } from '../agent-file/agent-fields.ts';
 

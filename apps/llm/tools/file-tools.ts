@@ -1,7 +1,7 @@
 /** The tools that an agent's file names, with its permissions applied. */
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { suggest } from '../../../protocol/suggest.ts';
+import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import { type AgentTool, borrowTools, nameApart } from '../agent/index.ts';
 import type { ToolEntry } from '../agent-file/agent-fields.ts';

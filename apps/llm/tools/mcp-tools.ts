@@ -18,7 +18,7 @@ import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { toText } from '../../../client/internal.ts';
 import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import type { AgentTool, ToolResult } from '../agent/index.ts';
 import type { ToolEntry } from '../agent-file/agent-fields.ts';

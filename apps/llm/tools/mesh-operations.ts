@@ -3,9 +3,9 @@ import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
 import { openQueue } from '../../../client/internal.ts';
-import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceText, markOrigin } from '../../../protocol/fence.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
+import { fenceText, markOrigin } from '../../../protocol/models/fence.ts';
 import { isMeshQueue } from '../../../protocol/queue/requests.ts';
 import { type AgentTool, defineTool } from '../agent/index.ts';
 

@@ -1,6 +1,6 @@
 /** Sends one operation to all selected sources, and accounts for each of them. */
 import type { Agent } from '../../../client/connection/index.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { mergeOwners, type PrivateOwner } from '../../../protocol/privacy/index.ts';
 import {
   bySeverity,

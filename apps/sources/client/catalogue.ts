@@ -1,7 +1,7 @@
 /** The tables, columns and logs of all sources. Equal sources appear once. */
 import type { Agent } from '../../../client/connection/index.ts';
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   type Catalogue,
   type FileScope,

@@ -1,7 +1,7 @@
 /** Turns records into sources that an answer can cite. */
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   describeWindow,
   hasWhole,

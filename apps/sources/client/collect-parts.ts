@@ -1,7 +1,7 @@
 /** Runs queries at the sources, within the bytes that one request may receive. */
 import type { Agent } from '../../../client/connection/index.ts';
-import { countOf } from '../../../protocol/count-of.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   lacksData,
   type OperationReply,

@@ -1,8 +1,8 @@
 /** A result's coverage in sentences, for people and LLMs. It imports no schema, so that a command loads it quickly. */
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { foldNames } from '../../../protocol/machines/fold-names.ts';
 import { withoutMachine } from '../../../protocol/machines/fold-sources.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { MeshCoverage, SourceName } from '../../../protocol/sources/index.ts';
 import { lacksData } from '../../../protocol/sources/severities.ts';
 

@@ -1,5 +1,5 @@
 /** A catalogue as the schema of one database. Small LLMs know this form from their training. */
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { type Catalogue, quoteName } from '../../../protocol/sources/index.ts';
 import { listNames } from './describe-coverage.ts';
 

@@ -2,7 +2,7 @@
  * Folds the answers of equal sources on many machines, before anything is ranked or cut. A finding stays in the answer of
  * one machine, and says which others have it.
  */
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { foldNames } from '../../../protocol/machines/index.ts';
 import {
   findIdentifiers,

@@ -1,7 +1,7 @@
 /** The mesh-wide knowledge graph as a source. The requester's own node has it, so no clue leaves that node. */
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Known } from '../../../client/graph/index.ts';
-import { hasOriginMark } from '../../../protocol/fence.ts';
+import { hasOriginMark } from '../../../protocol/models/fence.ts';
 import { hasWhole, recordCharsMax, type SourceRequest } from '../../../protocol/sources/index.ts';
 import type { SourceAnswer } from './ask-source.ts';
 

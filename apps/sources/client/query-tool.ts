@@ -1,10 +1,10 @@
 /** The tool `query`, for a lead or an assistant. */
 
 import * as z from 'zod';
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
-import { lostAfterMs } from '../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   lacksData,
   type MeshCoverage,

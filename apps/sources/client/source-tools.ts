@@ -1,11 +1,11 @@
 /** The operations of sources as tools, with which a lead or an assistant asks again. */
 
 import * as z from 'zod';
-import { countOf } from '../../../protocol/count-of.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { foldSources } from '../../../protocol/machines/index.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   describeWindow,
   hasBound,

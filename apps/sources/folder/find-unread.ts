@@ -2,7 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { basename } from 'node:path';
 import ignore from 'ignore';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Gap } from '../../../protocol/sources/index.ts';
 import { matchesFilter, type UnreadFile } from '../../documents/client/index.ts';
 import { type ListedFile, type Listing, unlistedReasons } from '../../documents/host/list-folder.ts';

@@ -3,7 +3,7 @@
 import { hash, randomBytes } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { basename, extname } from 'node:path';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   isSourceRequest,
   type OperationRequest,

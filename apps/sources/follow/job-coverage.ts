@@ -1,8 +1,8 @@
 /** Which sources and machines have answered a job, and what they did not read. Equal sources share their lines. */
 
-import { oneLine } from '../../../protocol/fence.ts';
 import type { Checked } from '../../../protocol/job/brief.ts';
 import { foldSources, type NamedSource } from '../../../protocol/machines/index.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { lacksData, type Severity } from '../../../protocol/sources/index.ts';
 import { describeListGap, describeUnanswered } from '../../documents/client/index.ts';
 import { listNames } from '../client/describe-coverage.ts';

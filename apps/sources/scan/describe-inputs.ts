@@ -1,6 +1,6 @@
 /** The operation `describe`: a share's logs and tables. It reads only the start and the end of each. */
 
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   type Gap,
   joinWindows,

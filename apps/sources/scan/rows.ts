@@ -1,6 +1,6 @@
 /** Turns the rows of a table or a database into entries. */
 
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   isInWindow,
   listSpellings,

@@ -1,7 +1,7 @@
 /** What readers would get from a share. It asks the share's own exit, so it cannot differ from what is served. */
 import { randomBytes } from 'node:crypto';
 import { reasonOf } from '../../../client/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   type Column,
   type LogDescription,

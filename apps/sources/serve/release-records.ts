@@ -1,7 +1,7 @@
 /** The last step before records leave their owner: it masks credentials, and fits the reply into its limits. */
 
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   hasPart,
   hasWhole,

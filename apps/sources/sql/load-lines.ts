@@ -1,5 +1,5 @@
 /** Creates the views `lines` and `requests` over a share's masked segments. */
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { hasBound, joinWindows, quoteText } from '../../../protocol/sources/index.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { type Input, kindOf } from '../kinds/index.ts';

@@ -1,7 +1,7 @@
 /** Lets a query count each event once: in copies of a log, in syslog's files by facility, and in a journal beside syslog. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { joinWindows, quoteText } from '../../../protocol/sources/index.ts';
 import { withoutRotation } from '../../host/release/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';

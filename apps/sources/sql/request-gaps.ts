@@ -1,5 +1,5 @@
 /** What the view `requests` lacks of a share's logs. */
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { bitOf, fields } from '../kinds/log/requests/fields.ts';

@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { isAlive } from '../../../protocol/is-alive.ts';
+import { isAlive } from '../../../protocol/machines/is-alive.ts';
 import { quoteText } from '../../../protocol/sources/index.ts';
 import { hasRoom, isInMemory, memoryBytesMax } from './scratch-space.ts';
 

@@ -3,7 +3,7 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
 import { aFunction, checkOptions, sleep } from '../../../client/internal.ts';
-import { printableLine } from '../../../protocol/printable.ts';
+import { printableLine } from '../../../protocol/formatting/printable.ts';
 import { toText } from './measure.ts';
 import { type MemberInit, takePart } from './member.ts';
 import { memberShape } from './run-swarm.ts';

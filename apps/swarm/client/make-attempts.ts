@@ -3,7 +3,7 @@
 import type { SensedMark } from '../../../client/graph/index.ts';
 import { makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { chooseDirection, chooseParent, type ParentRule } from './choose.ts';
 import { chooseStrategy } from './choose-strategy.ts';

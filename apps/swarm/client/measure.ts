@@ -1,7 +1,7 @@
 /** Measures an attempt against another on this machine: briefly during the search, and strictly for its result. */
 
 import { reasonOf } from '../../../client/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { type Comparison, compareRuns, medianOf, shareOfWins, spreadOf, sumSquares } from './compare.ts';
 import { type EntryOf, outputCharsMax, textCharsMax } from './entries.ts';
 import { marginOf, openRuns, scoreOf } from './runs.ts';

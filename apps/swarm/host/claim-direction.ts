@@ -1,6 +1,6 @@
 /** Keeps two workers from trying the same idea at the same time. */
 import { createWordSimilarity } from '../../../node/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { readTrails, type Swarm } from '../client/index.ts';
 import type { EditTask } from './describe-task.ts';
 

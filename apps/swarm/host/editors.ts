@@ -2,7 +2,7 @@
 import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceRule, fenceText } from '../../../protocol/fence.ts';
+import { fenceRule, fenceText } from '../../../protocol/models/fence.ts';
 import {
   createWorkspaceTools,
   runShell,

@@ -1,6 +1,6 @@
 /** Reads the score from a scorer's output. */
 import { stripVTControlCharacters } from 'node:util';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 
 export interface ReadScore {
   readonly score: number;

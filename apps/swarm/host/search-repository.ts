@@ -2,7 +2,7 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { Board } from '../../build/board/board.ts';
 import { downloadBundle, uploadBundle } from '../../build/board/branch.ts';
 import {

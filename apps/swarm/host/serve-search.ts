@@ -2,8 +2,8 @@
 import { pathToFileURL } from 'node:url';
 import type { Agent } from '../../../client/connection/index.ts';
 import { listLocalNodes } from '../../../node/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
-import { originOf } from '../../../protocol/local-node.ts';
+import { originOf } from '../../../protocol/machines/local-node.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { runCheck } from '../../build/board/run-check.ts';
 import { runSetup } from '../../build/board/run-setup.ts';
 import { type GpuPool, networkChoices } from '../../build/sandbox/index.ts';

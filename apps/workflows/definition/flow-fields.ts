@@ -1,7 +1,7 @@
 /** The schema of a workflow file. Each error message continues a sentence that starts with the field's name. */
 import { closest, distance } from 'fastest-levenshtein';
 import * as z from 'zod';
-import { parseDurationMs } from '../../../protocol/duration.ts';
+import { parseDurationMs } from '../../../protocol/formatting/duration.ts';
 
 /** Size limits. `tasksMax` and `filesMax` apply per run, or per round of a recurring workflow. */
 export const flowLimits = {

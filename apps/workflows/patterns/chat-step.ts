@@ -4,7 +4,7 @@
  */
 import { discoverAll } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { findFitting } from '../running/find-worker.ts';

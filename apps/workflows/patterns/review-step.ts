@@ -1,5 +1,5 @@
 /** The `review` step: other agents judge a step's output, and its author revises it until they accept it. */
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';
 import { giveTask, phraseTask } from '../running/give-task.ts';

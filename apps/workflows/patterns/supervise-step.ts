@@ -3,7 +3,7 @@
  * sub-team.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';
 import type { FlowMember } from '../definition/step-references.ts';

@@ -3,7 +3,7 @@
 import { makeId } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { composeAnswer } from '../../jobs/answer/index.ts';
 import { openJobs } from '../../jobs/detached/index.ts';
 import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';

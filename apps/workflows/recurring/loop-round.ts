@@ -3,7 +3,7 @@
  */
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Flow, FlowStep } from '../definition/flow-fields.ts';
 import { conditionHolds, readOutputData } from '../definition/placeholders.ts';
 import { taskOfStep, undoOfStep } from '../definition/step-references.ts';

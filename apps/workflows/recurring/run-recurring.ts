@@ -3,7 +3,7 @@
 import { Cron } from 'croner';
 import { openMemory } from '../../../client/graph/index.ts';
 import { sleep } from '../../../client/internal.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Flow } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { runSteps } from '../run-steps.ts';

@@ -2,8 +2,8 @@
 
 import type { FoundAgent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { isDid } from '../../../protocol/did.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { StepRun } from './run-context.ts';
 
 type Searcher = Pick<StepRun, 'agent' | 'rules'>;

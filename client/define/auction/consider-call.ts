@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { auctionMark, bidRefusals, bidRequest, type Terms } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { jsonObject } from '../../../protocol/message-fields.ts';
-import { readAccount, thinkingLimits } from '../../../protocol/thinking.ts';
+import { readAccount, thinkingLimits } from '../../../protocol/models/thinking.ts';
 import { CallRefusal } from '../../calls/index.ts';
 import type { TeamContent } from '../../connection/index.ts';
 import type { WorkAnswer } from '../../patterns/index.ts';

@@ -2,7 +2,7 @@
  * Runs the parts with a key. The auction only chooses the winner. The keepers then hold the call, and move it among that
  * winner's replicas. If none is left, a further auction looks for another agent, which starts afresh.
  */
-import { lostAfterMs } from '../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { makeId, sleep } from '../../connection/index.ts';
 import type { Caller } from '../call-skills.ts';
 import type { SkillReplica } from '../directory.ts';

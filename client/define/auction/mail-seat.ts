@@ -9,7 +9,7 @@ import type { Amount } from '../../../protocol/budget/index.ts';
 import { type CallErrorKind, callMark } from '../../../protocol/calls/index.ts';
 import { type Invite, teamSkillsMax, type WorkItem } from '../../../protocol/coalition/index.ts';
 import type { Result } from '../../../protocol/contract-net/index.ts';
-import { lostAfterMs } from '../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { type OutgoingWork, readWork, writeWork } from '../../../protocol/work/index.ts';
 import { failureOf } from '../../calls/index.ts';
 import { type Delivered, makeId, waitFor } from '../../connection/index.ts';

@@ -1,6 +1,6 @@
 /** The finished parts of a coalition. A durable run records each, so that its next attempt repeats only the open ones. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import { nothingSpent, type Spent } from '../../../protocol/thinking.ts';
+import { nothingSpent, type Spent } from '../../../protocol/models/thinking.ts';
 import { makeId } from '../../connection/index.ts';
 import type { RefusedResult } from '../coalition-types.ts';
 import { InnerRecords } from '../journal/inner-records.ts';

@@ -1,6 +1,6 @@
 /** The steps that an author wraps: a function, a stream, or the HTTP request of an LLM client. */
 
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { parseFrame } from '../../calls/index.ts';
 import { toText } from '../keyed/texts.ts';
 import { fail } from '../options.ts';

@@ -1,8 +1,8 @@
 /** The texts in which state queues store inputs, outputs, steps and states, and the ids that are derived from them. */
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { CallPayload } from '../../../protocol/calls/index.ts';
-import { environmentOf, qualify } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { environmentOf, qualify } from '../../../protocol/identity/environment.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { stateQueuePrefix } from '../../../protocol/queue/requests.ts';
 import { encodeValue, parseFrame, unpackValue } from '../../calls/index.ts';

@@ -1,5 +1,5 @@
 /** Keeps a requester's usage honest when a handler passes work on. */
-import { readAccount } from '../../../protocol/thinking.ts';
+import { readAccount } from '../../../protocol/models/thinking.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { sendReport, type Thought, think } from '../../thinking/index.ts';
 import { readScope, type Scope } from '../scope.ts';

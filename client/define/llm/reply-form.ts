@@ -1,5 +1,5 @@
 /** Asks an LLM for one of some choices or for a value of a schema, and checks its reply. */
-import { toReplyType } from '../../../protocol/reply-type.ts';
+import { toReplyType } from '../../../protocol/models/reply-type.ts';
 import { fail } from '../options.ts';
 import { parse, type Schema, toJsonSchema } from '../schema.ts';
 import type { LlmChoice } from './llm-types.ts';

@@ -4,7 +4,7 @@ import type { Did, MessageId } from '../../../protocol/brand.ts';
 import type { Amount } from '../../../protocol/budget/amount.ts';
 import type { Ceiling } from '../../../protocol/budget/index.ts';
 import type { AskerCandidate, TeamOutcome, UnsignedOutcome } from '../../../protocol/coalition/index.ts';
-import type { LivenessEvent } from '../../../protocol/liveness.ts';
+import type { LivenessEvent } from '../../../protocol/machines/liveness.ts';
 import type { AgentStore, MissingAgent, TeamContent } from '../../connection/index.ts';
 import type { Space } from '../../space/index.ts';
 

@@ -9,7 +9,6 @@
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/index.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
-import { signingBytes } from '../../../protocol/canonical.ts';
 import {
   type AskerCandidate,
   type AskerEffect,
@@ -25,6 +24,7 @@ import {
   type UnsignedOutcome,
 } from '../../../protocol/coalition/index.ts';
 import type { Result } from '../../../protocol/contract-net/index.ts';
+import { signingBytes } from '../../../protocol/signing/canonical.ts';
 import type { IncomingWork, OutgoingWork } from '../../../protocol/work/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import { createMemoryStore, type OwnEffect, runMachine, sleep } from '../../connection/index.ts';

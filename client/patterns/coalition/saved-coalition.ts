@@ -4,7 +4,7 @@ import type { MessageId } from '../../../protocol/brand.ts';
 import type { Ceiling } from '../../../protocol/budget/index.ts';
 import { leaderlessLeases } from '../../../protocol/coalition/asker.ts';
 import type { WorkItem } from '../../../protocol/coalition/index.ts';
-import { lostAfterMs } from '../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { type AgentStore, makeId } from '../../connection/index.ts';
 import type { CoalitionInit, ItemResult } from './coalition-types.ts';
 import type { Hired } from './hired-seat.ts';

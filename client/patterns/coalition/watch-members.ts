@@ -1,6 +1,6 @@
 /** Reports the members of a coalition whose machines no longer answer. */
 import type { Did } from '../../../protocol/brand.ts';
-import type { LivenessEvent } from '../../../protocol/liveness.ts';
+import type { LivenessEvent } from '../../../protocol/machines/liveness.ts';
 import { type Agent, watchIfSlow } from '../../connection/index.ts';
 
 export function watchMembers(agent: Agent, onEvent: (event: LivenessEvent) => void) {

@@ -16,7 +16,7 @@ import type { TableReading } from '../../../apps/documents/files/table/table.ts'
 import { sleep } from '../../../client/connection/index.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { isAlive } from '../../../protocol/is-alive.ts';
+import { isAlive } from '../../../protocol/machines/is-alive.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 
 /** Version of the cache format. Tables cached with an older version are read again. */

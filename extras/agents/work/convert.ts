@@ -1,8 +1,8 @@
 /** CSV to JSON and JSON to CSV, with the values typed: numbers as numbers, dates as ISO text, missing as null. */
 
 import type { Table } from '../../../apps/documents/files/table/table.ts';
-import { countOf } from '../../../protocol/count-of.ts';
-import { stringifyCsv } from '../../../protocol/csv.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
+import { stringifyCsv } from '../../../protocol/formatting/csv.ts';
 import { fileStem } from './charts.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { plain } from './markdown.ts';

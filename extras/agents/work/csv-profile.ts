@@ -2,7 +2,7 @@
 
 import { type Column, distinctMax } from '../../../apps/documents/files/table/column.ts';
 import type { Table } from '../../../apps/documents/files/table/table.ts';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, percent, plain, tableOf } from './markdown.ts';
 import { finding, type TablePart, workOnTables } from './table-work.ts';

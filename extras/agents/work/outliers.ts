@@ -7,7 +7,7 @@
 import { meanOf, medianDeviation, quantileOf, sortedOf } from '../../../analysis/statistics.ts';
 import type { ColumnOutliers, Outlier } from '../../../apps/documents/files/table/column-figures.ts';
 import type { Table } from '../../../apps/documents/files/table/table.ts';
-import { countOf } from '../../../protocol/count-of.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import {

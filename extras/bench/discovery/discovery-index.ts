@@ -15,8 +15,8 @@ import type { SearchQuery } from '../../../discovery/query.ts';
 import { type AgentStanding, type Searchable, searchRecords } from '../../../discovery/search.ts';
 import { FlatVectorIndex } from '../../../discovery/vector-index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
-import { encodeDid } from '../../../protocol/did.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import { encodeDid } from '../../../protocol/identity/did.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import { createRandom } from '../../../sim/clock/random.ts';
 import { atMost, type BenchReport, describeMachine, spread } from '../report.ts';
 

@@ -1,6 +1,6 @@
 /** Measures the memory that many authors use: their frame chains in the replica and their claims in the graph. */
 import { createGraph, type Frame } from '../../../crdt/index.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import { heapBytes } from '../full-collection.ts';
 import { makeFrames, makeWriter, newReplica } from './graph-workload.ts';
 

@@ -4,7 +4,7 @@ import * as Y from 'yjs';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { rootName } from '../../../crdt/frames/index.ts';
 import { createGraph, type Frame, type GraphView, queryGraph, sealFrame } from '../../../crdt/index.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import { spread } from '../report.ts';
 import { benchClaimOf, hash, isContradiction, newReplica, type Signed } from './graph-workload.ts';
 

@@ -19,7 +19,7 @@ import {
 } from '../../../crdt/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
-import { encodeDid } from '../../../protocol/did.ts';
+import { encodeDid } from '../../../protocol/identity/did.ts';
 
 export const mesh = 'bench';
 export const space = 'commons';

@@ -9,7 +9,7 @@ import { readRequest } from '../../../node/model-sharing/inference-request.ts';
 import { createReplyReader } from '../../../node/model-sharing/read-reply.ts';
 import { readAll } from '../../../node/model-sharing/wire.ts';
 import { operatorAccess } from '../../../node/permissions/index.ts';
-import type { AutoVariant } from '../../../protocol/shared-models.ts';
+import type { AutoVariant } from '../../../protocol/models/shared-models.ts';
 import type { RecordedItem, RecordedTask } from './read-tasks.ts';
 
 /** One for each request. A call costs its model's price. */

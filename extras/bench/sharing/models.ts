@@ -11,7 +11,7 @@ import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../../apps/llm/sharing/model-share.ts';
 import { fetchModels } from '../../../client/models/index.ts';
 import { readView } from '../../../node/local/node-client.ts';
-import { modelHeaders } from '../../../protocol/shared-models.ts';
+import { modelHeaders } from '../../../protocol/models/shared-models.ts';
 import {
   atLeast,
   atMost,

@@ -16,7 +16,7 @@ import {
   type DecisionRecord,
   tally,
 } from '../../../protocol/decisions/index.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { RandomStream } from '../../../sim/clock/random.ts';
 import { type LightWorld, MachineDriver, type MailItem } from '../../../sim/light/index.ts';
 import type { RunResult, ScenarioModel } from '../../../sim/scenario/model.ts';

@@ -7,8 +7,8 @@ import {
   type DecisionRecord,
   hashDecision,
 } from '../../../protocol/decisions/index.ts';
-import { encodeDid } from '../../../protocol/did.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import { encodeDid } from '../../../protocol/identity/did.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 
 const keys = { hash: (bytes: Uint8Array) => new Uint8Array(createHash('sha256').update(bytes).digest()) };
 

@@ -1,6 +1,6 @@
 // Personas discuss a question and vote. Each uses an LLM, writes its argument to the space's knowledge graph, and
 // deposits a trace on the argument that it follows. The others read the arguments with the strongest traces.
-import type { Heard, ThinkingContext } from '../../../protocol/behaviour.ts';
+import type { Heard, ThinkingContext } from '../../../protocol/programs/behaviour.ts';
 
 export const settings = { name: '', trade: '', view: '', motion: '', rounds: 2, reads: 5 };
 

@@ -1,5 +1,5 @@
 // Each agent holds opinion 0 or 1. Now and then it asks others for theirs, and takes over what most of them hold.
-import type { BehaviourContext, Heard } from '../../../protocol/behaviour.ts';
+import type { BehaviourContext, Heard } from '../../../protocol/programs/behaviour.ts';
 
 export const settings = { asks: 1, stubborn: false };
 

@@ -12,7 +12,7 @@ import {
 } from '../../../client.ts';
 import { nothing } from '../../../protocol/budget/index.ts';
 import { outcomeSignature, teamOutcomeSchema } from '../../../protocol/coalition/index.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import { createCountedKeys as realKeys } from '../../../test/consensus/harness/real-keys.ts';
 import { startTeamProcesses, type TeamProcesses } from './team-processes.ts';
 

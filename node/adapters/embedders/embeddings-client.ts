@@ -13,7 +13,7 @@ import {
 } from 'cockatiel';
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
-import { modelHeaders } from '../../../protocol/shared-models.ts';
+import { modelHeaders } from '../../../protocol/models/shared-models.ts';
 import { proxyFetch } from '../proxy-fetch.ts';
 
 export interface EmbeddingsClientInit {

@@ -9,7 +9,7 @@ import { rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { constants, getPriority, setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
-import { isAlive } from '../../../protocol/is-alive.ts';
+import { isAlive } from '../../../protocol/machines/is-alive.ts';
 import { loadSentenceModel, type SentenceModelKind, sentenceModels } from './sentence-model.ts';
 
 const [path = '', idleMs, kind, folder = '', priority] = process.argv.slice(2);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { encodeDid } from '../../../protocol/did.ts';
+import { encodeDid } from '../../../protocol/identity/did.ts';
 import { createSimRng } from '../../../sim/shell/index.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toPeerId } from '../node-id.ts';

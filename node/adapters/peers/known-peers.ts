@@ -1,6 +1,6 @@
 /** Persists previously connected nodes and their addresses, so that the node can reconnect after a restart. */
 import type { NodeId } from '../../../protocol/brand.ts';
-import { isDid } from '../../../protocol/did.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
 
 const knownPeersBucket = 'known-peers';

@@ -1,5 +1,5 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
-import { maxTokensRefusal } from '../../../protocol/shared-models.ts';
+import { maxTokensRefusal } from '../../../protocol/models/shared-models.ts';
 import {
   addCall,
   isText,

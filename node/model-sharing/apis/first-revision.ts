@@ -1,5 +1,5 @@
 /** How nodes up to release 0.6.0 read a request of any API. They refuse a call whose estimate differs from their own. */
-import type { InferenceRoute } from '../../../protocol/shared-models.ts';
+import type { InferenceRoute } from '../../../protocol/models/shared-models.ts';
 import type { RequestFields } from './model-api.ts';
 
 export const firstRevisionRoutes: readonly InferenceRoute[] = [

@@ -1,5 +1,5 @@
 /** Anthropic's Messages API. */
-import type { TokenCounts } from '../../../protocol/model-prices.ts';
+import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
 import {
   addCall,
   describeError,

@@ -1,6 +1,6 @@
 /** What the mesh needs to know of a model API. Only the implementations of `ModelApi` know an API's fields. */
-import type { TokenCounts } from '../../../protocol/model-prices.ts';
-import type { HostedApi, InferenceRoute } from '../../../protocol/shared-models.ts';
+import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
+import type { HostedApi, InferenceRoute } from '../../../protocol/models/shared-models.ts';
 
 export type RequestFields = Record<string, unknown>;
 /** Unchecked data of a caller or a server. */

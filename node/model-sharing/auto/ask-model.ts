@@ -1,5 +1,5 @@
 /** One call of the router to one model, which is judged when its reply ends. */
-import { costOfTokens } from '../../../protocol/model-prices.ts';
+import { costOfTokens } from '../../../protocol/models/model-prices.ts';
 import type { Completion } from '../apis/index.ts';
 import type { Caller } from '../callers.ts';
 import { type ForwardedReply, readLimitMs, statusOf, toFailure, watchEnd } from '../forwarded-reply.ts';

@@ -10,7 +10,7 @@ import {
   type RouterSettings,
   routerSilenceMsDefault,
   toReaderKey,
-} from '../../../protocol/shared-models.ts';
+} from '../../../protocol/models/shared-models.ts';
 import type { Access } from '../../permissions/index.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
 import type { Completion, ModelApi } from '../apis/index.ts';

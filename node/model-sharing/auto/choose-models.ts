@@ -1,8 +1,8 @@
 /** Ranks the router's candidates by the node's selection rules and evidence. */
 
-import { cutText } from '../../../protocol/cut-text.ts';
+import type { AutoVariant } from '../../../protocol/models/shared-models.ts';
 import { judgedMin, type Selection, type VotePlan } from '../../../protocol/selection/index.ts';
-import type { AutoVariant } from '../../../protocol/shared-models.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import { BoundedCache } from '../../adapters/bounded-cache.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
 import type { RoutedModel } from './list-candidates.ts';

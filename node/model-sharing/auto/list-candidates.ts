@@ -4,7 +4,7 @@ import {
   type ModelFacts,
   rankChatModels,
   toReaderKey,
-} from '../../../protocol/shared-models.ts';
+} from '../../../protocol/models/shared-models.ts';
 import type { CatalogEntry } from '../catalog.ts';
 import type { InferenceRequest } from '../inference-request.ts';
 

@@ -1,6 +1,7 @@
 /** What the router's calls have cost, beside what the best model would have cost for the same tokens. */
+
+import type { RouterSavings } from '../../../protocol/models/shared-models.ts';
 import type { Store } from '../../../protocol/ports.ts';
-import type { RouterSavings } from '../../../protocol/shared-models.ts';
 
 const [bucket, key] = ['router-savings-1', 'total'];
 const flushMs = 5_000;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { type Attachment, recordDomains } from '../../../protocol/records.ts';
-import { signObject } from '../../../protocol/signing.ts';
+import { signObject } from '../../../protocol/signing/signing.ts';
 import { createSharedDecoding } from '../../../sim/peers/shared-decoding.ts';
 import {
   createSimDisk,

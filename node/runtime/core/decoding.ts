@@ -10,7 +10,7 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 import { type Attachment, attachmentSignature } from '../../../protocol/records.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import { AttachmentCache } from './attachment-cache.ts';
 import { type Packet, readPacket } from './packets.ts';
 

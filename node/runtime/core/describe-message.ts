@@ -1,10 +1,10 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
 
 import { voteOnlyMark } from '../../../protocol/crowds.ts';
-import { cutText } from '../../../protocol/cut-text.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 
 /** Returns a message's type, sender and causal references, and a short excerpt of its content. */
 export function describeMessage(envelope: Envelope): Readonly<Record<string, unknown>> {

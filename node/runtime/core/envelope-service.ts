@@ -3,17 +3,17 @@
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { pooledUtf8, toBase64Url } from '../../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../../protocol/canonical.ts';
-import { cutText } from '../../../protocol/cut-text.ts';
 import { envelopeDomain, protocolVersion } from '../../../protocol/decode.ts';
+import type { TopicPosition } from '../../../protocol/delivery/topic-position.ts';
 import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, Envelope } from '../../../protocol/messages.ts';
 import type { Clock, Keys, Rng } from '../../../protocol/ports.ts';
-import type { Verified } from '../../../protocol/signing.ts';
-import type { TopicPosition } from '../../../protocol/topic-position.ts';
+import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import { createDecoding, type Decoding, withSignature } from './decoding.ts';
 
 /** A signed message together with its wire JSON, which is serialized only once. */

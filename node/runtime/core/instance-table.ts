@@ -10,9 +10,9 @@ import {
   instanceProofSchema,
   listSignatures,
   scopeOf,
-} from '../../../protocol/instance-proof.ts';
+} from '../../../protocol/identity/instance-proof.ts';
 import type { Clock, Keys, Store } from '../../../protocol/ports.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import type { Turn } from './turn.ts';
 
 export interface InstanceRow {

@@ -1,7 +1,7 @@
 /** The JSON packets that nodes exchange over the direct protocol and the gossipsub topics. */
 import * as z from 'zod';
-import { batchSeparator } from '../../../protocol/batch-frame.ts';
 import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
+import { batchSeparator } from '../../../protocol/connections/batch-frame.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { checkJson, type Json, type JsonObject } from '../../../protocol/json.ts';

@@ -4,7 +4,7 @@
  * heartbeat of a joining agent should cross the mesh once instead of three times.
  */
 import { utf8 } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { GossipVerdict, Transport } from '../../../protocol/ports.ts';
 import { encodeBundle, type PacketOf } from './packets.ts';

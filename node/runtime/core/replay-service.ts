@@ -2,7 +2,7 @@
  * Persistent deduplication of received messages, so that a message resent after a lost receipt is not delivered twice,
  * even across a restart. Fingerprints from several event-loop turns share one row.
  */
-import { type ReplayVerdict, ReplayWindow } from '../../../protocol/replay-window.ts';
+import { type ReplayVerdict, ReplayWindow } from '../../../protocol/signing/replay-window.ts';
 import type { EventLogComponents } from './events.ts';
 
 export const seenBucket = 'seen';

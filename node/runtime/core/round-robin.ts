@@ -1,6 +1,6 @@
 /** Round-robin selection of anti-entropy partners: every peer is selected eventually, and load is spread evenly. */
 import type { SpaceId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Rng } from '../../../protocol/ports.ts';
 
 /** Selects `fanOut` items per call. The starting offset is random, so nodes do not all select the same peer first. */

@@ -1,5 +1,5 @@
 /** The serve-only machines that this node knows, and what it has asked of them. */
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { ServerGrant } from '../../../protocol/privacy/index.ts';
 
 /** Fifty requesters that each ask a thousand machines. The oldest entry makes room. */

@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import { cutText } from '../../../protocol/cut-text.ts';
 import {
   type Approval,
   type ApprovalAnswer,
@@ -18,7 +17,8 @@ import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, EdgeMessageOf, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { answeredMark } from '../../../protocol/own-marks.ts';
 import type { Identity } from '../../../protocol/privacy/index.ts';
-import { signObject } from '../../../protocol/signing.ts';
+import { signObject } from '../../../protocol/signing/signing.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import { type LocalAgent, type LocalAgents, type Speaker, sendError } from '../presence/index.ts';

@@ -21,7 +21,7 @@ import {
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { checkSignature, signObject } from '../../../protocol/signing.ts';
+import { checkSignature, signObject } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';

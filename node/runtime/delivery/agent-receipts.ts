@@ -1,6 +1,6 @@
 /** Batches one turn's delivery receipts for local senders, grouped by level, receiver and reason. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { LocalAgents } from '../presence/index.ts';
 
 export interface MessageFact {

@@ -4,7 +4,7 @@
  *
  * Writing, syncing and deleting one row per message would cost three times as much as signing the message.
  */
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { mailBucket } from '../../../protocol/delivery/saved-mail.ts';
 import type { PeerCore } from '../core/index.ts';
 

@@ -6,7 +6,7 @@ import { type CapabilityRecord, isAboutDocuments } from '../../../discovery/capa
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { isProofCapability } from '../../../protocol/instance-proof.ts';
+import { isProofCapability } from '../../../protocol/identity/instance-proof.ts';
 import type { OwnRecords, OwnRecordsComponents } from './own-records.ts';
 
 /** The rest of a heartbeat is for agents without records, and for those whose withdrawals are on their way. */

@@ -1,6 +1,6 @@
 import type { GossipIndexInput } from '../../../discovery/gossip/gossip-index-io.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { isProofCapability } from '../../../protocol/instance-proof.ts';
+import { isProofCapability } from '../../../protocol/identity/instance-proof.ts';
 import type { PeerCore } from '../core/index.ts';
 
 /** Passes the proofs of instances among verified records to their table, whether or not the index keeps the records. */

@@ -21,9 +21,9 @@ import {
 import type { AgentStanding, SearchRequest } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
-import { environmentOf } from '../../../protocol/environment.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { environmentOf } from '../../../protocol/identity/environment.ts';
 import { toolsTag } from '../../../protocol/own-marks.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';

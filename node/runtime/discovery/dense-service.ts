@@ -9,7 +9,7 @@ import { mixExamples, quantizeDense } from '../../../discovery/embed/index.ts';
 import { draftAnnex, type SealedAnnex, sealAnnex } from '../../../discovery/vector-annex.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { EmbedderEvent } from '../../../protocol/ports.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
 /** An embedder that reports when it falls back. */

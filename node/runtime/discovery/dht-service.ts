@@ -15,7 +15,7 @@ import type { SearchQuery } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { documentsCapability, noDocumentsTag } from '../../../protocol/own-marks.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';

@@ -9,7 +9,7 @@ import { embedWords } from '../../../discovery/layered-vector.ts';
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 
 export interface Match {
   readonly agent: Did;

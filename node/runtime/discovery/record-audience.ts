@@ -11,7 +11,7 @@ import { type IndexMessage, packEntry } from '../../../discovery/index-messages.
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { isInAudience } from '../../../discovery/query.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
-import { isDid } from '../../../protocol/did.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';

@@ -12,8 +12,9 @@ import {
   type SearchQuery,
 } from '../../../discovery/query.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
+import { modelOfferSchema } from '../../../protocol/models/shared-models.ts';
 import { deployHostPrefix, modelsTag } from '../../../protocol/own-marks.ts';
 import {
   decide,
@@ -22,7 +23,6 @@ import {
   restrictedTag,
   toAudienceTags,
 } from '../../../protocol/privacy/index.ts';
-import { modelOfferSchema } from '../../../protocol/shared-models.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';

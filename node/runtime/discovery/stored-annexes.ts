@@ -2,7 +2,7 @@
 import type { SealedCapability } from '../../../discovery/capability-record.ts';
 import { annexBucket, type GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { decodeAnnex } from '../../../discovery/vector-annex.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
 /** Loads the stored annexes into the index, which already holds `records`. Annexes without a record are deleted. */

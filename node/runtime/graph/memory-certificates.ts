@@ -4,9 +4,9 @@
  */
 import { type CertifiedClaim, readClaimDecision } from '../../../crdt/index.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import type { DecisionRecord } from '../../../protocol/decisions/records.ts';
 import type { Members } from '../../../protocol/records.ts';
+import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
 
 /** The ballot option that certifies the claim. */

@@ -2,7 +2,7 @@
 
 import { frameBucket } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
-import { isCommons } from '../../../protocol/environment.ts';
+import { isCommons } from '../../../protocol/identity/environment.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';

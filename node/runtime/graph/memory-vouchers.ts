@@ -7,7 +7,7 @@ import type { AttachmentRegistry } from '../../../protocol/attachment/registry.t
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import { type Attachment, attachmentSignature } from '../../../protocol/records.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import type { InstanceRow, PeerCore } from '../core/index.ts';
 
 /** Attachment records stay here after they expire, because old frames still need them for verification. */

@@ -1,7 +1,7 @@
 /** Bounds the number of graphs in memory. An unloaded graph stays on disk, and opens again on demand. */
 
 import type { SpaceId } from '../../../protocol/brand.ts';
-import { isCommons } from '../../../protocol/environment.ts';
+import { isCommons } from '../../../protocol/identity/environment.ts';
 
 /** A heuristic value. */
 export const openSpacesMax = 1_024;

@@ -1,7 +1,7 @@
 /** An environment's own graph is a space that its agents know as `commons`. */
 import { frameBucket, spaceRange } from '../../../crdt/replica/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
-import { isCommons, ownGraphPrefix } from '../../../protocol/environment.ts';
+import { isCommons, ownGraphPrefix } from '../../../protocol/identity/environment.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 

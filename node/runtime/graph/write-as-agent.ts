@@ -2,7 +2,7 @@
 import type { Edit, EntryChange } from '../../../crdt/index.ts';
 import { copyBytesMax, measureEntry } from '../../../crdt/replica/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { instanceProofKey } from '../../../protocol/instance-proof.ts';
+import { instanceProofKey } from '../../../protocol/identity/instance-proof.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { MemorySpace } from './memory-space.ts';

@@ -11,11 +11,11 @@ import {
 } from '../../../discovery/query.ts';
 import { bidGuarantees } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { briefHitsMax, pageItemsMax } from '../../../protocol/crowds.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
-import { environmentOf } from '../../../protocol/environment.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { environmentOf } from '../../../protocol/identity/environment.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { maySeeAgent } from '../../permissions/index.ts';

@@ -2,7 +2,7 @@
 import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { isSameEnvironment } from '../../../protocol/environment.ts';
+import { isSameEnvironment } from '../../../protocol/identity/environment.ts';
 import { selectorMark } from '../../../protocol/machines/index.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 import { agentAccess, maySeeRequests } from '../../permissions/index.ts';

@@ -8,7 +8,7 @@ import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Draft } from '../../../protocol/messages.ts';
-import { hashObject } from '../../../protocol/signing.ts';
+import { hashObject } from '../../../protocol/signing/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { withOutcomeSigned } from '../reputation/index.ts';

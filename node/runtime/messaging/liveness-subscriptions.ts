@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
-import type { LivenessEvent } from '../../../protocol/liveness.ts';
+import type { LivenessEvent } from '../../../protocol/machines/liveness.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { maySeeAgent } from '../../permissions/index.ts';
 import { livenessTickMs } from '../presence/index.ts';

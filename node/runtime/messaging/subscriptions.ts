@@ -2,14 +2,14 @@
 
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
+import { headSchema, positionKind, type TopicHead } from '../../../protocol/delivery/topic-position.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
-import { headSchema, positionKind, type TopicHead } from '../../../protocol/topic-position.ts';
 import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
 import { LivenessSubscriptions } from './liveness-subscriptions.ts';

@@ -3,7 +3,7 @@
  * participants. Spaces have their own durable log.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap, LongCompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap, LongCompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { SealedEnvelope } from '../core/index.ts';
 

@@ -1,7 +1,7 @@
 /** Tracks which threads local agents take part in, and gives access to the cached messages of those threads. */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { maySeeMessage, type Viewer } from '../../permissions/index.ts';
 import type { SealedEnvelope } from '../core/index.ts';

@@ -2,7 +2,7 @@
  * The daily quota for knowledge-graph writes. It is needed because every node of a space stores all entries in RAM and
  * on disk.
  */
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { hasRight } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';

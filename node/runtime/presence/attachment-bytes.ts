@@ -1,6 +1,5 @@
 /** Encoding and validation of attachment records (agent locations) in the DHT. */
 import { compareBytes, readUtf8, utf8 } from '../../../protocol/bytes.ts';
-import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
 import type { Keys, RecordValidator } from '../../../protocol/ports.ts';
@@ -10,7 +9,8 @@ import {
   attachmentSignature,
   checkAttachment,
 } from '../../../protocol/records.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 
 export function encodeAttachmentBytes(attachment: Attachment): Uint8Array {
   return utf8(toCanonicalJson(attachment));

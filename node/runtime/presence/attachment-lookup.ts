@@ -6,10 +6,10 @@
 
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Directory } from '../../../protocol/ports.ts';
 import type { Attachment } from '../../../protocol/records.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import { encodeAttachmentBytes, keyOfAgent } from './attachment-bytes.ts';

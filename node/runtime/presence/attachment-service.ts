@@ -6,7 +6,7 @@ import type { RegistryEffect } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
 import { type Attachment, checkAttachment } from '../../../protocol/records.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { decodeAttachmentBytes, encodeAttachmentBytes, keyOfAgent } from './attachment-bytes.ts';
 import {

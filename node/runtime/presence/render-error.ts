@@ -1,7 +1,8 @@
 /** Serializes an `error` message for an agent, including the advice for its error code. */
-import { cutText } from '../../../protocol/cut-text.ts';
+
 import { adviceFor, type ErrorCode, type Refusal } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 
 /** The errors about the form or size of one field. */
 const fieldCodes = new Set<ErrorCode>([

@@ -18,7 +18,7 @@ import {
 } from '../../../protocol/queue/index.ts';
 import { readLine } from '../../../protocol/raft/index.ts';
 import { attachmentSchema } from '../../../protocol/records.ts';
-import { checkSignature } from '../../../protocol/signing.ts';
+import { checkSignature } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 

@@ -4,8 +4,8 @@
  */
 
 import type { Did } from '../../../protocol/brand.ts';
-import { cutText } from '../../../protocol/cut-text.ts';
 import type { Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import { Breakers } from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAwardTo } from './open-tasks.ts';

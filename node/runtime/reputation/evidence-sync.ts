@@ -14,7 +14,7 @@ import { teamRecordBucket, teamRecordsFull } from '../../../discovery/learning/i
 import { outcomeBucket, reputationDefaults } from '../../../discovery/reputation/index.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';

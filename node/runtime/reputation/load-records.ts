@@ -2,10 +2,10 @@
 import { teamRecordBucket } from '../../../discovery/learning/index.ts';
 import type { SealedBytes } from '../../../discovery/sealed.ts';
 import { readUtf8, toHex } from '../../../protocol/bytes.ts';
+import { walkRows } from '../../../protocol/collections/walk-rows.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { StoredRow } from '../../../protocol/ports.ts';
-import type { Verified } from '../../../protocol/signing.ts';
-import { walkRows } from '../../../protocol/walk-rows.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { privateKindBucket } from './task-kinds.ts';
 

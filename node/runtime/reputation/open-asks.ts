@@ -4,7 +4,7 @@
  */
 
 import { toHex } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { askBytes, isMergeable } from '../../../protocol/job/equal-ask.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { readBaseCommit } from '../../../protocol/own-marks.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Did } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
 /** Assumed number of concurrent tasks for an agent that declares no capacity. A heuristic value. */

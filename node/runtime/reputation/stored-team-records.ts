@@ -11,9 +11,9 @@ import {
   type TeamRecordFacts,
   teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
+import { walkRows } from '../../../protocol/collections/walk-rows.ts';
 import type { StoredRow } from '../../../protocol/ports.ts';
-import type { Verified } from '../../../protocol/signing.ts';
-import { walkRows } from '../../../protocol/walk-rows.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { saveManifest, takeManifest } from '../spaces/index.ts';
 import { type LoadComponents, loadRecords } from './load-records.ts';

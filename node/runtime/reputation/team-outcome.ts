@@ -2,7 +2,7 @@
 import { outcomeDomain } from '../../../protocol/coalition/index.ts';
 import type { Draft } from '../../../protocol/messages.ts';
 import type { Keys } from '../../../protocol/ports.ts';
-import { signObject } from '../../../protocol/signing.ts';
+import { signObject } from '../../../protocol/signing/signing.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
 /** Returns the draft with its outcome signed, if it carries an unsigned outcome of this agent. */

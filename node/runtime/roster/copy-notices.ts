@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { isSignedBy, type RecordForm, readRecordText } from '../../../discovery/signed-record.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { encodePacket } from '../core/index.ts';

@@ -2,7 +2,7 @@
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
-import { environmentOf } from '../../../protocol/environment.ts';
+import { environmentOf } from '../../../protocol/identity/environment.ts';
 import { limits } from '../../../protocol/limits.ts';
 import {
   type Machine,

@@ -7,7 +7,7 @@
 
 import * as z from 'zod';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import * as f from '../../../protocol/message-fields.ts';

@@ -1,7 +1,7 @@
 import type { Did } from '../../../protocol/brand.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 import { type Members, recordDomains } from '../../../protocol/records.ts';
-import { signObject } from '../../../protocol/signing.ts';
+import { signObject } from '../../../protocol/signing/signing.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
 /** Signs a membership record for a local owner of the space. */

@@ -2,7 +2,7 @@
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { SpaceMachine } from '../../../protocol/space/space-machine.ts';
 

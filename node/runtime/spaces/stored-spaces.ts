@@ -4,6 +4,7 @@
  */
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
+import { walkRows } from '../../../protocol/collections/walk-rows.ts';
 import { messageIdPattern } from '../../../protocol/message-id.ts';
 import {
   idleSpacesMax,
@@ -13,7 +14,6 @@ import {
   type SpaceEntry,
 } from '../../../protocol/space/space-content.ts';
 import { entryBucket, membersBucket } from '../../../protocol/space/space-machine.ts';
-import { walkRows } from '../../../protocol/walk-rows.ts';
 import type { PeerCore } from '../core/index.ts';
 import { saveManifest, takeManifest } from './manifest.ts';
 

@@ -5,10 +5,10 @@
 
 import type { NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
-import { CompactMap } from '../../../protocol/compact-map.ts';
-import { cutText } from '../../../protocol/cut-text.ts';
+import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
 export interface NodeConfirmation {

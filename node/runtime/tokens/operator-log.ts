@@ -4,16 +4,16 @@
  * that joins later with an old link can follow the chain.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { signingBytes } from '../../../protocol/canonical.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
-import { limits } from '../../../protocol/limits.ts';
 import {
   type OperatorRecord,
   operatorDomain,
   operatorRecordSchema,
-} from '../../../protocol/operator-record.ts';
-import { checkSignature, signObject } from '../../../protocol/signing.ts';
+} from '../../../protocol/identity/operator-record.ts';
+import { limits } from '../../../protocol/limits.ts';
+import { signingBytes } from '../../../protocol/signing/canonical.ts';
+import { checkSignature, signObject } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
 const bucket = 'operators-1';

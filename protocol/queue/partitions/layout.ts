@@ -3,8 +3,8 @@
  * log of its own. The shared log then holds only this description.
  */
 import * as z from 'zod';
+import { hashShare } from '../../collections/hash-share.ts';
 import { type Refusal, refuse } from '../../errors.ts';
-import { hashShare } from '../../hash-share.ts';
 import { queueLimits } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../brand.ts';
-import { hashShare } from '../../hash-share.ts';
+import { hashShare } from '../../collections/hash-share.ts';
 import { partitionOf } from './layout.ts';
 import { balance, type Placed } from './placement.ts';
 

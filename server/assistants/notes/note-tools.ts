@@ -4,7 +4,7 @@ import { goodScore } from '../../../apps/documents/client/passage.ts';
 import { maskCredentials } from '../../../apps/host/release/credentials.ts';
 import { openMemory } from '../../../client/graph/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceText } from '../../../protocol/fence.ts';
+import { fenceText } from '../../../protocol/models/fence.ts';
 import { assistantTag } from '../../../protocol/own-marks.ts';
 import type { McpCall, McpTool } from '../../mcp/mcp-call.ts';
 import { awaitReceipt } from '../../mcp/tools.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../../apps/documents/client/index.ts';
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { Known } from '../../../client/graph/index.ts';
-import { isDid } from '../../../protocol/did.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import type { Label } from '../../../protocol/privacy/index.ts';
 import { listAllAgents } from '../../callers/agent-by-name.ts';
 import type { Workspace } from '../workspace.ts';

@@ -6,8 +6,8 @@ import type { PendingApproval } from '../../../node/runtime/decisions/index.ts';
 import type { TrackRecord } from '../../../node/runtime/reputation/index.ts';
 import type { Pooling } from '../../../protocol/job/pooling.ts';
 import type { Envelope, FileReference } from '../../../protocol/messages.ts';
+import type { RouterSavings } from '../../../protocol/models/shared-models.ts';
 import type { VoteVerdict } from '../../../protocol/selection/index.ts';
-import type { RouterSavings } from '../../../protocol/shared-models.ts';
 import type { TimelineEntry } from '../../../protocol/timeline/index.ts';
 
 export interface ShownNow {

@@ -8,7 +8,7 @@ import { startMemberProcess } from '../../../apps/host/member-process.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 import { commandArguments, findNodeProgram } from '../../../node/local/own-command.ts';
-import { fenceText } from '../../../protocol/fence.ts';
+import { fenceText } from '../../../protocol/models/fence.ts';
 import type { ChatTurn } from '../browser/chat-types.ts';
 import type { KeptTurn } from './chat-store.ts';
 import type { KeptAnswer } from './describe-answer.ts';

@@ -13,11 +13,11 @@ import { type AgentStore, makeId, reasonOf } from '../../../client/connection/in
 import { moderateSpace } from '../../../client/space/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
 import { askOptions, pickAskOptions } from '../../../protocol/job/ask-options.ts';
 import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Delegate } from '../../callers/delegate.ts';
 import type { ChatHead } from '../browser/chat-types.ts';
 import { readBuildWish } from './build-turn.ts';

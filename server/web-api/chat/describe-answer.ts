@@ -10,9 +10,9 @@ import {
 } from '../../../apps/jobs/answer/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { countOf } from '../../../protocol/count-of.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { isAudienceLabel } from '../../../protocol/privacy/index.ts';
 import type { ChatAnswer, Participant } from '../browser/chat-types.ts';
 import { listRelated } from './list-related.ts';

@@ -13,7 +13,7 @@ import type { AskInit, JobResult } from '../../../apps/jobs/job/index.ts';
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/fence.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { applyEvent } from '../browser/chat-events.ts';
 import type { ChatEvent } from '../browser/chat-types.ts';

@@ -1,6 +1,6 @@
 /** Inputs of the auction's state machine. By default, a bidder has one free place, and bids 0.9 for the skill `saw`. */
 import type { AuctionInput, Capacity, RequestState } from '../../../protocol/auction/index.ts';
-import type { LivenessVerdict } from '../../../protocol/liveness.ts';
+import type { LivenessVerdict } from '../../../protocol/machines/liveness.ts';
 
 type BidInput = Extract<AuctionInput, { type: 'bid' }>;
 

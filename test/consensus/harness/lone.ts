@@ -14,7 +14,7 @@ import type {
   Undecided,
   Vote,
 } from '../../../protocol/consensus/index.ts';
-import type { Verified } from '../../../protocol/signing.ts';
+import type { Verified } from '../../../protocol/signing/signing.ts';
 import type { Engine } from '../../../sim/consensus/engine.ts';
 import { createFakeKeys, type FakeKeys, valueIdOf } from '../../../sim/consensus/fake-keys.ts';
 import { instanceOf } from '../../../sim/consensus/open-instance.ts';

@@ -4,7 +4,7 @@ import type { Did, Sha256 } from '../../../protocol/brand.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
 import { claimOf, recordBytes } from '../../../protocol/consensus/index.ts';
 import type { Keys, Rng, Store, StoreValue } from '../../../protocol/ports.ts';
-import { checkSignature, hashObject } from '../../../protocol/signing.ts';
+import { checkSignature, hashObject } from '../../../protocol/signing/signing.ts';
 import { realEngine } from '../../../sim/consensus/engine.ts';
 import { type FakeKeys, ownerOf } from '../../../sim/consensus/fake-keys.ts';
 import { instanceOf } from '../../../sim/consensus/open-instance.ts';

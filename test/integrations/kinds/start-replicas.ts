@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { superviseReplica } from '../../../apps/deploy/host/supervise-replica.ts';
 import { createAgentKey } from '../../../client.ts';
-import { digestIssuer, signGrant, signInstance } from '../../../protocol/instance-proof.ts';
+import { digestIssuer, signGrant, signInstance } from '../../../protocol/identity/instance-proof.ts';
 import { createVenv } from '../../python/venv.ts';
 import { fromRoot, type useIntegrationMesh } from '../integration-mesh.ts';
 import { skills, voterSkill } from './skills.ts';

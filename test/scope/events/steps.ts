@@ -1,5 +1,5 @@
 /** The steps in which `rows.ts` writes its handlers. They are JSON, so that both players can run them. */
-import type { Spending } from '../../../protocol/spending.ts';
+import type { Spending } from '../../../protocol/budget/spending.ts';
 
 /** The skills `run`, `draft` and `file` have state, and `guess` is idempotent. */
 export type SkillName = 'take' | 'audit' | 'price' | 'lead' | 'run' | 'draft' | 'file' | 'guess';

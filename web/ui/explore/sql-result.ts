@@ -1,8 +1,8 @@
 /** A query's rows as a table, a chart and a download. */
 import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { stringifyCsv } from '../../../protocol/csv.ts';
-import { printable } from '../../../protocol/printable.ts';
+import { stringifyCsv } from '../../../protocol/formatting/csv.ts';
+import { printable } from '../../../protocol/formatting/printable.ts';
 import type { Column, QueryResult, SourceQuery } from '../../../protocol/sources/index.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { counted, shortly } from '../parts/format.ts';

@@ -1,7 +1,7 @@
 /** Draws a small graph with a force-directed layout. */
 import { forceLink, forceManyBody, forceSimulation, type SimulationNodeDatum } from 'd3-force';
 import { h } from 'preact';
-import { printableLine } from '../../../protocol/printable.ts';
+import { printableLine } from '../../../protocol/formatting/printable.ts';
 import { MeshView } from '../../widgets/index.ts';
 import { shortly } from './format.ts';
 

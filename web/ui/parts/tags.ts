@@ -1,6 +1,6 @@
 /** Elements in short: `div('row', …)` has a class, `div({ id }, …)` any attributes. Their children are always text or elements. */
 import { type ComponentChildren, h, type VNode } from 'preact';
-import { printable } from '../../../protocol/printable.ts';
+import { printable } from '../../../protocol/formatting/printable.ts';
 
 /** Characters that hide or turn text around are made visible, as on the command line. */
 const visible = (child: ComponentChildren): ComponentChildren =>

@@ -1,5 +1,5 @@
 /** Checks an answer against its numbered sources: citations, numbers, dates, quotations and names. No LLM is involved. */
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { citation, listCitations, listMarker, splitSentences, withoutCode } from './citations.ts';
 import { applyHeader, findNamesakes, isRelabelled, isSameAmount, isStated } from './compare-facts.ts';
 import { type Fact, findDeclaredScales, findFacts } from './facts.ts';

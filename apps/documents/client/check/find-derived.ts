@@ -1,5 +1,5 @@
 /** Decides which numbers and dates of an answer are calculated, and what remains unsure about them. */
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { applyHeader, findNamesakes, isFactor, isStated, isValueOf } from './compare-facts.ts';
 import { deriveFact, matchFormula } from './derive-fact.ts';
 import type { Fact } from './facts.ts';

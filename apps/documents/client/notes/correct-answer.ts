@@ -2,8 +2,8 @@
 import type { Agent } from '../../../../client/connection/index.ts';
 import { makeId } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { audienceLabel, privateOwnersOf } from '../../../../protocol/privacy/index.ts';
 import { selectStores } from '../check-label.ts';
 import { findOwners } from '../find-owners.ts';

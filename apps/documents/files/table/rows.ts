@@ -1,5 +1,5 @@
 /** Separates the rows of a table from blank lines, repeated headers, footnotes and further tables. */
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { areNames, countFilled, hasLabelForDate, hasQuantity, type TableFrame } from './frame.ts';
 import { mayBeShifted } from './surplus-cells.ts';
 import { isMissing } from './values.ts';

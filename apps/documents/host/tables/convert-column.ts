@@ -1,5 +1,5 @@
 /** Writes the cells of one column in SQL's notation, and finds the SQL type that holds all of them. */
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { isCurrency } from '../../files/currency.ts';
 import type { Column } from '../../files/table/column.ts';
 import { readDateParts } from '../../files/table/date-parts.ts';

@@ -2,7 +2,7 @@
  * Finds totals that the table reader has kept as data, at any depth and with any label: rows that equal the sum of their
  * neighbours or of other rows, more often or more exactly than chance explains.
  */
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { Layout } from '../../files/table/table.ts';
 import { type Amounts, greatestDivisor, listAmounts } from './amounts.ts';
 import { findGrandTotal } from './grand-total.ts';

@@ -1,7 +1,7 @@
 /** Finds the table that a query means. A large CSV file is read in pieces, with the layout that a sample shows. */
 import { isUtf8 } from 'node:buffer';
-import { countOf } from '../../../../protocol/count-of.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { decodeText } from '../../files/table/decode.ts';
 import { parseRecords, sniffDialect } from '../../files/table/dialect.ts';
 import { readNumber } from '../../files/table/numbers.ts';

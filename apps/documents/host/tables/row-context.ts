@@ -2,8 +2,8 @@
  * What a person sees in a sheet besides its values: strike-through, headings between the rows, comments and ditto marks.
  * The first three become columns, because only the question decides whether such a row counts.
  */
-import { countOf } from '../../../../protocol/count-of.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { countFilled } from '../../files/table/frame.ts';
 import { readNumber } from '../../files/table/numbers.ts';
 import { labelOf } from '../../files/table/rows.ts';

@@ -1,6 +1,6 @@
 /** The generic patterns of credentials. Each consumes what it scans, or scans a bounded length, so the time is linear. */
 
-import { tokenPrefix } from '../../../../protocol/token-record.ts';
+import { tokenPrefix } from '../../../../protocol/identity/token-record.ts';
 import { findAssignments } from './assignments.ts';
 import { namedFlag, positional, shortFlag } from './command-lines.ts';
 import { placeholder } from './fields.ts';

@@ -1,8 +1,9 @@
 /** Sends a member's entries and messages to the requester of a direct job, in as few items as their urgency allows. */
+
+import { addSpending } from '../../../../protocol/budget/spending.ts';
 import type { JobReport } from '../../../../protocol/job/direct.ts';
 import type { JobMessage } from '../../../../protocol/job/messages.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
-import { addSpending } from '../../../../protocol/spending.ts';
 
 /** What nobody waits for travels after this time, so that a quick job needs no item at all. */
 const lazyMs = 100;

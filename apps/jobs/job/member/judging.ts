@@ -5,8 +5,8 @@
 
 import type { Agent } from '../../../../client/connection/index.ts';
 import { createTries } from '../../../../client/internal.ts';
+import { addSpending, type Spending } from '../../../../protocol/budget/spending.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
-import { addSpending, type Spending } from '../../../../protocol/spending.ts';
 import { errorTextOf } from '../retry.ts';
 import type { Calls } from './calls.ts';
 import type { Bidder, Intent, Offer } from './member-types.ts';

@@ -5,8 +5,8 @@
 
 import type { Agent } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
+import { addSpending, readSpending, type Spending } from '../../../../protocol/budget/spending.ts';
 import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
-import { addSpending, readSpending, type Spending } from '../../../../protocol/spending.ts';
 import type { DirectLink } from './member-types.ts';
 
 /** The budget of one call, and a way to report its usage. */

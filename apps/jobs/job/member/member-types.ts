@@ -3,10 +3,10 @@
 import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import type { Spending } from '../../../../protocol/budget/spending.ts';
 import type { Contribution, JobConcern, JobView } from '../../../../protocol/job/job-view.ts';
 import type { JobMessage, OwnBid } from '../../../../protocol/job/messages.ts';
 import type { FileReference, Requirement } from '../../../../protocol/messages.ts';
-import type { Spending } from '../../../../protocol/spending.ts';
 import type { CallsInit } from './calls.ts';
 import type { Claims } from './claims.ts';
 import type { Heartbeat } from './heartbeat.ts';

@@ -1,8 +1,8 @@
 /** Adds the holders of notes to what a job has checked. */
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import type { Checked, TeamBrief } from '../../../../protocol/job/brief.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { documentsCapability } from '../../../../protocol/own-marks.ts';
 import { limitLines } from '../../../sources/follow/job-coverage.ts';
 import { listTerms } from '../../../sources/follow/match-clue.ts';

@@ -5,10 +5,10 @@
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { makeId, onePerAgent, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
-import { countOf } from '../../../../protocol/count-of.ts';
-import { isSameEnvironment } from '../../../../protocol/environment.ts';
+import { findRemainder, type Spending } from '../../../../protocol/budget/spending.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
+import { isSameEnvironment } from '../../../../protocol/identity/environment.ts';
 import type { Gap, PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import {
@@ -20,8 +20,8 @@ import {
   questionCharsMax,
 } from '../../../../protocol/job/pooling.ts';
 import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
-import { findRemainder, type Spending } from '../../../../protocol/spending.ts';
 import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { listTerms } from '../../../sources/follow/match-clue.ts';
 import { type AskInit, earlierRequests } from '../requester/ask-types.ts';

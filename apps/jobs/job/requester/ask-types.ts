@@ -2,6 +2,7 @@
 import type { MissingAgent } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import type { Spending } from '../../../../protocol/budget/spending.ts';
 import type { AskOptions } from '../../../../protocol/job/ask-options.ts';
 import type { JobEnd, Unmet } from '../../../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../../../protocol/job/job-view.ts';
@@ -11,7 +12,6 @@ import type { ContextScore } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../../../protocol/own-marks.ts';
 import type { Label } from '../../../../protocol/privacy/index.ts';
-import type { Spending } from '../../../../protocol/spending.ts';
 import type { JobSpending } from './job-budget.ts';
 import type { JobLog } from './job-log.ts';
 

@@ -5,7 +5,6 @@
 import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import type { Note } from '../../../../protocol/job/brief.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import {
@@ -17,6 +16,7 @@ import {
 } from '../../../../protocol/job/messages.ts';
 import { writeFirstSearch } from '../../../../protocol/job/notes.ts';
 import { chooseOffers, type JobOffer } from '../../../../protocol/job/offer.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
 import { partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
 import type { Followed } from '../../../sources/follow/follow-sources.ts';

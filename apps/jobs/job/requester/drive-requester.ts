@@ -2,6 +2,7 @@
 
 import type { Agent, Delivered } from '../../../../client/connection/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { offerMarksSchema, readFields, readJobMessage } from '../../../../protocol/job/messages.ts';
 import { readOffer } from '../../../../protocol/job/offer.ts';
 import {
@@ -10,7 +11,6 @@ import {
   type RequesterMachine,
   requesterTimer,
 } from '../../../../protocol/job/requester.ts';
-import type { Spending } from '../../../../protocol/spending.ts';
 
 type Untimed<Input> = Input extends unknown ? Omit<Input, 'atMs'> : never;
 

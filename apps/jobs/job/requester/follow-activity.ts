@@ -1,10 +1,10 @@
 /** Tells the requester what the team does, in plain words: "Reading page 4 of lease.pdf". */
 
-import { oneLine } from '../../../../protocol/fence.ts';
 import { speakerOf } from '../../../../protocol/job/job-signals.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import { readJobMessage } from '../../../../protocol/job/messages.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { AskInit } from './ask-types.ts';
 import type { JobLog } from './job-log.ts';
 

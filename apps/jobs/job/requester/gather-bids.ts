@@ -4,8 +4,8 @@
  */
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { onePerAgent, plainConfidence, readMissingReason } from '../../../../client/internal.ts';
-import { isSameEnvironment } from '../../../../protocol/environment.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
+import { isSameEnvironment } from '../../../../protocol/identity/environment.ts';
 import { directSkills, readUnsigned } from '../../../../protocol/job/direct.ts';
 import { type JobOffer, readOffer } from '../../../../protocol/job/offer.ts';
 import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';

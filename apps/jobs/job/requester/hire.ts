@@ -14,13 +14,13 @@ import {
 import type { Space } from '../../../../client/space/index.ts';
 import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import { readSpending, type Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
-import { readSpending, type Spending } from '../../../../protocol/spending.ts';
 import { createHeartbeat } from '../member/heartbeat.ts';
 import { errorTextOf } from '../retry.ts';
 import type { AskInit, JobResult } from './ask-types.ts';

@@ -5,7 +5,7 @@
 
 import type { Agent, FoundSkill } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { AskInit } from './ask-types.ts';
 
 /** The maximum number of concerns relayed, so that a watcher cannot keep a job open forever. */

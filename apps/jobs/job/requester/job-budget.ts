@@ -16,8 +16,8 @@ import {
   mapAmount,
   nothing,
 } from '../../../../protocol/budget/index.ts';
+import { addSpending, findExcess, type Spending } from '../../../../protocol/budget/spending.ts';
 import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
-import { addSpending, findExcess, type Spending } from '../../../../protocol/spending.ts';
 
 export interface JobSpending extends Spending {
   /** Usage per agent. Agents that reported none are omitted. */

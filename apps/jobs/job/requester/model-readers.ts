@@ -3,7 +3,7 @@
 import type { Agent } from '../../../../client/connection/index.ts';
 import { listModels } from '../../../../client/models/index.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
-import { matchModels, type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
+import { matchModels, type SharedModel, toReaderKey } from '../../../../protocol/models/shared-models.ts';
 
 /** The servers that the owners are asked about. */
 export const modelServersMax = 24;

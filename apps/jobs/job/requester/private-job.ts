@@ -7,11 +7,12 @@ import { readRequesterIdentity, signDelegation } from '../../../../client/intern
 import type { Space } from '../../../../client/space/index.ts';
 import { connectSpace } from '../../../../client/space/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
 import { textOfNote } from '../../../../protocol/job/notes.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
+import { type SharedModel, toReaderKey } from '../../../../protocol/models/shared-models.ts';
 import {
   audienceLabel,
   isAudienceLabel,
@@ -23,7 +24,6 @@ import {
   unadmittedHosted,
   unlistedReader,
 } from '../../../../protocol/privacy/index.ts';
-import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
 import { admitReaders, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
 import { adviseOnRecords, describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';

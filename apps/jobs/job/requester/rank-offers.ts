@@ -4,9 +4,9 @@ import type { Agent } from '../../../../client/connection/index.ts';
 import { discoverAll } from '../../../../client/internal.ts';
 import { listSubrequests } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import { type TeamBid, teamSizeMax } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   type BidFacts,
   chooseAgents,

@@ -1,5 +1,5 @@
 /** Chooses a model for a call by complexity, context window, price and past success. */
-import { costOfTokens, type ModelPrice } from '../../../../protocol/model-prices.ts';
+import { costOfTokens, type ModelPrice } from '../../../../protocol/models/model-prices.ts';
 import type { Model } from '../model.ts';
 import { countTokens } from '../prompt.ts';
 import { promptShare, windowTokensDefault } from './fit-context-window.ts';

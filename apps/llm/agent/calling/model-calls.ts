@@ -5,9 +5,9 @@
 
 import type { BudgetAccount } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
-import { costOfTokens } from '../../../../protocol/model-prices.ts';
-import type { CallPriority } from '../../../../protocol/model-slots.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
+import { costOfTokens } from '../../../../protocol/models/model-prices.ts';
+import type { CallPriority } from '../../../../protocol/models/model-slots.ts';
 import { createCalls, errorTextOf } from '../../../jobs/job/index.ts';
 import { type AnswerForm, readAnswer } from '../answers.ts';
 import { type Audit, type CallContext, listReaders } from '../call-context.ts';

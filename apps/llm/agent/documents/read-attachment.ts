@@ -1,6 +1,7 @@
 /** One attached file as material for a prompt: its text, or the image itself. */
-import { oneLine } from '../../../../protocol/fence.ts';
+
 import type { FileReference } from '../../../../protocol/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { decodeText } from '../../../../protocol/text/index.ts';
 import {
   type AttachmentReader,

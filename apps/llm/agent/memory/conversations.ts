@@ -1,7 +1,7 @@
 /** Conversation memory. Recent exchanges go into the prompt, older ones are summarised, and all are searchable. */
 
 import * as z from 'zod';
-import { markOrigin } from '../../../../protocol/fence.ts';
+import { markOrigin } from '../../../../protocol/models/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import { type Block, clipToTokens } from '../prompt.ts';

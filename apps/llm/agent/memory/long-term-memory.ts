@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
-import { hasOriginMark, markOrigin } from '../../../../protocol/fence.ts';
+import { hasOriginMark, markOrigin } from '../../../../protocol/models/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { Block } from '../prompt.ts';

@@ -1,8 +1,8 @@
 /** One question for every matching file. The members divide the files by traces, and each reads its own at their owners. */
 import * as z from 'zod';
-import { countOf } from '../../../../protocol/count-of.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { type Batch, type Evidence, type Gap, itemsMax } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   checkCitations,
   type DocumentTool,

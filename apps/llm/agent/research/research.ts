@@ -4,9 +4,9 @@
  */
 import * as z from 'zod';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { fenceText, oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import { textOfNote } from '../../../../protocol/job/notes.ts';
+import { fenceText, oneLine } from '../../../../protocol/models/fence.ts';
 import {
   type DocumentTool,
   type DocumentToolContext,

@@ -4,9 +4,9 @@
  */
 
 import { AmpError } from '../../../../protocol/errors.ts';
-import { fenceRule, oneLine } from '../../../../protocol/fence.ts';
 import type { Gap } from '../../../../protocol/job/messages.ts';
-import { lostAfterMs } from '../../../../protocol/liveness.ts';
+import { lostAfterMs } from '../../../../protocol/machines/liveness.ts';
+import { fenceRule, oneLine } from '../../../../protocol/models/fence.ts';
 import type { QueryResult } from '../../../../protocol/sources/index.ts';
 import { citeResult, connectSources, describeSchema, noteCoverage } from '../../../sources/client/index.ts';
 import { digestJson } from '../journal.ts';

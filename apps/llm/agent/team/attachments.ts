@@ -1,6 +1,7 @@
 /** A job's attached files as prompt material: whole when they fit the context window, otherwise searched or as items. */
-import { oneLine } from '../../../../protocol/fence.ts';
+
 import type { Evidence, ItemKind } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { attachedAuthor, citePassage, type UnreadFile } from '../../../documents/client/index.ts';
 import { fitsContextWindow } from '../calling/fit-context-window.ts';
 import {

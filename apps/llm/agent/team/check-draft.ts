@@ -1,7 +1,8 @@
 /** Compares a draft with its sources. It changes nothing, so the lead can also use it to ask for a repair. */
-import { oneLine } from '../../../../protocol/fence.ts';
+
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import { readFirstSearch } from '../../../../protocol/job/notes.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   addCitations,
   type CitationFault,

@@ -1,6 +1,7 @@
 /** The lines at the end of a draft that are meant for the code: a gap, a conflict, or that no document is needed. */
-import { oneLine } from '../../../../protocol/fence.ts';
+
 import type { Evidence, Poll } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 
 export const [conflictWord, missingWord, generalWord] = ['CONFLICT', 'MISSING', 'GENERAL'];
 export const controlWords = [conflictWord, missingWord, generalWord];

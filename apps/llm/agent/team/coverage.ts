@@ -1,8 +1,8 @@
 /** How much the team has read. Code counts it, because an LLM does not know what it was not shown. */
 
-import { countOf } from '../../../../protocol/count-of.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import type { Evidence, Gap } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { tableName } from '../../../documents/client/index.ts';
 import { measureBatch } from '../research/ask-each.ts';
 import { type Member, teamOf } from './member.ts';

@@ -1,11 +1,11 @@
 /** The one check of an answer. Every draft passes it: the first, and those after a review, a vote or a revised input. */
 
 import { truncationNote } from '../../../../client/internal.ts';
-import { countOf } from '../../../../protocol/count-of.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import type { Evidence, Gap, TeamOutcome } from '../../../../protocol/job/messages.ts';
 import { textOfNote, unsourcedReason } from '../../../../protocol/job/notes.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   attachedAuthor,
   describeUnreadReferences,

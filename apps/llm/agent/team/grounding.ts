@@ -1,8 +1,8 @@
 /** What a lead without research tools can rest its answer on. */
 
 import { fitMin } from '../../../../client/internal.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { citePassage } from '../../../documents/client/index.ts';
 import { readAttachments } from './attachments.ts';
 import { type Member, teamOf } from './member.ts';

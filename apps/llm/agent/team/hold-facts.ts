@@ -5,7 +5,6 @@
 
 import * as z from 'zod';
 import type { IncomingCall } from '../../../../client/internal.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import {
   type FactsCall,
   type FactsReply,
@@ -16,6 +15,7 @@ import {
   poolingSkills,
   sharedMax,
 } from '../../../../protocol/job/pooling.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   citePassage,
   goodScore,

@@ -2,8 +2,9 @@
  * An agent's instructions as a source of evidence. Small models garble facts that they retell, so the LLM only chooses
  * which paragraphs may be passed on, and code copies them.
  */
-import { oneLine } from '../../../../protocol/fence.ts';
+
 import { factCharsMax, sharedMax } from '../../../../protocol/job/pooling.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { type AnswerForm, objectOf } from '../answers.ts';
 import type { Block } from '../prompt.ts';
 

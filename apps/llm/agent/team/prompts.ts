@@ -1,7 +1,8 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
-import { oneLine, revealHidden } from '../../../../protocol/fence.ts';
+
 import type { Evidence, Turn } from '../../../../protocol/job/messages.ts';
 import { readFirstSearch } from '../../../../protocol/job/notes.ts';
+import { oneLine, revealHidden } from '../../../../protocol/models/fence.ts';
 import {
   citePassage,
   describeOpening,

@@ -1,6 +1,7 @@
 /** Runs the subtasks of a plan. If some fail, an LLM lead plans once more, and otherwise writes from what it has. */
-import { fenceRule, oneLine } from '../../../../protocol/fence.ts';
+
 import type { Subtask, TeamPlan } from '../../../../protocol/job/messages.ts';
+import { fenceRule, oneLine } from '../../../../protocol/models/fence.ts';
 import { contextOf, findResult, type Member, nameOf, postNote, report, teamOf } from './member.ts';
 import { describeRoster, replanForm } from './plan.ts';
 import { userWords } from './prompts.ts';

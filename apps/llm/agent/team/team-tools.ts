@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { openMemory } from '../../../../client/graph/index.ts';
 import { getDone } from '../../../../client/work/index.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
 import type { CallContext } from '../call-context.ts';
 import { textOf } from '../job-prompt.ts';

@@ -4,13 +4,13 @@ import { type Answer, decide, type Question } from '../../../../client/decisions
 import { openMemory } from '../../../../client/graph/index.ts';
 import { answerTopic, listBallots, makeId, onceGone } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import {
   type Poll,
   type PollVerdict,
   readJobMessage,
   teamSizeMax,
 } from '../../../../protocol/job/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { singleBallotForm } from '../answers.ts';
 import { type Member, postNote, report, teamOf, think, untilSpace } from './member.ts';

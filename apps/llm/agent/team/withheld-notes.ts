@@ -1,5 +1,5 @@
 /** Remembers which notes an agent has kept back in pooling, so that a later request for its notes does not get them. */
-import { fenceRule } from '../../../../protocol/fence.ts';
+import { fenceRule } from '../../../../protocol/models/fence.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { Member } from './member.ts';
 import { splitNotes } from './paragraphs.ts';

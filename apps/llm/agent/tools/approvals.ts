@@ -2,7 +2,7 @@
 
 import type { Agent } from '../../../../client/connection/index.ts';
 import { type ApprovalReply, openApprovals, type QueuedQuestion } from '../../../../client/internal.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { Rows } from '../journal.ts';
 import type { ToolUse } from './tool.ts';
 

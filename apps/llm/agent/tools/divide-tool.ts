@@ -3,8 +3,8 @@
  */
 import * as z from 'zod';
 import type { Agent } from '../../../../client/connection/index.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
 import type { Budget } from '../../../../protocol/messages.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
 import { divideWork, type TreeResults } from '../../../patterns/index.ts';
 import type { CallContext } from '../call-context.ts';

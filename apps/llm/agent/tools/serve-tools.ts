@@ -13,8 +13,8 @@ import {
 } from '../../../../client/internal.ts';
 import type { SharedToolResult } from '../../../../client/tools/index.ts';
 import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
+import { suggest } from '../../../../protocol/formatting/suggest.ts';
 import { decide } from '../../../../protocol/privacy/index.ts';
-import { suggest } from '../../../../protocol/suggest.ts';
 import type { Audit } from '../call-context.ts';
 import { openJournal } from '../journal.ts';
 import { openToolApprovals } from './approvals.ts';

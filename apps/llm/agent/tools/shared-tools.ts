@@ -4,7 +4,7 @@ import type { Agent, CapabilityAnnouncement } from '../../../../client/connectio
 import type { TeamContent } from '../../../../client/internal.ts';
 import { requestTask } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
-import { isDid } from '../../../../protocol/did.ts';
+import { isDid } from '../../../../protocol/identity/did.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { CallTool } from './guard-tools.ts';

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { ToolProgress } from '../../../../client/internal.ts';
 import type { SharedToolResult } from '../../../../client/tools/index.ts';
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import type { ToolDescription } from '../model.ts';
 

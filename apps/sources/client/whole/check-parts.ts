@@ -1,5 +1,5 @@
 /** Decides whether the parts of a whole statement give a true result, and what its reader must know. */
-import { oneLine } from '../../../../protocol/fence.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
 import {
   describeMaskedComparison,
   type Gap,

@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { AgentStore } from '../../../../client/connection/index.ts';
 import { Limiter, reasonOf } from '../../../../client/internal.ts';
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import {
   type Gap,
   lacksData,

@@ -1,6 +1,6 @@
 /** Reads a command's output as a typed table. Its rows are not masked yet, so no error quotes them. */
 import { parse as parseCsv } from 'csv-parse/sync';
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { type Column, codeColumnTypes, type Gap } from '../../../../protocol/sources/index.ts';
 import type { Row } from '../../source.ts';
 import { parsePrometheus, prometheusColumns } from './parse-prometheus.ts';

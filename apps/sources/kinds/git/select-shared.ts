@@ -1,5 +1,5 @@
 /** Applies a share's rules to commits, and says what they leave out. */
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import type { Commit } from './read-history.ts';
 
 /** A `hidden` or `deleted` file is left out. A `withheld` one also hides its commit's message, which may describe it. */

@@ -1,5 +1,5 @@
 /** Compares a command's output that describes a state, as `kubectl describe` does, with its earlier outputs. */
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import {
   failureMark,
   type Gap,

@@ -1,5 +1,5 @@
 /** Compares the kinds of record in a window with those before it. */
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import {
   failureMark,
   findIdentifiers,

@@ -4,7 +4,7 @@
  */
 
 import type { Table } from '../../../../apps/documents/files/table/table.ts';
-import { countOf } from '../../../../protocol/count-of.ts';
+import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { figure, plain, tableOf } from '../markdown.ts';
 import { ordinals } from './lexicon.ts';
 import type { Aggregate, Compare, Condition, Day, Grouping, Query } from './query.ts';

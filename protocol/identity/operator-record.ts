@@ -1,7 +1,7 @@
 /** A signed record that makes a node an operator of the mesh, or ends that role. An operator or the recovery key signs it. */
 import * as z from 'zod';
-import type { SignatureDomain } from './canonical.ts';
-import * as f from './message-fields.ts';
+import * as f from '../message-fields.ts';
+import type { SignatureDomain } from '../signing/canonical.ts';
 
 export const operatorRecordSchema = z.strictObject({
   record: z.literal('operator'),

@@ -4,13 +4,13 @@
  */
 import { sha256 } from '@noble/hashes/sha2.js';
 import * as z from 'zod';
-import type { Did } from './brand.ts';
-import { toBase64Url, utf8 } from './bytes.ts';
-import { signingBytes } from './canonical.ts';
+import type { Did } from '../brand.ts';
+import { toBase64Url, utf8 } from '../bytes.ts';
+import * as f from '../message-fields.ts';
+import { toolsTag } from '../own-marks.ts';
+import { signingBytes } from '../signing/canonical.ts';
+import type { SignatureClaim } from '../signing/signing.ts';
 import { encodeDid } from './did.ts';
-import * as f from './message-fields.ts';
-import { toolsTag } from './own-marks.ts';
-import type { SignatureClaim } from './signing.ts';
 
 const signature = z.string().max(86);
 const domains = { grant: 'amp/1/instance-grant', instance: 'amp/1/instance' } as const;

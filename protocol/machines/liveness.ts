@@ -1,5 +1,5 @@
 /** A node's verdict on another node, and the event that brings it to agents. */
-import type { Did, NodeId } from './brand.ts';
+import type { Did, NodeId } from '../brand.ts';
 
 /** The node takes subscriptions with the filter `liveness`, and `closeEarly` in `decide`. */
 export const livenessFeature = 'liveness';

@@ -2,7 +2,7 @@
  * The rule for waiting on another node: a reply may take the time for the work, plus the travel time that this file
  * derives from measured round trips. Every window for offers, bids, invitations, searches and probes uses it.
  */
-import type { NodeId } from './brand.ts';
+import type { NodeId } from '../brand.ts';
 
 /** A request and its reply take one round trip, and each of them may have to open a stream first. */
 const exchangeRoundTrips = 3;

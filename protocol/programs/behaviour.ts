@@ -3,7 +3,7 @@
  * same object over a socket. Results of requests arrive as later messages, so virtual time needs no event loop. Only
  * the {@link BehaviourContext} differs between the two.
  */
-import type { Did } from './brand.ts';
+import type { Did } from '../brand.ts';
 
 /** A message that an agent receives: an envelope, receipt, error, query result or one of its own alarms. */
 export type Heard = Readonly<Record<string, unknown>> & { readonly type: string };

@@ -2,7 +2,7 @@
  * Mitigates prompt injection. Untrusted text is passed to an LLM inside a code fence that it cannot close, labelled
  * with its author and origin. A fence marks the text as data, but cannot force the model to treat it that way.
  */
-import { cutText } from './cut-text.ts';
+import { cutText } from '../text/cut-text.ts';
 
 export interface ForeignText {
   readonly text: string;

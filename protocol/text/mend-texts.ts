@@ -1,5 +1,5 @@
 /** Makes every text and key of a JSON value well-formed, so that the value can be signed and stored. */
-import { AmpError } from './errors.ts';
+import { AmpError } from '../errors.ts';
 
 /**
  * Replaces each half of a surrogate pair with U+FFFD, as a UTF-8 encoder does. A well-formed value is returned as it is.

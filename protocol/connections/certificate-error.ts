@@ -1,4 +1,4 @@
-import { AmpError } from './errors.ts';
+import { AmpError } from '../errors.ts';
 
 const seeRunbook = 'See "Turn on TLS" in docs/runbooks.md.';
 

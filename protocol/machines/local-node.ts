@@ -1,5 +1,5 @@
 /** The record of a node that runs on this machine, and the rule by which commands and programs choose one. */
-import { AmpError } from './errors.ts';
+import { AmpError } from '../errors.ts';
 
 export interface LocalNode {
   readonly name: string;

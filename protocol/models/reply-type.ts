@@ -1,6 +1,6 @@
 /** The type of an LLM's reply: its JSON Schema for the server, and the parser of the text. */
 import * as z from 'zod';
-import type { LlmOptions, ZodLike } from './study.ts';
+import type { LlmOptions, ZodLike } from '../programs/study.ts';
 
 export interface ReplyType {
   readonly schema: Readonly<Record<string, unknown>>;

@@ -1,5 +1,5 @@
 /** Reads a bucket of any size in bounded memory. */
-import type { Store, StoredRow } from './ports.ts';
+import type { Store, StoredRow } from '../ports.ts';
 
 /** Heuristic: few enough rows to be collected while they are young. */
 const pageRows = 128;

@@ -2,7 +2,7 @@
  * The messages by which an agent requests a concurrency slot at an LLM server. The node never sees prompts or API keys.
  */
 import * as z from 'zod';
-import * as f from './message-fields.ts';
+import * as f from '../message-fields.ts';
 
 /** Call priorities, highest first. */
 export const callPriorities = ['urgent', 'normal', 'idle'] as const;

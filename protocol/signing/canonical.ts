@@ -3,7 +3,7 @@
  * tag, so that a signature over one kind can never be shown as a signature over another.
  */
 import canonicalize from 'canonicalize';
-import { pooledUtf8 } from './bytes.ts';
+import { pooledUtf8 } from '../bytes.ts';
 
 /** The domain-separation tag that precedes the canonical JSON in signed bytes. */
 export type SignatureDomain = `amp/1/${string}`;

@@ -3,7 +3,7 @@
  * (a stream). The numbers travel beside the signed messages, so every client's messages have them.
  */
 import * as z from 'zod';
-import * as f from './message-fields.ts';
+import * as f from '../message-fields.ts';
 
 /** A subscription with this in its `kinds` gets positions. Earlier nodes accept and ignore it. */
 export const positionKind = 'position';

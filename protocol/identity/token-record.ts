@@ -3,12 +3,12 @@
  * it is safe to publish. The same record with `revoked` set revokes the token.
  */
 import * as z from 'zod';
-import type { Did } from './brand.ts';
-import { type SignatureDomain, signingBytes } from './canonical.ts';
-import { accept, type Checked, refuse } from './errors.ts';
-import { limits } from './limits.ts';
-import * as f from './message-fields.ts';
-import type { SignatureClaim } from './signing.ts';
+import type { Did } from '../brand.ts';
+import { accept, type Checked, refuse } from '../errors.ts';
+import { limits } from '../limits.ts';
+import * as f from '../message-fields.ts';
+import { type SignatureDomain, signingBytes } from '../signing/canonical.ts';
+import type { SignatureClaim } from '../signing/signing.ts';
 
 export const tokenSchema = z.strictObject({
   record: z.literal('token'),

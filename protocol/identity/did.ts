@@ -3,7 +3,7 @@
  * @see W3C CCG, The did:key Method v0.7, Ed25519 (multicodec 0xed, base58btc)
  */
 import { base58btc } from 'multiformats/bases/base58';
-import type { Did } from './brand.ts';
+import type { Did } from '../brand.ts';
 
 const prefix = 'did:key:';
 const ed25519Header = [0xed, 0x01] as const;

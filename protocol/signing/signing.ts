@@ -1,10 +1,10 @@
 /** Sign and check objects through the {@link Keys} port. */
 
-import type { Did } from './brand.ts';
-import { fromBase64Url, toBase64Url, toHex, utf8 } from './bytes.ts';
+import type { Did } from '../brand.ts';
+import { fromBase64Url, toBase64Url, toHex, utf8 } from '../bytes.ts';
+import type { Keys } from '../ports.ts';
+import { mendTexts } from '../text/mend-texts.ts';
 import { type SignatureDomain, signingBytes, toCanonicalJson } from './canonical.ts';
-import { mendTexts } from './mend-texts.ts';
-import type { Keys } from './ports.ts';
 
 /** Brands a value whose signatures, including nested ones, have all been verified. */
 declare const verified: unique symbol;
