@@ -1,4 +1,4 @@
-/** Makes a deadline hold while the agent's own node is away. `python/ampmesh/liveness.py` does the same. */
+/** Makes a deadline hold while the agent's own node is away. `python/ampmesh/connection/liveness.py` does the same. */
 import { AmpError } from '../protocol/errors.ts';
 
 interface NodeLink {

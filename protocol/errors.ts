@@ -31,7 +31,7 @@ export class AmpError extends Error {
   }
 }
 
-/** A vote takes no files, so the usual advice for AMP-1002 does not help. `python/ampmesh/well_formed.py` has it too. */
+/** A vote takes no files, so the usual advice for AMP-1002 does not help. `python/ampmesh/protocol/well_formed.py` has it too. */
 const adviceOnLongVote =
   'Keep the question and its options short, and let the voters get long material by calling a skill.';
 

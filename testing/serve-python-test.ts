@@ -1,4 +1,4 @@
-/** The simulated nodes of one Python test, for `python/ampmesh/testing_virtual.py`. */
+/** The simulated nodes of one Python test, for `python/ampmesh/testing/virtual_mesh.py`. */
 import { setImmediate as yieldToPromises } from 'node:timers/promises';
 import { listFeatures } from '../node/gateway/features.ts';
 import { LockStep, mainReceiver, Pipe, type TestAction, type TestFault } from '../sim/python/index.ts';

@@ -1,4 +1,4 @@
-/** Counts the messages that one subscription has missed. python/ampmesh/topic_gaps.py has the same rules. */
+/** Counts the messages that one subscription has missed. python/ampmesh/connection/topic_gaps.py has the same rules. */
 import type { Did } from '../../protocol/brand.ts';
 import { streamsMax, type TopicHead, type TopicPosition } from '../../protocol/delivery/topic-position.ts';
 

@@ -1,4 +1,4 @@
-/** Chooses the one instance of an agent that handles an event. `python/ampmesh/instances.py` does the same. */
+/** Chooses the one instance of an agent that handles an event. `python/ampmesh/connection/instances.py` does the same. */
 import { hashShare } from '../../protocol/collections/hash-share.ts';
 import { type AttachedAgent, listServing, type Query } from '../connection/index.ts';
 import { readSurely } from './reconnect.ts';

@@ -1,6 +1,6 @@
 /**
  * Receives an agent's reports. Each goes to one of its own accounts, or on to the requester of one of its replies.
- * `python/ampmesh/accounts.py` does the same.
+ * `python/ampmesh/thinking/accounts.py` does the same.
  */
 import {
   type AccountAddress,

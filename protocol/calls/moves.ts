@@ -1,6 +1,6 @@
 /**
  * The wire form of moves. Work waits in its worker's queue, and moves only to an idle replica: the worker asks replicas
- * for a vacancy, refuses the work as `moved`, and its sender sends it again. `python/ampmesh/moves.py` is the same.
+ * for a vacancy, refuses the work as `moved`, and its sender sends it again. `python/ampmesh/protocol/moves.py` is the same.
  */
 
 import { sha256 } from '@noble/hashes/sha2.js';

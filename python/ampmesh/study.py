@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, SupportsFloat
 
-from .typed import misuse
+from .define.typed import misuse
 
 __all__ = ["count", "measure", "script_llm", "settings"]
 

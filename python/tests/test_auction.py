@@ -14,10 +14,10 @@ import pytest
 from pydantic import BaseModel
 
 from ampmesh import Agent, AmpError, CallForBids, Message, Skill, TimedBid
-from ampmesh.assign_parts import Bid, Capacity, Lot, Pair, assign_parts
+from ampmesh.define.typed import Part
+from ampmesh.protocol.auction.assign_parts import Bid, Capacity, Lot, Pair, assign_parts
+from ampmesh.protocol.wire import new_id
 from ampmesh.testing import Mesh
-from ampmesh.typed import Part
-from ampmesh.wire import new_id
 
 pytestmark = pytest.mark.mesh(nodes=2, seed=1)
 both_ways = pytest.mark.parametrize("by_mail", [False, True])

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from ampmesh.board import Board
+from ampmesh.apps.board import Board
 
 
 @pytest.mark.parametrize("mark", [{}, {"needsSandbox": True}])

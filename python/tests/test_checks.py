@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from ampmesh import Agent, AmpError, CheckedPart, Skill
-from ampmesh.assign_parts import Bid, Capacity
-from ampmesh.pass_rates import PassRates
+from ampmesh.protocol.auction.assign_parts import Bid, Capacity
+from ampmesh.protocol.auction.pass_rates import PassRates
 from ampmesh.testing import Mesh
 
 rows = json.loads((Path(__file__).parent / "pass_rates.json").read_text())

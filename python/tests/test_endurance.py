@@ -24,7 +24,7 @@ async def test_a_claim_expires_unless_it_is_made_again(mesh: Mesh) -> None:
 
 
 async def test_a_watcher_gets_exactly_the_claims_that_it_missed(mesh: Mesh, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ampmesh.graph.REMEMBERED_MAX", 1020)
+    monkeypatch.setattr("ampmesh.graph.graph.REMEMBERED_MAX", 1020)
     watcher = Agent("watcher", failover=True)
     heard: list[str] = []
 

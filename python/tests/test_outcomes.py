@@ -8,10 +8,10 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from ampmesh import AmpError, Skill, State
-from ampmesh.directory import Peer
-from ampmesh.keyed import KeyedCall, KeyOptions
-from ampmesh.mail import request_task
-from ampmesh.queues import Queue
+from ampmesh.define.directory import Peer
+from ampmesh.define.keyed.keyed import KeyedCall, KeyOptions
+from ampmesh.define.mail import request_task
+from ampmesh.queue.queues import Queue
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,7 @@ def test_a_keyed_call_whose_attempts_were_lost_may_have_acted(monkeypatch: pytes
     dead = AmpError("AMP-2003", "a is dead (10 tries failed, the last: the worker stopped renewing its lease).")
     queue = Mock(Queue, _pack=AsyncMock(return_value={}), result=AsyncMock(side_effect=dead))
     queue._call.return_value = [{"isNew": True}]
-    monkeypatch.setattr("ampmesh.keyed.Queue", lambda *_: queue)
+    monkeypatch.setattr("ampmesh.define.keyed.keyed.Queue", lambda *_: queue)
     connection: Any = Mock(spawn=asyncio.ensure_future)
     connection.name = "caller"
     request = Mock(skill="add", head={}, traceparent=None, value=1, seconds=60)

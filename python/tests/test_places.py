@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from ampmesh import Agent, AmpError, Offer, Skill, State, Task
-from ampmesh.moves import digest_terms, read_call_scope, write_call_id
-from ampmesh.retiring import retire
+from ampmesh.apps.launch.retiring import retire
+from ampmesh.protocol.moves import digest_terms, read_call_scope, write_call_id
 from ampmesh.testing import Mesh
 
 pytestmark = pytest.mark.mesh(nodes=2, seed=1, timeout=10_000)

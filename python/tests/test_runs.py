@@ -12,9 +12,9 @@ from typing import Any, get_type_hints
 import pytest
 
 from ampmesh import Agent, AmpError, Ballot, Skill, State, StepError, Task, Topic
-from ampmesh.directory import list_agents
-from ampmesh.handlers import Handlers
-from ampmesh.recording import NEVER_RECORDED, RECORDED_BY_ITSELF
+from ampmesh.define.directory import list_agents
+from ampmesh.define.handlers import Handlers
+from ampmesh.define.journal.recording import NEVER_RECORDED, RECORDED_BY_ITSELF
 from ampmesh.testing import Mesh
 
 order = Skill("order", "Handles an order", state=State("order"))

@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, AmpError, Skill, command
+from ampmesh import Agent, AmpError, Skill
+from ampmesh.apps.launch import command
 from ampmesh.testing import Mesh, _find_command
 
 shout: Skill[Any, Any] = Skill("shout", "Shouts a text")

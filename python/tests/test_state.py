@@ -8,7 +8,7 @@ import pytest
 from pydantic import BaseModel
 
 from ampmesh import Agent, AmpError, Skill, State, StepError, Task
-from ampmesh.keys import Key
+from ampmesh.connection.keys import Key
 from ampmesh.testing import Mesh
 
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from ampmesh.limiter import Limiter
-from ampmesh.tasks import Task, Tasks
+from ampmesh.calls.limiter import Limiter
+from ampmesh.work.tasks import Task, Tasks
 
 
 def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = False) -> tuple[int, list[Any], list[str]]:

@@ -1,4 +1,4 @@
-from ampmesh.trace_context import read_trace_context
+from ampmesh.protocol.trace_context import read_trace_context
 
 IDS = f"{'a' * 32}-{'b' * 16}-01"
 

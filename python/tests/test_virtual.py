@@ -19,7 +19,7 @@ import pytest
 
 from ampmesh import Agent, AmpError, Skill, State, Task
 from ampmesh.testing import Mesh, _find_command
-from ampmesh.testing_virtual import VirtualMesh
+from ampmesh.testing.virtual_mesh import VirtualMesh
 from ampmesh.virtual import watchdog
 
 Scene = Callable[[Mesh], Awaitable[object]]

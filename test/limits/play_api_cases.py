@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ampmesh import Agent, AmpError, Offer, Skill, Topic
 from ampmesh.testing import Mesh
-from ampmesh.well_formed import mend_text
+from ampmesh.protocol.well_formed import mend_text
 
 BATCHES: list[list[dict[str, str]]] = json.loads(Path("cases.json").read_text())
 VOTERS = ["w0", "w1", "w2", "w3"]

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import pytest
 from ampmesh import Agent, AmpError, Skill
-from ampmesh.retiring import retire
+from ampmesh.apps.launch.retiring import retire
 from ampmesh.testing import Mesh
 from ampmesh.virtual.network import Socket
 

@@ -4,7 +4,7 @@ import asyncio
 from typing import get_args
 
 from ampmesh import Agent, Skill
-from ampmesh.votes import Rule
+from ampmesh.decisions.votes import Rule
 
 appraise = Skill("appraise", "Appraises an employee")
 agent = Agent("python-chair")

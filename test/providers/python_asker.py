@@ -2,7 +2,8 @@
 
 from datetime import date
 
-from ampmesh import Agent, Skill, http_post
+from ampmesh import Agent, Skill
+from ampmesh.connection import http_post
 from pydantic import BaseModel, Field
 
 

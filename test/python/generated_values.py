@@ -16,7 +16,7 @@ import pytest
 from pydantic import BaseModel, PlainSerializer, PlainValidator
 
 from ampmesh import Agent, AmpError, Skill
-from ampmesh.models import dump
+from ampmesh.define.models import dump
 from ampmesh.testing import Mesh
 
 

@@ -30,7 +30,7 @@ export async function fromText<Head>(agent: Agent, text: string): Promise<Head &
   return { ...payload, value: await unpackValue({ value, types }, agent.calls.blobs, agent.did) };
 }
 
-/** A hash of the parts, in the form of the other ids of tasks. `python/ampmesh/texts.py` derives the same. */
+/** A hash of the parts, in the form of the other ids of tasks. `python/ampmesh/define/keyed/texts.py` derives the same. */
 export function deriveId(...parts: readonly (string | number)[]): string {
   const hex = toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, 15));
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-7${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18)}`;

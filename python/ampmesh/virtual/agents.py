@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from contextlib import AsyncExitStack
 
 from ..agent import Agent
-from ..connection import Connection
-from ..votes import CastBallots
+from ..connection.connection import Connection
+from ..decisions.votes import CastBallots
 from .world import Process, running_process
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from types import FrameType
 
-from ..wire import AmpError
+from ..protocol.wire import AmpError
 from .frames import find_place
 from .watchdog import SAMPLES_MAX, watching
 from .world import World

@@ -14,10 +14,10 @@ from typing import Any, BinaryIO
 from websockets.exceptions import ConnectionClosed
 
 from .. import study
-from ..http_post import Response
-from ..node import Node
-from ..typed import misuse
-from ..wire import AmpError, Message
+from ..connection.http_post import Response
+from ..connection.node import Node
+from ..define.typed import misuse
+from ..protocol.wire import AmpError, Message
 from .world import World
 
 

@@ -14,11 +14,12 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import Any, NoReturn
 
-from .. import node, study
+from .. import study
 from ..agent import Agent
-from ..loading import load_agents
-from ..typed import misuse
-from ..wire import AmpError, log
+from ..apps.launch.loading import load_agents
+from ..connection import node
+from ..define.typed import misuse
+from ..protocol.wire import AmpError, log
 from . import watchdog
 from .agents import forget_life, start_processes
 from .frames import find_origin

@@ -6,7 +6,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from ..wire import AmpError
+from ..protocol.wire import AmpError
 from .frames import find_place, list_called_modules
 from .world import World
 

@@ -17,7 +17,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO, ClassVar, NoReturn
 
-from ..wire import AmpError, Message
+from ..protocol.wire import AmpError, Message
 from .frames import find_place
 
 NO_MACHINE = -1

@@ -4,7 +4,7 @@ import json
 import re
 
 from ampmesh import Message
-from ampmesh.connection import Connection
+from ampmesh.connection.connection import Connection
 from player import lead, workers
 
 agents = [lead, *workers]

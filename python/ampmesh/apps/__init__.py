@@ -1,0 +1,1 @@
+"""The clients of applications: team answers, documents, sources and the task board."""

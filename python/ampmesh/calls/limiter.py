@@ -1,0 +1,285 @@
+"""Flow control for a skill."""
+
+import asyncio
+import math
+import time
+from collections import Counter, defaultdict
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain
+from typing import Protocol
+
+from ..define.scope import Scope, read_scope, running_scope, waiting_in_scope
+from ..protocol.auction.assign_parts import UNKNOWN_TASK_MS
+from ..protocol.wire import Message, now_ms
+from .place_claim import Claim
+
+# The weight of the latest duration in the moving averages.
+LATEST_WEIGHT = 0.2
+# The share of a call's time that waiting and working may take. The rest is for the reply and for a wrong estimate.
+SHARE_ON_ARRIVAL, SHARE_AT_ITS_TURN = 0.9, 0.95
+
+
+class Refusal(Exception):
+    """Raised before the work begins, so that the caller may try another replica."""
+
+    def __init__(self, kind: str, message: str, to: str | None = None) -> None:
+        super().__init__(message)
+        self.kind = kind
+        self.to = to
+        """For the kind `moved`: the replica that the worker suggests."""
+
+
+@dataclass(frozen=True)
+class PlaceCounts:
+    """The places as one of their skills finds them."""
+
+    free_count: int
+    queued_count: int
+    wait_ms: float
+    usual_ms: float
+
+
+class PlaceWatcher(Protocol):
+    def note_start(self) -> None: ...
+    def note_free(self) -> None: ...
+
+
+@dataclass
+class _Durations:
+    """Moving averages, in seconds: how long work holds its place, and how long it takes."""
+
+    held: float = 0
+    took: float = 0
+
+    def record(self, held: float, took: float, is_cut_short: bool) -> None:
+        # Work that was cut short says only that it takes at least this long.
+        if not is_cut_short or took > self.took:
+            weight = LATEST_WEIGHT if self.took else 1
+            self.took += weight * (took - self.took)
+            self.held += weight * (held - self.held)
+
+
+class Limiter:
+    """A concurrency limit, a bounded queue, and the refusal of work that would end too late."""
+
+    def __init__(self, concurrency: int, is_shared: bool = False) -> None:
+        self.concurrency = concurrency
+        self.is_shared = is_shared
+        """Several skills may use its places."""
+        self.watchers: list[PlaceWatcher] = []
+        """They learn when work takes a place, and when a place is free that nothing waits for."""
+        self._queue: dict[asyncio.Future[None], Claim] = {}
+        # Handlers that have finished waiting. They go before the queue.
+        self._resuming: dict[asyncio.Future[None], Claim] = {}
+        self._on_left: dict[asyncio.Future[None], Callable[[], None]] = {}
+        # Sums over the queue: its promised seconds, and by skill its tasks without a promise.
+        self._queued_seconds = 0.0
+        self._queued_counts: defaultdict[str | None, float] = defaultdict(float)
+        # When each claim got its place.
+        self._holders: dict[Claim, float] = {}
+        self._usual = _Durations()
+        self._usual_by_skill: defaultdict[str | None, _Durations] = defaultdict(_Durations)
+        # By skill: the places that its handlers have lent to other skills.
+        self._lent_counts: Counter[str | None] = Counter()
+        self._used_at = 0
+
+    @property
+    def is_full(self) -> bool:
+        return len(self._holders) >= self.concurrency
+
+    def is_full_for(self, skill: str | None) -> bool:
+        """A place that a skill has lent is free only for other skills."""
+        return len(self._holders) + self._lent_counts[skill] >= self.concurrency
+
+    def usual_seconds_of(self, skill: str | None) -> float:
+        """It is 0 until work of the skill has ended."""
+        return self._usual_by_skill[skill].took
+
+    def _has_room(self, claim: Claim) -> bool:
+        return not (self.is_full if claim.is_lender else self.is_full_for(claim.skill))
+
+    async def acquire(self, claim: Claim, is_resuming: bool = False) -> None:
+        if self._has_room(claim):
+            self._holders[claim] = time.monotonic()
+            return
+
+        turn = asyncio.get_running_loop().create_future()
+        (self._resuming if is_resuming else self._queue)[turn] = claim
+        self._count(claim, 1)
+        if claim.on_queued is not None:
+            self._on_left[turn] = claim.on_queued(partial(self._refuse, turn))
+
+        try:
+            await turn
+        except asyncio.CancelledError:
+            self._dequeue(turn)
+            self.release(claim)
+            raise
+
+    def _refuse(self, turn: asyncio.Future[None], refusal: Refusal) -> None:
+        self._dequeue(turn)
+        if not turn.done():
+            turn.set_exception(refusal)
+
+    def _dequeue(self, turn: asyncio.Future[None]) -> None:
+        if claim := self._queue.pop(turn, None) or self._resuming.pop(turn, None):
+            self._count(claim, -1)
+        if on_left := self._on_left.pop(turn, None):
+            on_left()
+
+    def release(self, claim: Claim) -> None:
+        """Does nothing if the claim has no place."""
+        self._holders.pop(claim, None)
+        self._admit()
+
+    def _admit(self) -> None:
+        while not self.is_full:
+            waiting = chain(self._resuming.items(), self._queue.items())
+            turn, claim = next((one for one in waiting if self._has_room(one[1])), (None, None))
+            if turn is None or claim is None:
+                for watcher in self.watchers:
+                    watcher.note_free()
+                return
+
+            self._dequeue(turn)
+            if not turn.done():
+                self._holders[claim] = time.monotonic()
+                turn.set_result(None)
+
+    @contextmanager
+    def lending(self, scope: "Scope") -> Iterator[None]:
+        """Keeps the handler's place from its own skill, while the handler has freed it."""
+        self._set_lends(scope, scope.lends + 1)
+        try:
+            yield
+        finally:
+            self._set_lends(scope, max(0, scope.lends - 1))
+            self._admit()
+
+    def _set_lends(self, scope: "Scope", count: int) -> None:
+        # A handler has one place to lend, however many of its branches wait.
+        self._lent_counts[scope.claim.skill] += (count > 0) - (scope.lends > 0)
+        scope.lends = count
+
+    def _count(self, claim: Claim, sign: int) -> None:
+        if claim.time_ms is None:
+            self._queued_counts[claim.skill] += sign * claim.share
+        else:
+            self._queued_seconds += sign * claim.share * claim.time_ms / 1000
+
+    def _sum_queued_seconds(self, default: float) -> float:
+        """The time that the queue needs of one place. Each task counts with the duration of its own skill."""
+        counts = self._queued_counts.items()
+        return self._queued_seconds + sum(count * (self._usual_by_skill[one].held or default) for one, count in counts)
+
+    def describe_for(self, skill: str | None) -> PlaceCounts:
+        capacity = self.describe()
+        free_count = max(0, capacity["freeCount"] - self._lent_counts[skill])
+        return PlaceCounts(free_count, len(self._queue), capacity["waitMs"], 1000 * self.usual_seconds_of(skill))
+
+    def describe(self) -> Message:
+        """Work without a promise is expected to take the usual time from now, or as long again as it has run."""
+        usual = self._usual.held or UNKNOWN_TASK_MS / 1000
+        running = 0.0
+        for claim, since in self._holders.items():
+            ran = time.monotonic() - since
+            running += max(usual, ran) if claim.time_ms is None else abs(claim.time_ms / 1000 - ran)
+
+        ahead = running / self.concurrency + self._sum_queued_seconds(usual)
+        return {
+            "placeCount": self.concurrency,
+            "freeCount": max(0, self.concurrency - len(self._holders)),
+            "waitMs": max(0, round(1000 * ahead / self.concurrency)),
+            "usualMs": round(1000 * self._usual.took),
+            "idleMs": max(0, now_ms() - self._used_at),
+        }
+
+    async def reserve(self, claim: Claim, ends_at: float, queue_max: float, margin: float = 1) -> None:
+        """Takes a place, or raises `Refusal`. With an infinite `queue_max`, nothing is refused.
+
+        While others wait behind it, the work starts only if it has `margin` times the usual time left.
+        """
+        arrived_at = time.monotonic()
+        waits = self.is_full_for(claim.skill) and queue_max < math.inf
+        usual = self._usual_by_skill[claim.skill]
+
+        def check_time(wait: float, share: float, factor: float = 1) -> None:
+            need = wait + min(factor * usual.took, (claim.time_ms or math.inf) / 1000)
+            if waits and need > share * (ends_at - arrived_at):
+                self.release(claim)
+                raise Refusal("overloaded", f"it would need about {round(1000 * need)} ms, which is too late")
+
+        if waits and len(self._queue) >= queue_max:
+            raise Refusal("overloaded", "its queue is full")
+        ahead = self._sum_queued_seconds(0) + min(usual.held, self._usual.held)
+        check_time(ahead / self.concurrency, SHARE_ON_ARRIVAL)
+        await self.acquire(claim)
+        check_time(time.monotonic() - arrived_at, SHARE_AT_ITS_TURN, margin if self._queue else 1)
+
+    @asynccontextmanager
+    async def run(self, scope: "Scope", queue_max: float = math.inf, held: Claim | None = None) -> AsyncIterator[None]:
+        """Holds a place, or takes over the one of `held`, and makes `scope` the running call."""
+        if held is None:
+            await self.reserve(scope.claim, scope.ends_at, queue_max)
+        else:
+            held.is_used = True
+            scope.claim = held
+        self._used_at = now_ms()
+        for watcher in self.watchers:
+            watcher.note_start()
+        scope.limiter, scope.held_since = self, (started_at := time.monotonic())
+        token = running_scope.set(scope)
+        try:
+            yield
+        except asyncio.CancelledError:
+            scope.is_cancelled = True
+            raise
+        except Exception:
+            scope.has_failed = True
+            raise
+        finally:
+            self._set_lends(scope, 0)
+            scope.release()
+            for usual in (self._usual, self._usual_by_skill[scope.claim.skill]):
+                usual.record(scope.held, time.monotonic() - started_at, scope.is_cancelled)
+            self._admit()
+            scope.end()
+            running_scope.reset(token)
+
+
+@contextmanager
+def waiting(on_wait: Callable[[int], object] | None) -> Iterator[None]:
+    if on_wait is not None:
+        on_wait(1)
+    try:
+        yield
+    finally:
+        if on_wait is not None:
+            on_wait(-1)
+
+
+@asynccontextmanager
+async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
+    """Gives the handler's place to others while it waits, so that a call back to this agent cannot deadlock."""
+    if (scope := read_scope()) is None or scope.limiter is None:
+        with waiting_in_scope():
+            yield
+        return
+    scope.waits += 1
+    scope.release()
+    try:
+        with waiting_in_scope(), waiting(scope.on_wait):
+            yield
+    finally:
+        scope.waits -= 1
+        if resumes and scope.waits == 0 and not scope.is_over:
+            claim = Claim(skill=scope.claim.skill, is_lender=scope.lends > 0)
+            await scope.limiter.acquire(claim, True)
+            if scope.waits > 0 or scope.is_over or scope.held_since is not None:
+                scope.limiter.release(claim)
+            else:
+                scope.claim = claim
+                scope.held_since = time.monotonic()

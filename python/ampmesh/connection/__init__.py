@@ -1,0 +1,1 @@
+"""The socket, reconnection, keys and files."""

@@ -1,0 +1,92 @@
+"""Treats the instances of a deployed or autoscaled agent as one agent. The node has verified each `identity`."""
+
+import hashlib
+import math
+import random
+import time
+from weakref import WeakKeyDictionary
+
+from ..protocol.wire import Message
+from .connection import Connection
+
+PROOF_CAPABILITY = "amp:instance"
+# No event announces a new instance.
+LIST_AGE_SECONDS_MAX = 0.5
+
+_other_instances: WeakKeyDictionary[Connection, tuple[float, list[str]]] = WeakKeyDictionary()
+
+
+def identity_of(agent: Message) -> str:
+    return str(agent.get("identity", agent["did"]))
+
+
+def is_addressed(agent: Message, wanted: object) -> bool:
+    """Whether `wanted` is the DID or the name of this agent, or of its identity."""
+    return any(agent[field] == wanted for field in ("did", "name", "identity", "identityName") if field in agent)
+
+
+def list_by_name(agents: list[Message], name: str) -> list[Message]:
+    """A lasting identity that is online has a name before a plain agent, and a server's source last."""
+    named = [one for one in agents if is_addressed(one, name)]
+    lasting = [one for one in named if "identity" in one and one["isOnline"]]
+    return lasting or [one for one in named if not one.get("isServeOnly")] or named
+
+
+def list_serving(instances: list[Message]) -> list[Message]:
+    """The instances that can best take work. One that is stopping has withdrawn its capabilities."""
+
+    def rank(one: Message) -> tuple[bool, bool]:
+        return one["isOnline"], bool(one["capabilities"])
+
+    best = max(map(rank, instances), default=None)
+    return [one for one in instances if rank(one) == best]
+
+
+def one_per_agent(agents: list[Message]) -> list[Message]:
+    """Keeps one instance of each agent. It is drawn at random, which balances their work."""
+    groups: dict[str, list[Message]] = {}
+    for one in agents:
+        groups.setdefault(identity_of(one), []).append(one)
+    return [random.SystemRandom().choice(list_serving(same)) for same in groups.values()]
+
+
+def is_retiring(connection: Connection) -> bool:
+    """Whether an instance has withdrawn all but its proof."""
+    return {one["capability"] for one in connection.capabilities} == {PROOF_CAPABILITY}
+
+
+async def list_other_instances(connection: Connection) -> list[str]:
+    """The DIDs of the other instances that are online. An agent without a lasting identity has none."""
+    if all(one["capability"] != PROOF_CAPABILITY for one in connection.capabilities):
+        return []
+
+    listed_at, dids = _other_instances.get(connection, (-math.inf, []))
+    if time.monotonic() - listed_at >= LIST_AGE_SECONDS_MAX:
+        own = await _list_named(connection, connection.did)
+        listed = await _list_named(connection, own[0]["identity"]) if own and "identity" in own[0] else []
+        dids = [one["did"] for one in listed if one["isOnline"] and one["did"] != connection.did]
+        _other_instances[connection] = (time.monotonic(), dids)
+    return dids
+
+
+async def _list_named(connection: Connection, did: str) -> list[Message]:
+    found = await connection.request(type="query", what="agents", limit=1000, filter={"agents": [did]})
+    return list(found["items"])
+
+
+async def is_own_turn(connection: Connection, event: str) -> bool:
+    """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
+    [own] = await _list_named(connection, connection.did)
+    if "identity" not in own:
+        return True
+
+    dids: list[str] = [one["did"] for one in list_serving(await _list_named(connection, own["identity"]))]
+    return connection.did == min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest())
+
+
+async def is_own_claim(connection: Connection, known: Message) -> bool:
+    """Whether this agent, or another of its instances, has made the claim."""
+    if known["author"] == connection.did or "identity" not in known:
+        return bool(known["author"] == connection.did)
+    found = await connection.request(type="query", what="agents", filter={"agents": [connection.did]})
+    return any(one.get("identity") == known["identity"] for one in found["items"])

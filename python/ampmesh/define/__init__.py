@@ -1,0 +1,1 @@
+"""Typed skills and handlers, and calls to them."""

@@ -1,0 +1,358 @@
+"""Has a coalition run several skills as its parts. An auction decides who does which."""
+
+import asyncio
+import json
+import math
+import time
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import asdict, replace
+from typing import Any
+
+from ...apps.asking import Budget
+from ...calls.limiter import freeing_place
+from ...calls.outgoing import start_span
+from ...calls.values import encode
+from ...connection.connection import Connection
+from ...connection.liveness import holding_deadline
+from ...protocol.auction.books import Schedule
+from ...protocol.auction.forms import LISTED_PARTS_MAX, PARTS_MAX
+from ...protocol.auction.machine import OpenPart
+from ...protocol.wire import AUDIENCE_TAG, AmpError, Message, activity, log, new_id
+from ...thinking.account import Account
+from ...thinking.reports import TOTAL_MS
+from ...thinking.thinking import USED_UP_REASON
+from ...work.offers import Coalition, FinishedPart
+from ..calling import SkillCaller
+from ..directory import Replica, find_replicas
+from ..journal.inner_records import open_inner_records
+from ..journal.recording import recorded
+from ..keyed.keyed import KeyOptions, check_key
+from ..keyed.texts import warn_once
+from ..llm.meter import check_budget
+from ..rate_work import open_receipt
+from ..scope import read_scope
+from ..typed import Part, dump, misuse, parse
+from .described_parts import DescribedPart, find_described_skill, read_described
+from .keyed_parts import KeyedParts
+from .links import Auction, read_clock
+from .part_listener import PartListener
+from .part_records import OnFinished, PartRecords
+from .result_checks import CheckTerms, ResultChecks, open_pass_rates
+from .run import AuctionRun, SkillMarket
+
+Parts = Mapping[str, Part | DescribedPart | str]
+
+COALITION_SECONDS = 60
+# Nested coalitions may waste this many runs, and so many more for each part, before their retries are limited.
+WASTED_RUNS = 10
+WASTED_RUNS_PER_PART = 2
+ADVICE_ON_REFUSALS = (
+    ' `facts["refused"]` has the results and the check\'s errors.'
+    " A part of an idempotent or read-only skill gets three attempts, or `attempts`. Any other part gets one."
+)
+
+
+async def form_coalition(
+    caller: SkillCaller,
+    goal: str,
+    parts: Parts,
+    seconds: float | None,
+    budget: Budget | None,
+    attempts: int | None,
+    on_part: Callable[[FinishedPart], Any] | None,
+    check: Callable[..., object] | None,
+    prefer: str | None,
+) -> Coalition:
+    """Parses the outputs after they are recorded, because a record holds no models."""
+    if attempts is not None and (type(attempts) is not int or attempts < 1):
+        raise misuse("`attempts` takes a whole number of 1 or more.")
+    if on_part is not None and not callable(on_part):
+        raise misuse("`on_part` takes a function.")
+    if check is not None and not callable(check):
+        raise misuse("`check` takes a function.")
+    if prefer not in (None, "price"):
+        raise misuse('`prefer` takes "price".')
+    if prefer is not None and check is None:
+        raise misuse('`prefer="price"` needs a `check`, or the cheapest bidder would win with any result.')
+    if (on_part or check) is not None and (loop := caller.connection.loop) is not asyncio.get_running_loop():
+        # A regular handler runs in a thread.
+        forming = form_coalition(caller, goal, parts, seconds, budget, attempts, on_part, check, prefer)
+        return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(forming, loop))
+
+    def read_one(key: str, output: Any) -> Any:
+        part = parts[key]
+        return parse("An output", part.skill.output, output, True) if isinstance(part, Part) else output
+
+    def read(outputs: Mapping[str, Any]) -> dict[str, Any]:
+        return {key: read_one(key, outputs[key]) for key in parts if key in outputs}
+
+    checking = None if check is None else CheckTerms(check, prefer == "price")
+    listener = None if on_part is None else PartListener(on_part, read_one)
+    try:
+        try:
+            done = await _record_parts(caller, goal, parts, seconds, budget, attempts, checking, listener=listener)
+        except AmpError as error:
+            if listener is not None:
+                await listener.finish()
+            if "results" in error.facts:
+                error.facts["results"] = read(error.facts["results"])
+            raise
+        if listener is not None:
+            await listener.finish()
+    finally:
+        if listener is not None:
+            listener.close()
+    return Coalition(read(done.results), done.workers, done.usage, done.price, done.receipt)
+
+
+@recorded("formCoalition", lambda done: ", ".join(f"{key}: {name}" for key, name in done.workers.items()))
+async def _record_parts(
+    caller: SkillCaller,
+    goal: str,
+    parts: Parts,
+    timeout: float | None,
+    budget: Budget | None,
+    attempts: int | None,
+    checking: CheckTerms | None,
+    listener: PartListener | None,
+) -> Coalition:
+    if not isinstance(parts, Mapping) or not parts:
+        raise misuse('`parts` must be a dict such as {"key": skill.with_input(input)}.')
+    check_budget({} if budget is None else budget, Budget)
+
+    on_finished = listener.notify if listener else None
+    running = _run_parts(caller, goal, parts, timeout, budget, attempts, checking, on_finished)
+    return await (running if listener is None else listener.unless_failed(running))
+
+
+async def _run_parts(
+    caller: SkillCaller,
+    goal: str,
+    parts: Parts,
+    timeout: float | None,
+    budget: Budget | None,
+    attempts: int | None,
+    checking: CheckTerms | None,
+    on_finished: OnFinished | None,
+) -> Coalition:
+    connection = caller.connection
+    seconds = COALITION_SECONDS if timeout is None else timeout
+    ms = round(1000 * seconds)
+    schedule = Schedule(read_clock(), read_clock() + ms, 0, TOTAL_MS - ms if timeout is None else 0)
+    inner = open_inner_records()
+    held = scope.keys if (scope := read_scope()) else ()
+
+    async with freeing_place(), caller.accounts.open(budget, inner) as account:
+        with holding_deadline(connection, "The coalition", time.monotonic() + seconds):
+            records = PartRecords(inner, account, on_finished)
+            opened, workers = await _open_parts(connection, parts, records, held)
+            await records.load(parts, budget or {}, checking is not None)
+            unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
+            resumed_keys = {*records.awards, *records.unchecked}
+            awarded = [one for one in unfinished if one.key in resumed_keys]
+            waiting = [one for one in unfinished if one.key not in resumed_keys]
+            if records.is_resumed:
+                _warn_of_repeats(goal, waiting)
+
+            markets = await _find_markets(connection, waiting, workers)
+            auction = await _open_auction(caller, goal, markets, schedule, account, bool(awarded))
+            limit = 1 if account.address.is_last_try else attempts
+            wasted_max = WASTED_RUNS + WASTED_RUNS_PER_PART * len(parts)
+            auction = replace(auction, attempts=limit or math.inf, wasted_max=wasted_max)
+            checks = None
+            if checking is not None:
+                rates = await open_pass_rates(connection, (one.skill.name for one in unfinished))
+                checks = ResultChecks(checking, auction, records, rates, limit)
+            activity(connection.name, f"→ call for bids: {goal}", is_detail=True)
+
+            async def hold_again(part: OpenPart, bidders: Sequence[Replica]) -> None:
+                own = replace(auction.schedule, started_at=read_clock())
+                again = replace(auction, id=new_id(), schedule=own, names={}, refusals={}, mailed=Counter())
+                await AuctionRun(again, [SkillMarket([part], bidders)], records, keyed, checks).run()
+
+            keyed = KeyedParts(auction, caller.accounts, records, held, hold_again)
+            run = AuctionRun(auction, markets, records, keyed, checks) if markets else None
+            resumed = [_resume_part(one, auction, records, keyed, checks) for one in awarded]
+            resuming = asyncio.gather(*resumed, return_exceptions=True)
+            try:
+                if run is not None:
+                    await run.run()
+                failures = [str(end) for end in await resuming if isinstance(end, Exception)]
+            finally:
+                resuming.cancel()
+                keyed.close()
+                if checks is not None:
+                    checks.close()
+
+    for key, why in {**(run.report.repeats if run else {}), **keyed.repeats}.items():
+        log.warning('The part "%s" of "%s" may have run twice, because %s.', key, goal, why)
+    return _collect_results(auction, run, records, opened, failures, checks.explain() if checks else [])
+
+
+async def _resume_part(
+    part: OpenPart, auction: Auction, records: PartRecords, keyed: KeyedParts, checks: ResultChecks | None
+) -> None:
+    """Continues a part that an earlier attempt has awarded, and that must not run again."""
+    output = records.unchecked.get(part.key) or vars(await keyed.resume(part))
+    name, value = output["name"], output["value"]
+
+    if checks is not None:
+        with suppress(asyncio.TimeoutError):
+            seconds = auction.limit_seconds(may_think=True)
+            if await asyncio.wait_for(checks.judge(part, name, value, False), seconds) == "passed":
+                await records.finish(part, name, value)
+    else:
+        await records.finish(part, name, value)
+
+
+def _warn_of_repeats(goal: str, waiting: Sequence[OpenPart]) -> None:
+    if risky := [f'"{one.key}"' for one in waiting if not one.skill.is_idempotent and one.state_key is None]:
+        what = "These parts had not finished, and may run twice under the same `task.id`"
+        log.warning('"%s" has resumed. %s: %s.', goal, what, _list_some(risky, ", "))
+
+
+async def _open_parts(
+    connection: Connection, parts: Parts, records: PartRecords, held: tuple[str, ...]
+) -> tuple[list[OpenPart], dict[str, list[Replica] | None]]:
+    """Searches once for each description. Also returns, by skill, the workers that a search has found."""
+    typed = {key: one for key, one in parts.items() if isinstance(one, Part)}
+    opened = {key: _open_part(key, one, records.id_of(key), held) for key, one in typed.items()}
+    described = {key: read_described(one) for key, one in parts.items() if key not in opened}
+    # Parts of one skill share its definition, because they share its bids.
+    defined = {one.skill.name: one.skill for one in opened.values()}
+    texts = dict.fromkeys(one["description"] for one in described.values())
+    found = {text: await find_described_skill(connection, text) for text in texts}
+
+    for key, one in described.items():
+        skill = found[one["description"]].skill
+        encode(f"The input of {key}", one["input"])
+        opened[key] = OpenPart(key, defined.get(skill.name, skill), one["input"], records.id_of(key), is_described=True)
+    return _share_bids([opened[key] for key in parts]), {one.skill.name: one.workers for one in found.values()}
+
+
+def _share_bids(parts: Sequence[OpenPart]) -> list[OpenPart]:
+    """A bidder that sees inputs gets each distinct one once."""
+    first_keys: dict[str, str] = {}
+
+    def share(part: OpenPart) -> OpenPart:
+        text = json.dumps(encode(f"The input of {part.skill.name}", part.input))
+        return replace(part, bid_key=first_keys.setdefault(text, part.key))
+
+    return [share(one) if one.skill.options.get("bids_see_input") else one for one in parts]
+
+
+def _open_part(key: str, part: Part, task: str, held: tuple[str, ...]) -> OpenPart:
+    """An input that cannot travel fails here, before any part has started."""
+    what = f"The input of {part.skill.name}"
+    input = dump(what, part.skill.input, part.input, True)
+    encode(what, input)
+    if part.key is not None:
+        check_key(part.skill, KeyOptions(part.key, held=held))
+    return OpenPart(key, part.skill, input, task, state_key=part.key)
+
+
+async def _find_markets(
+    connection: Connection, parts: Sequence[OpenPart], workers: Mapping[str, list[Replica] | None]
+) -> list[SkillMarket]:
+    by_skill: dict[str, list[OpenPart]] = {}
+    for part in parts:
+        by_skill.setdefault(part.skill.name, []).append(part)
+    return [await _find_market(connection, own, workers.get(name)) for name, own in by_skill.items()]
+
+
+async def _open_auction(
+    caller: SkillCaller,
+    goal: str,
+    markets: Sequence[SkillMarket],
+    schedule: Schedule,
+    account: Account,
+    is_resuming: bool,
+) -> Auction:
+    workers = [one for market in markets for one in market.workers]
+    travel_ms = max((one.listed.get("travelMs", 0) for one in workers), default=0)
+    needs_credential = is_resuming or any(one.has_tag(AUDIENCE_TAG) for one in workers)
+    credential = await caller.read_credential() if needs_credential else None
+    head = {"credential": credential, "tracestate": account.tracestate}
+    traceparent = account.traceparent or start_span(None)[0]
+
+    schedule = replace(schedule, started_at=read_clock(), travel_ms=travel_ms)
+    return Auction(caller.connection, caller.outgoing, goal, schedule, traceparent, head, account, account.id)
+
+
+async def _find_market(connection: Connection, parts: Sequence[OpenPart], found: list[Replica] | None) -> SkillMarket:
+    skill = parts[0].skill
+    if len(parts) > PARTS_MAX and skill.options.get("bids_see_input"):
+        raise misuse(f"A coalition has at most {PARTS_MAX} parts of {skill.name}, not {len(parts)}.")
+
+    workers = found or await find_replicas(connection, skill, None, False)
+    names = {one.name for one in workers}
+    if len(names) > 1 and (named := next((one.key for one in parts if one.key in names), None)):
+        todo = "Rename it, or use `call` with `to`."
+        raise misuse(f'The part "{named}" has the name of an agent, but any bidder may get it. {todo}')
+    return SkillMarket(parts, workers)
+
+
+def _collect_results(
+    auction: Auction,
+    run: AuctionRun | None,
+    records: PartRecords,
+    parts: Sequence[OpenPart],
+    resumed: Sequence[str],
+    of_check: Sequence[str],
+) -> Coalition:
+    """`run` is `None` if an earlier attempt has awarded all parts. `resumed` has the errors of such parts."""
+    keys = [one.key for one in parts]
+    results = {key: records.done[key]["value"] for key in keys if key in records.done}
+    workers = {key: records.done[key]["name"] for key in results}
+    finished = {
+        one.key: {"task": one.task, "skill": one.skill.name, **records.authors[one.key]}
+        for one in parts
+        if one.key in results
+    }
+    receipt = {**open_receipt(auction.connection, auction.goal), "parts": finished}
+    failures = [*(run.report.failures if run else []), *resumed]
+    silences = run.silences if run else {}
+    late = run.report.missing if run else []
+    absent = {auction.names[did]: silences.get(did, "it did not answer in time") for did in late}
+
+    if missing := [key for key in keys if key not in results]:
+        silent = {auction.names[did]: why for did, why in silences.items()}
+        reasons = [*failures, *of_check, *_name_each({**auction.refusals, **absent, **silent})]
+        todo = ""
+        if auction.account.has_refused:
+            # Each bidder and worker would repeat it.
+            reasons = ["the budget is used up", *(one for one in reasons if USED_UP_REASON not in one)]
+            todo = " Raise the coalition's `budget`. It also pays for the bids."
+        elif run and run.report.without_bids:
+            reasons.insert(0, f"nobody bid for {_list_some(run.report.without_bids, ', ')}")
+        if any(one.skill.state and one.state_key is None for one in parts):
+            todo = " Give each part with state a key: `skill.with_input(input, key=…)`."
+
+        why = _list_some(reasons, "; ") or "no bidder was available in time"
+        facts: Message = {"missing": missing, "results": results, "workers": workers, "receipt": receipt}
+        if refused := {key: own for key, own in records.refused.items() if key not in results}:
+            facts["refused"] = refused
+            todo = todo or ADVICE_ON_REFUSALS
+        if records.price is not None:
+            facts["price"] = records.price
+        if auction.account.usage:
+            facts["usage"] = asdict(auction.account.usage)
+        raise AmpError("AMP-1407", f"The coalition did not finish {_list_some(missing, ', ')} ({why}).{todo}", facts)
+
+    for reason in failures:
+        log.warning('A part of "%s" failed, and another bidder did it (%s).', auction.goal, reason)
+    if absent:
+        names = _list_some(_name_each(absent), "; ")
+        warn_once(f'Not all agents bid for "{auction.goal}": {names}.')
+    return Coalition(results, workers, auction.account.usage, records.price, receipt)
+
+
+def _name_each(reasons: Mapping[str, str]) -> list[str]:
+    return [f"{name}: {reason}" for name, reason in reasons.items()]
+
+
+def _list_some(items: Sequence[str], separator: str) -> str:
+    more = [f"and {len(items) - LISTED_PARTS_MAX} more"] if len(items) > LISTED_PARTS_MAX else []
+    return separator.join([*items[:LISTED_PARTS_MAX], *more])

@@ -1,0 +1,53 @@
+"""Finds the agents for a part that is a description, by the rules of a call by description."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, TypedDict
+
+from ...connection.connection import Connection
+from ...protocol.wire import Content
+from ..calling import require_open_skill
+from ..directory import Replica, find_by_meaning
+from ..keyed.texts import derive_id
+from ..typed import Skill, misuse
+
+# An auction spreads parts over its bidders, so only agents that fit nearly as well as the best may bid.
+RIVAL_SHARE = 0.9
+
+
+class DescribedPart(TypedDict):
+    description: str
+    input: Content
+
+
+@dataclass(frozen=True)
+class DescribedSkill:
+    skill: Skill[Any, Any]
+    workers: list[Replica] | None = None
+    """Set if the nearest agents have no skills."""
+
+
+def read_described(part: object) -> DescribedPart:
+    """A plain text is both the description and the input."""
+    given = {"description": part, "input": part} if isinstance(part, str) else part
+    if isinstance(given, Mapping) and "input" in given:
+        description = given.get("description")
+        if isinstance(description, str) and description.strip():
+            return {"description": description, "input": given["input"]}
+    raise misuse('Each of `parts` is skill.with_input(input), a description, or {"description": …, "input": …}.')
+
+
+async def find_described_skill(connection: Connection, description: str) -> DescribedSkill:
+    peers = await find_by_meaning(connection, description, probe=True)
+    best = peers[0]
+
+    if best.skill is not None:
+        skill = Skill(best.skill, best.description)
+        await require_open_skill(connection, skill, description)
+        return DescribedSkill(skill)
+
+    rivals = [one for one in peers if one.skill is None and one.score >= RIVAL_SHARE * best.score]
+    skill = Skill(f"task-{derive_id(description)[:8]}", "Does a task")
+    # The text of a task may be longer than the description of a skill.
+    skill.description = description
+    return DescribedSkill(skill, [Replica(one.did, one.name, {}, takes_only_tasks=True) for one in rivals])

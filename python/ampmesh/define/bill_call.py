@@ -1,0 +1,59 @@
+"""Gives a call with a `budget` or `on_usage` an account of its own, as client/define/bill-call.ts does."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import asdict, replace
+from typing import Any
+
+from ..calls.outgoing import Request, start_span
+from ..protocol.wire import AmpError, Message
+from ..thinking.account import Usage
+from ..thinking.accounts import Accounts
+from .journal.inner_records import open_inner_records
+from .journal.journal import read_journal
+from .keyed.live import notify
+
+
+class CallBill:
+    def __init__(self, accounts: Accounts, name: str, budget: Mapping[str, Any] | None) -> None:
+        self._accounts = accounts
+        self._name = name
+        self._budget = budget
+        self._usage: Usage | None = None
+
+    async def route(self, request: Request, has_key: bool, route: Callable[[Request], Awaitable[Message]]) -> Message:
+        """Makes the call on the account. A durable run records the bill with the outcome."""
+        journal = read_journal()
+        records = open_inner_records(journal) if journal else None
+        account = None
+
+        try:
+            async with self._accounts.open(self._budget, records, request.head.get("tracestate")) as account:
+                # The keepers hold a call with a key. Any other call has ended with its attempt, at an unknown cost.
+                if journal and not has_key and journal.attempt.claimed["fencing"] > 1:
+                    account.unreported.add(self._name)
+                tracestate = await self._accounts.lasting_tracestate(account) if has_key else account.tracestate
+                head = {**request.head, "tracestate": tracestate}
+                output = await route(
+                    replace(request, head=head, traceparent=request.traceparent or start_span(None)[0])
+                )
+        except AmpError as error:
+            error.facts["usage"] = asdict(account and account.usage or Usage(0, 0, 0, []))
+            raise
+        finally:
+            self._usage = account and account.usage or Usage(0, 0, 0, [])
+        return {**output, "usage": asdict(self._usage)}
+
+    async def report(self, sending: Awaitable[Message], on_usage: Callable[[Usage], object] | None) -> Message:
+        """Passes the bill to `on_usage`, also if the call fails or is replayed."""
+        recorded = None
+        try:
+            output = await sending
+            recorded = output.get("usage")
+            return output
+        except AmpError as error:
+            recorded = error.facts.get("usage")
+            raise
+        finally:
+            if on_usage is not None:
+                replayed = Usage(**recorded) if recorded else Usage(0, 0, 0, [self._name])
+                await notify(on_usage, self._usage or replayed)

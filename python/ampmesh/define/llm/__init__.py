@@ -1,0 +1,1 @@
+"""An agent's LLM calls, with their budget and their log."""

@@ -1,0 +1,104 @@
+"""Runs the user's functions: in a thread that can be interrupted, and counted so that the agent can drain."""
+
+import asyncio
+import concurrent.futures
+import contextvars
+import ctypes
+import inspect
+import threading
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from ..apps.launch.exiting import convert_exit, has_caller
+from ..work.tracking import WorkTracker
+
+
+class Workload(WorkTracker):
+    """The work that a graceful shutdown waits for."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.draining = asyncio.Event()
+        self._count = 0
+        self._idle = asyncio.Event()
+        self._idle.set()
+
+    @asynccontextmanager
+    async def hold(self) -> AsyncIterator[None]:
+        """Marks running work. After `drain` it blocks, so that no new work begins."""
+        if self.draining.is_set():
+            await asyncio.Future()
+        self._count += 1
+        self._idle.clear()
+        try:
+            yield
+        finally:
+            self._count -= 1
+            if self._count == 0:
+                self._idle.set()
+
+    async def drain(self) -> None:
+        self.draining.set()
+        await self._idle.wait()
+
+
+async def call(
+    function: Callable[..., Any], argument: Any, cancelled: threading.Event | None = None, *more: Any
+) -> Any:
+    """Calls a regular or an `async` function. Cancellation raises `CancelledError` in either, and sets `cancelled`."""
+    outer = has_caller.get()
+    has_caller.set(outer or cancelled is not None)
+    try:
+        is_async = inspect.iscoroutinefunction(function)
+        made = (
+            function(argument, *more) if is_async else await _call_in_thread(lambda one: function(one, *more), argument)
+        )
+        return await made if inspect.isawaitable(made) else made
+    except asyncio.CancelledError:
+        if cancelled is not None:
+            cancelled.set()
+        raise
+    except SystemExit as error:
+        raise convert_exit(error) from None
+    finally:
+        has_caller.set(outer)
+
+
+async def _call_in_thread(function: Callable[[Any], Any], argument: Any) -> Any:
+    outcome: concurrent.futures.Future[Any] = concurrent.futures.Future()
+    # A thread's id can be reused when it has ended, so the outcome is set under the lock that guards the interrupt.
+    lock = threading.Lock()
+
+    def run() -> None:
+        with suppress(asyncio.CancelledError):
+            if not outcome.set_running_or_notify_cancel():
+                return
+            try:
+                result = function(argument)
+                with lock:
+                    outcome.set_result(result)
+            except BaseException as error:
+                with lock:
+                    if not outcome.done():
+                        outcome.set_exception(_to_awaitable_error(error))
+
+    # A daemon thread does not keep the process alive after a forced stop.
+    thread = threading.Thread(target=contextvars.copy_context().run, args=(run,), daemon=True)
+    thread.start()
+    try:
+        return await asyncio.wrap_future(outcome)
+    except asyncio.CancelledError:
+        with lock:
+            if outcome.running() and hasattr(ctypes, "pythonapi"):
+                # CPython raises it at the thread's next bytecode, so a blocking call returns first.
+                interrupt = ctypes.pythonapi.PyThreadState_SetAsyncExc
+                interrupt(ctypes.c_ulong(thread.ident or 0), ctypes.py_object(asyncio.CancelledError))
+        raise
+
+
+def _to_awaitable_error(error: BaseException) -> BaseException:
+    """A future of asyncio cannot hold `StopIteration`, and would never end. A coroutine converts it in the same way."""
+    if not isinstance(error, StopIteration):
+        return error
+    return RuntimeError("the handler raised StopIteration").with_traceback(error.__traceback__)

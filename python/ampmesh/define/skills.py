@@ -1,0 +1,313 @@
+"""An agent's skills, and its offers and bids. The node's semantic search decides what fits, as for `discover`."""
+
+import hashlib
+import math
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from numbers import Real
+from pathlib import Path
+from typing import Any
+
+from ..calls.limiter import Refusal
+from ..calls.outgoing import OutgoingCalls
+from ..connection.connection import Connection
+from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
+from ..protocol.well_formed import cut_text
+from ..protocol.wire import AmpError, Content, Message, as_text, log, new_id, remember
+from ..work.broadcasts import decline
+from .directory import discover_all
+from .mail import from_content
+from .run_handler import Unwanted, while_wanted
+from .running import call
+from .scope import Scope, read_scope
+from .serving import SkillHandler
+from .typed import misuse, read_input, read_label, suggest
+
+DEFAULT_THRESHOLD = 0.25
+
+
+@dataclass(frozen=True)
+class CallForBids:
+    skill: str
+    sender: str
+    goal: str = field(default="", compare=False)
+    """The goal of the coalition, or else the content of the task as text."""
+    input: Any = field(default=None, compare=False)
+    """The part's input, if the skill has `bids_see_input` at this agent and at the requester."""
+
+
+@dataclass(frozen=True)
+class TimedBid:
+    """A bid that promises a time. The agent is then judged against that, and not against faster bidders."""
+
+    confidence: float
+    seconds: float = 0
+    """The longest time that it needs. 0 promises nothing."""
+    price: float | None = None
+    """What one attempt costs, in any unit that all bidders of the skill share. It counts with `prefer="price"`."""
+
+
+@dataclass(frozen=True)
+class Broadcast:
+    id: str
+    text: str
+    sender: str
+
+
+@dataclass(frozen=True)
+class Capability:
+    id: str
+    text: str
+    confidence: float
+    function: Callable[[Any], Any]
+    is_for_teams: bool
+    is_pure: bool
+    examples: list[str]
+    typed: SkillHandler | None = None
+
+    @property
+    def takes_text(self) -> bool:
+        return self.typed is None or self.typed.skill.input is str
+
+    @property
+    def must_be_named(self) -> bool:
+        return self.typed is not None and self.typed.must_be_named
+
+    def accepts(self, content: Content) -> bool:
+        if self.typed is None or self.takes_text:
+            return self.typed is None or isinstance(content, str)
+        try:
+            read_input(self.typed.skill, content)
+        except AmpError:
+            return False
+        return True
+
+    def describe(self, needs_mail: bool = False) -> Message:
+        """The capability to announce."""
+        capability: Message = {
+            "capability": self.id,
+            "text": self.text,
+            **(self.typed.describe(needs_mail) if self.typed else {}),
+        }
+        if self.examples:
+            capability["examples"] = self.examples
+        if self.is_pure:
+            capability["version"] = {"name": _version_of(self.function), "trafficShare": 1}
+        return capability
+
+
+def _version_of(function: Callable[[Any], Any]) -> str:
+    """An edit of the function's file invalidates cached answers. Without a file, every start does."""
+    try:
+        source = Path(function.__code__.co_filename).read_bytes()
+    except (AttributeError, OSError):
+        source = new_id().encode()
+    return hashlib.sha256(source).hexdigest()[:12]
+
+
+async def discover(connection: Connection, texts: list[str], limit: int, similarity: float) -> list[list[Message]]:
+    """The hits for each text."""
+    asked = {"skills": [text[:500] for text in texts], "similarityMin": similarity}
+    found = await connection.request(type="query", what="discover", limit=limit, filter=asked)
+    return [item["hits"] for item in found["items"]]
+
+
+class Bidder:
+    def __init__(
+        self,
+        outgoing: OutgoingCalls,
+        name: str,
+        skills: list[Capability],
+        threshold: float,
+        on_bid: Callable[[CallForBids], Any] | None,
+    ) -> None:
+        connection = outgoing.connection
+        self._outgoing = outgoing
+        self._on_bid = on_bid
+        self.skills = [one for one in skills if not one.is_for_teams]
+        # A task has no key.
+        skills = [one for one in skills if one.typed is None or one.typed.skill.state is None]
+        self._connection, self._name, self._skills, self._threshold = connection, name, skills, threshold
+        self.workers = [one for one in skills if not one.is_for_teams]
+        self.offered: dict[str, Capability] = {}
+        """By thread or task id."""
+
+    async def choose(self, text: str, among: list[Capability]) -> Capability:
+        if not among:
+            raise LookupError(f"{self._name} takes no tasks")
+        nearest = (await self._find_own(text, among) if len(among) > 1 else None) or among[0]
+        if not nearest.must_be_named:
+            return nearest
+
+        # Another skill takes the request only if it fits too.
+        return await self._find_allowed(text, among) or nearest
+
+    async def route(self, label: str | None, content: Content, text: str) -> Capability:
+        """A requester of an earlier release names no skill, so the content decides."""
+        if label and (own := await self._find_allowed(label, self.workers)):
+            return own
+        names = [one.id for one in self.workers if one.typed]
+        has = f"It has {', '.join(names) or 'no typed skills'}"
+        if name := read_label(label or ""):
+            raise LookupError(f"{self._name} has no skill {name}.{suggest(name, names)} {has}")
+        fitting = self.workers if len(self.workers) < 2 else [one for one in self.workers if one.accepts(content)]
+        if names and (not fitting or sum(not one.takes_text for one in fitting) > 1):
+            raise LookupError(f"the task fits {len(fitting)} skills of {self._name}, and names none. {has}")
+        chosen = await self.choose(text, [one for one in fitting if not one.takes_text] or fitting)
+        if chosen.must_be_named:
+            raise LookupError(f"its skill {chosen.id} must be named")
+        return chosen
+
+    async def offer(self, asked: Message) -> None:
+        if not self._skills or (self._threshold > 0 and not await self._is_meant(asked)):
+            return await decline(self._connection, asked)
+        skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
+        if skill.must_be_named or (asked.get("job") and not skill.takes_text):
+            if asked.get("to") == self._connection.did and asked.get("ext", {}).get("chosen") == "by-name":
+                why = "must be named" if skill.must_be_named else "takes typed input"
+                trouble = f'its skill {why}, so use "ampmesh tools call {self._name}/{skill.id}".'
+                head = {"to": asked["from"], "parent": asked["id"], "thread": thread, "task": asked["id"], "fencing": 0}
+                content = {"judging": {"forMs": 0, "trouble": trouble}}
+                await self._connection.send(type="progress", content=content, **head)
+            return
+        offer: Message = {"confidence": skill.confidence, "offer": skill.text}
+        marks = {"pure": skill.is_pure, "taskOnly": not skill.is_for_teams}
+        offer["ext"] = {name: True for name, is_set in marks.items() if is_set}
+        if skill.is_for_teams:
+            remember(self.offered, thread, skill)
+            offer["provides"] = [{"id": self._name, "text": skill.text[:500]}]
+        await self._connection.send(
+            type="capability_match", to=asked["from"], parent=asked["id"], thread=thread, **offer
+        )
+
+    async def bid(self, cfp: Message) -> None:
+        """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
+        called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
+        found = {text: own for text in called if (own := await self._find_allowed(text, self.workers))}
+        if not called and self.workers and self._on_bid is not None:
+            # Without `skills`, the content says what is wanted.
+            called = [as_text(cfp.get("content", ""))[:500]]
+            nearest = await self.choose(called[0], self.workers)
+            found = {} if nearest.must_be_named else {called[0]: nearest}
+        try:
+            by_skill = {
+                id: await self._bid_by_mail(own, cfp) for id, own in {one.id: one for one in found.values()}.items()
+            }
+        except Refusal as refusal:
+            await self._connection.send(type="refuse", reason=str(refusal)[:500], **head)
+            return
+        bids = {text: bid for text, own in found.items() if (bid := by_skill[own.id])}
+        found = {text: own for text, own in found.items() if text in bids}
+        is_whole = all(text in found for text in called)
+        if not self.workers or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
+            await self._connection.send(
+                type="refuse", reason=DECLINED if by_skill and not bids else "nothing that I announced", **head
+            )
+            return
+        skill = next(iter(found.values()), self.workers[0])
+        if found:
+            remember(self.offered, cfp["task"], skill)
+        confidence = min((bid.confidence for bid in bids.values()), default=skill.confidence)
+        head["timeMs"] = max((bid.time_ms or 0 for bid in bids.values()), default=0) or None
+        listed = bids if cfp.get("skills") else {}
+        ext = {"skills": list(listed), "confidences": [bid.confidence for bid in listed.values()]}
+        await self._connection.send(type="bid", confidence=confidence, ext=ext, **head)
+
+    async def _bid_by_mail(self, skill: Capability, cfp: Message) -> Terms | None:
+        """Only an auction asks again, so only an auction is refused while the skill is busy."""
+        goal = as_text(cfp.get("content", ""))
+        content = cfp.get("context", {}).get(AUCTION_MARK)
+        if content is None or skill.typed is None:
+            return await self.bid_for(skill, cfp["from"], goal)
+        if skill.typed.limiter.is_full:
+            raise Refusal("overloaded", BUSY)
+
+        facts, _ = await from_content(self._connection, content, cfp["from"])
+        await skill.typed.authorize(self._connection, cfp["from"], facts.get("credential"))
+        inputs = facts.get("inputs", [None])
+        if not inputs:
+            return None
+
+        scope = Scope(math.inf, facts.get("traceparent"), tracestate=facts.get("tracestate"), sender=cfp["from"])
+        try:
+            return await while_wanted(self._outgoing, scope, lambda: self.bid_for(skill, cfp["from"], goal, inputs[0]))
+        except Unwanted:
+            return None
+
+    async def bid_for(self, skill: Capability, sender: str, goal: str, value: Any = None) -> Terms | None:
+        """Runs `on_bid`, with `value` as the part's input. Raises `Refusal` if that is invalid, or for a budget."""
+        if self._on_bid is None:
+            return Terms(skill.confidence)
+        try:
+            input = read_input(skill.typed.skill, value, True) if skill.typed and value is not None else None
+        except AmpError as error:
+            raise Refusal("invalid", str(error).removeprefix(f"{error.code} ")) from None
+
+        try:
+            said = await call(self._on_bid, CallForBids(skill.id if skill.typed else skill.text, sender, goal, input))
+            if said is None:
+                return None
+            bid = said if isinstance(said, TimedBid) else TimedBid(said)
+            is_number = isinstance(bid.confidence, Real) and not isinstance(bid.confidence, bool)
+            if not is_number or not 0 <= bid.confidence <= 1 or not 0 <= bid.seconds < math.inf:
+                raise misuse(f"`on_bid` must return a number from 0 to 1, a TimedBid or None, not {said!r}.")
+            if bid.price is not None and not 0 <= bid.price < math.inf:
+                raise misuse(f"A `price` is a number of 0 or more, not {bid.price!r}.")
+            price = None if bid.price is None else float(bid.price)
+            return Terms(float(bid.confidence), math.ceil(1000 * bid.seconds) or None, price)
+        except Exception as error:
+            if scope := read_scope():
+                scope.has_failed = True
+            used_up = error if isinstance(error, AmpError) and error.code == "AMP-2102" else None
+            if not (used_up and used_up.facts.get("isOfCoalition")):
+                log.exception("does not bid", extra={"agent": self._name})
+
+            if used_up:
+                raise Refusal("denied", str(used_up).removeprefix(f"{used_up.code} ")) from None
+            # A refusal covers all parts, so a failure for one input only declines that part.
+            if isinstance(error, AmpError) and error.code == "AMP-2704" and input is None:
+                raise Refusal("denied", str(error).removeprefix(f"{error.code} ")) from None
+            return None
+
+    async def _find_allowed(self, text: str, among: list[Capability]) -> Capability | None:
+        """The skill that the text names, or else one that fits it and need not be named."""
+        allowed = [one for one in among if not one.must_be_named or one.id == (read_label(text) or text)]
+        return await self._find_own(text, allowed, self._threshold)
+
+    async def _find_own(self, text: str, among: list[Capability], similarity: float = 0) -> Capability | None:
+        """The skill that the node's search ranks closest to the text, or that the text names."""
+        named = next((one for one in among if one.typed and one.id == (read_label(text) or text)), None)
+        if named or read_label(text):
+            return named
+        if not text.strip() or not among:
+            return None
+        [hits] = await self._search_own([text], similarity)
+        own = [hit["capability"] for hit in hits if hit["agent"] == self._connection.did]
+        return next((one for id in own for one in among if one.id == id), None)
+
+    async def _search_own(self, texts: list[str], similarity: float, **terms: Message) -> list[list[Message]]:
+        asked = {"skills": [text[:500] for text in texts], "similarityMin": similarity}
+        return await discover_all(self._connection, asked, among=[self._connection.did], **terms)
+
+    async def _is_meant(self, asked: Message) -> bool:
+        """Whether the request names this agent, or a part of it fits this agent and no other twice as well."""
+        did, whole = self._connection.did, cut_text(asked["query"], 1000)
+        chosen = asked.get("ext", {}).get("chosen") if asked.get("to") == did else None
+        if chosen == "by-name":
+            return True
+        # A requester's guess overrules neither a raised threshold nor the fit of an agent with side effects.
+        if chosen == "by-guess" and self._threshold <= DEFAULT_THRESHOLD:
+            is_pure = all(one.is_pure for one in self._skills)
+            if is_pure or await self._find_own(whole, self._skills, self._threshold):
+                return True
+        parts = re.split(r"(?i)[,;\n]|[.?!]\s|\s(?:and|then|plus)\s", whole)
+        texts = list(dict.fromkeys(one[:500] for one in [whole, *parts] if one.strip()))[:8]
+        rival = {"broadcast": asked["id"], "from": asked["from"]}
+        delivered = asked.get("delivery", {}).get("similarity", 0)
+        for at, hits in enumerate(await self._search_own(texts, self._threshold, rival=rival) if texts else []):
+            near = [(hit["agent"], hit["factors"]["similarity"]) for hit in hits if hit["agent"] != asked["from"]]
+            own = max([delivered if at == 0 else 0, *(share for agent, share in near if agent == did)])
+            if own >= self._threshold and all(share <= 2 * own for _, share in near):
+                return True
+        return False

@@ -1,0 +1,1 @@
+"""The knowledge graph: claims, beliefs and traces."""

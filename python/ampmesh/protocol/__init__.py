@@ -1,0 +1,1 @@
+"""Messages, errors and wire forms. These modules do no I/O."""

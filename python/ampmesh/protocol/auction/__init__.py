@@ -1,0 +1,1 @@
+"""An auction's state machine and its rules."""

@@ -1,0 +1,1 @@
+"""Deadlines and budgets of handlers that ask an LLM."""

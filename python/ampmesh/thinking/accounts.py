@@ -1,0 +1,140 @@
+"""Opens an agent's accounts, and receives their reports. In a durable run, an account lasts through crashes."""
+
+import asyncio
+import math
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from typing import Any
+
+from ..calls.outgoing import OutgoingCalls
+from ..define.directory import list_agents
+from ..define.journal.inner_records import InnerRecords
+from ..define.keyed.texts import derive_id
+from ..define.scope import read_scope
+from ..protocol.trace_context import write_account
+from ..protocol.wire import THINKING_MARK, Message
+from .account import Account, AccountEnd
+from .reports import ENDED_MAX, Reporter, heir_of
+
+# Spending is recorded before the call that begins another such share of the budget. A crash forfeits one share.
+SHARE_COUNT = 50
+# The time for a cancellation to reach a thinker before the answer does.
+OVERTAKE_SECONDS = 1
+
+
+class Accounts:
+    def __init__(self, outgoing: OutgoingCalls) -> None:
+        self._connection = outgoing.connection
+        self._open: dict[str, Account] = {}
+        self._closed: dict[str, Account] = {}
+        """Those that still answer for leftover work, the oldest first."""
+        self._connection.reporter = Reporter(outgoing, self.answer)
+        self._connection.listeners.add(self._on_mail)
+
+    @asynccontextmanager
+    async def open(
+        self,
+        budget: Mapping[str, Any] | None = None,
+        records: InnerRecords | None = None,
+        tracestate: str | None = None,
+    ) -> AsyncIterator[Account]:
+        """With the `records` of a durable step, it continues the account of earlier attempts."""
+        scope = read_scope()
+        traceparent = scope.traceparent if scope else None
+        outer = tracestate or (scope.tracestate if scope else None)
+        account = Account(self._connection, budget or {}, traceparent, outer)
+        if records is not None:
+            await _make_lasting(account, budget or {}, records)
+
+        ids = list(filter(None, [account.id, account.lasting_id]))
+        self._open.update(dict.fromkeys(ids, account))
+        end: AccountEnd = "closed"
+        try:
+            yield account
+        except asyncio.CancelledError:
+            end = "moved" if records is not None and records.journal.will_resume else "left"
+            raise
+        finally:
+            self._remove(ids, account, end)
+            last_reports = account.close(end)
+            if last_reports and end == "closed":
+                await asyncio.wait(last_reports)
+
+    def _remove(self, ids: list[str], account: Account, end: AccountEnd) -> None:
+        # A budget goes on limiting leftover work, and the replies of a cancelled request ask why it has ended.
+        keeps_answering = end == "left" or (end == "closed" and account.address.is_limited)
+        for id in ids:
+            if self._open.get(id) is account:
+                del self._open[id]
+            if keeps_answering:
+                self._closed[id] = account
+        while len(self._closed) > ENDED_MAX:
+            del self._closed[next(iter(self._closed))]
+
+    async def lasting_tracestate(self, account: Account) -> str:
+        """For a call with a key, which continues when its requester moves."""
+        if account.lasting_id is None:
+            return account.tracestate
+
+        listed = await list_agents(self._connection, [self._connection.did])
+        heir = heir_of(listed[0] if listed else {"name": self._connection.name})
+        return write_account(replace(account.address, id=account.lasting_id, heir=heir), account.tracestate)
+
+    async def answer(self, report: Message) -> str:
+        """A report goes to one of this agent's accounts, or on to the requester of one of its replies."""
+        id, thought, step = report["account"], report.get("thought"), report["step"]
+        reporter = self._connection.reporter
+        to, known = reporter.relays.by_id.get(id, (None, set()))
+        listeners = list(known) if thought else []
+
+        def notify() -> list[bool]:
+            return [listener(thought, step != "end") for listener in listeners]
+
+        notify()
+        if to is not None and to.requester != self._connection.did:
+            state = await reporter.send(to, report)
+        else:
+            account = self._open.get(id) or self._closed.get(id)
+            state = await account.answer(report) if account else "closed"
+        if step != "ask":
+            return state
+
+        # The answer may show that the reply is no longer wanted, which cancels the work that asks.
+        reporter.note_closed(id, state)
+        if any(notify()):
+            await asyncio.sleep(OVERTAKE_SECONDS)
+        return state
+
+    def _on_mail(self, message: Message) -> None:
+        if message["type"] == "progress" and isinstance(report := message.get("ext", {}).get(THINKING_MARK), dict):
+            self._connection.spawn(self.answer(report))
+
+
+def find_share(budget: Mapping[str, Any]) -> dict[str, float]:
+    """The most that can be spent between two records."""
+    shares = {kind: limit / SHARE_COUNT for kind, limit in budget.items()}
+    return {**shares, "calls": max(0, math.ceil(shares.get("calls", 0)) - 1)}
+
+
+async def _make_lasting(account: Account, budget: Mapping[str, Any], records: InnerRecords) -> None:
+    """A retry begins with the whole budget."""
+    account.lasting_id = derive_id(records.step.id, "account", records.retry)
+    for share in range(SHARE_COUNT + 1):
+        if spent := await records.read("spent", records.retry, share):
+            account.resume(spent, find_share(budget))
+
+    recorded_share = -1
+
+    async def record_spending() -> None:
+        nonlocal recorded_share
+        spent = account.spent
+        used = max((spent[kind] / limit for kind, limit in budget.items()), default=0)
+        share = min(SHARE_COUNT, math.floor(SHARE_COUNT * used + 1e-9))
+
+        if share <= recorded_share:
+            return await records.journal.writer.flush()
+        recorded_share = share
+        await records.write(spent, "spent", records.retry, share)
+
+    account.on_admitted = record_spending

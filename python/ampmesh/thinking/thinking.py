@@ -1,0 +1,106 @@
+"""Tells a requester that a handler waits for an LLM. protocol/models/thinking.ts describes the reports."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+
+from ..calls.limiter import freeing_place
+from ..calls.outgoing import OutgoingCalls
+from ..define.keyed.texts import warn_once
+from ..define.scope import read_scope, waiting_in_scope
+from ..protocol.trace_context import AccountAddress
+from ..protocol.wire import AmpError, Message, new_id
+from .reports import REPORT_SECONDS, TOTAL_MS
+
+KINDS = ("calls", "tokens", "cost")
+USED_UP_REASON = "The coalition's budget is used up"
+# No event tells that a budget can be asked again.
+RETRY_SECONDS = 2
+
+
+@dataclass
+class Thought:
+    """One wait for an LLM, with its retries."""
+
+    outgoing: OutgoingCalls
+    account: AccountAddress | None
+
+    def __post_init__(self) -> None:
+        self.is_unknown = False
+        self._is_calling = False
+        self._id = self.account and new_id()
+        self._spent: dict[str, float] = dict.fromkeys(KINDS, 0)
+
+    async def report(self, step: str) -> str:
+        if self.account is None:
+            return "open"
+
+        state = {"thought": self._id, "name": self.outgoing.connection.name, "spent": dict(self._spent)}
+        flags = {"isUnknown": self.is_unknown, "isLimited": self.account.is_limited, "isCalling": self._is_calling}
+        return await self.outgoing.connection.reporter.send(self.account, {**state, **flags, "step": step})
+
+    async def admit(self) -> None:
+        """Call it before each LLM call. Raises AMP-2102 if the requester's budget is used up, or cannot be asked."""
+        if self.account is None:
+            return
+
+        unanswered = ("wait", "unreachable") if self.account.is_limited else ("wait",)
+        ends_at = time.monotonic() + TOTAL_MS / 1000
+        if (state := await self.report("ask")) in unanswered:
+            # The parts of a crashed requester must not hold the places that its next attempt needs.
+            async with freeing_place():
+                while state in unanswered and time.monotonic() < ends_at:
+                    await asyncio.sleep(RETRY_SECONDS)
+                    state = await self.report("ask")
+
+        self.outgoing.connection.reporter.note_closed(self.account.id, state)
+        # This raises if that has cancelled the reply.
+        read_scope()
+        if state in unanswered or (state == "closed" and self.account.is_limited):
+            raise AmpError("AMP-2102", "The requester's budget can no longer be asked.", {"isOfCoalition": True})
+        if state == "used-up":
+            raise AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True})
+
+        self._is_calling = True
+        if state == "refused":
+            name = self.outgoing.connection.name
+            warn_once(f"A requester takes no calls from {name}, so it neither awaits nor limits its LLM calls.")
+
+    def withdraw(self) -> None:
+        """Takes back an admitted call that the provider has refused."""
+        self._is_calling = False
+        self.outgoing.connection.spawn(self.report("failed"))
+
+    def spend(self, used: Message) -> None:
+        self._spent = {kind: self._spent[kind] + used.get(kind, 0) for kind in KINDS}
+        self.is_unknown |= "tokens" not in used
+        self._is_calling = False
+
+
+@asynccontextmanager
+async def thinking(outgoing: OutgoingCalls, account: AccountAddress | None) -> AsyncIterator[Thought]:
+    """The block's usage reaches the requester before the handler's result does."""
+    thought = Thought(outgoing, account)
+    spawn = outgoing.connection.spawn
+
+    async def report_regularly() -> None:
+        while account is not None:
+            await asyncio.sleep(REPORT_SECONDS)
+            spawn(thought.report("alive"))
+
+    reporting = spawn(report_regularly())
+    try:
+        with waiting_in_scope(is_costly=True):
+            yield thought
+    except asyncio.CancelledError:
+        thought.is_unknown = True
+        spawn(thought.report("end"))
+        raise
+    except Exception:
+        await thought.report("end")
+        raise
+    finally:
+        reporting.cancel()
+    await thought.report("end")

@@ -1,0 +1,87 @@
+"""A broadcast with its offers, and the result of a coalition. Stored steps name both classes by this module."""
+
+import asyncio
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..connection.connection import Connection
+from ..connection.replies import SMALL_GROUP_MAX, identify_sender, read_replies
+from ..define.directory import discover_all
+from ..protocol.well_formed import cut_text
+from ..protocol.wire import THINKING_MARK, AmpError, as_text, log
+from ..thinking.account import Account, Usage
+from ..thinking.reports import TOTAL_MS
+from .broadcasts import DECLINE_MARK, DECLINING_MAX, await_receivers, is_offer_or_decline, list_receivers
+
+OFFER_SECONDS = 2
+
+
+@dataclass(frozen=True)
+class Offer:
+    offer: str
+    confidence: float
+    did: str = ""
+    """The agent that offers. An `on_broadcast` handler leaves `did` and `name` out."""
+    name: str = ""
+    instance_of: str | None = field(default=None, repr=False, compare=False)
+    """The lasting DID of the agent."""
+
+
+@dataclass(frozen=True)
+class Coalition:
+    results: dict[str, Any]
+    """The output of each part."""
+    workers: dict[str, str]
+    """The name of the agent that did each part."""
+    usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
+    """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
+    price: float | None = field(default=None, repr=False, metadata={"since": "0.11.0"})
+    """The sum of the prices that the winners of all attempts have bid. It is `None` if none has named one."""
+    receipt: dict[str, Any] = field(default_factory=dict, repr=False, compare=False, metadata={"aside": True})
+    """For `rate`, also later or in another process."""
+
+
+@dataclass(frozen=True)
+class FinishedPart:
+    key: str
+    result: Any
+    worker: str
+    """The name of the agent that did it."""
+
+
+async def collect_offers(connection: Connection, account: Account, text: str, seconds: float | None) -> list[Offer]:
+    """Returns early once all agents have offered or declined. Without `seconds`, thinkers and crowds get longer."""
+    key = account.id
+    expected = await list_receivers(connection)
+    terms = {THINKING_MARK: TOTAL_MS if seconds is None else round(1000 * seconds)}
+    if 0 < len(expected) < DECLINING_MAX:
+        terms[DECLINE_MARK] = True
+
+    with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
+        await connection.send(type="broadcast", id=key, query=text, ext=terms, trace=account.traceparent)
+        waiting = await_receivers(
+            connection, inbox, expected, lambda: account.extend(OFFER_SECONDS) if seconds is None else seconds
+        )
+        silent, _ = await asyncio.gather(_find_crowd(connection, text), waiting)
+        replies = await read_replies(inbox, silent, OFFER_SECONDS if seconds is None else 0)
+
+    if silent:
+        log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
+    latest = {identify_sender(one): one for one in replies if one["type"] == "capability_match"}.values()
+    offers = [
+        Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""), identify_sender(one))
+        for one in latest
+    ]
+    return sorted(offers, key=lambda offer: -offer.confidence)
+
+
+async def _find_crowd(connection: Connection, text: str) -> set[str]:
+    """The agents that fit a request, if they are a crowd."""
+    try:
+        found = await discover_all(connection, {"text": cut_text(text, 1000), "filter": {"without": [connection.did]}})
+    except AmpError as error:
+        log.warning("It is unknown whether offers are missing: %s", error)
+        return set()
+
+    fitting = {str(hit.get("identity", hit["agent"])) for hits in found for hit in hits if hit.get("isFit")}
+    return fitting if len(fitting) > SMALL_GROUP_MAX else set()

@@ -1,0 +1,99 @@
+"""Counts an agent's work for each skill. It is the counterpart of client/work-tracker.ts."""
+
+import asyncio
+import math
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Literal
+
+from ..protocol.wire import AmpError, Message, now_ms
+
+Outcome = Literal["done", "failed"] | None
+WINDOW_OUTCOMES, WINDOW_MS = 10, 600_000
+# A caller cancels at about the deadline, by its own clock.
+DEADLINE_SLACK_MS = 200
+
+
+@dataclass
+class Tally:
+    started_at: dict[object, int] = field(default_factory=dict)
+    totals: Message = field(default_factory=lambda: {"done": 0, "failed": 0})
+    recent: deque[tuple[int, str]] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
+
+
+class WorkTracker:
+    def __init__(self) -> None:
+        self._tallies: defaultdict[str, Tally] = defaultdict(Tally)
+        self.on_change: Callable[[], None] = lambda: None
+        self.llm: dict[str, float] = {"calls": 0, "tokens": 0, "cost": 0}
+        self.problem: tuple[int, str] | None = None
+        """The time and text of the latest failure. It may quote a request."""
+
+    @contextmanager
+    def track(
+        self,
+        name: str,
+        deadline_at: float | None = None,
+        judge: Callable[[Exception], tuple[Outcome, str]] = lambda error: ("failed", code_of(error)),
+    ) -> Iterator[None]:
+        """Counts the work of a `with` block. `judge` returns how an error counts, and its code."""
+        key = object()
+        self._tallies[name].started_at[key] = now_ms()
+        self.on_change()
+
+        try:
+            yield
+            self._record(name, "done")
+        except asyncio.CancelledError:
+            if now_ms() + DEADLINE_SLACK_MS >= (deadline_at or math.inf):
+                self._record(name, "failed", "AMP-1505", "it missed its deadline")
+            raise
+        except Exception as error:
+            self._record(name, *judge(error), str(error))
+            raise
+        finally:
+            del self._tallies[name].started_at[key]
+            self.on_change()
+
+    def is_failing(self, name: str) -> bool:
+        """Whether its latest work of this name has failed, not long ago."""
+        if name not in self._tallies or not self._tallies[name].recent:
+            return False
+        at, outcome = self._tallies[name].recent[-1]
+        return outcome == "failed" and now_ms() - at < WINDOW_MS
+
+    def count_llm_call(self, tokens: int, cost: float) -> None:
+        self.llm["calls"] += 1
+        self.llm["tokens"] += tokens
+        self.llm["cost"] += cost
+        self.on_change()
+
+    def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "") -> None:
+        if outcome is None:
+            return
+
+        tally = self._tallies[name]
+        tally.totals[outcome] += 1
+        tally.recent.append((now_ms(), outcome))
+        if outcome == "failed":
+            tally.totals["code"] = code[:64]
+            self.problem = (now_ms(), f"{name}: {code}: {text}")
+
+    def report(self, agent: str) -> Iterator[Message]:
+        now = now_ms()
+        for name, tally in self._tallies.items():
+            recent = [outcome for at, outcome in tally.recent if now - at < WINDOW_MS]
+            yield {
+                "agent": agent,
+                "name": name[:80],
+                **tally.totals,
+                "open": len(tally.started_at),
+                "oldestMs": max(0, now - min(tally.started_at.values(), default=now)),
+                "recent": {"done": recent.count("done"), "failed": recent.count("failed")},
+            }
+
+
+def code_of(error: Exception) -> str:
+    return error.code if isinstance(error, AmpError) else type(error).__name__
