@@ -1,4 +1,4 @@
-"""A broadcast with its offers, and the result of a coalition. Stored steps name both classes by this module."""
+"""A broadcast with its offers, and the result of a coalition."""
 
 import asyncio
 from dataclasses import dataclass, field

@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 import dataclasses
 import functools
+import importlib
 import inspect
 import os
 import sys
@@ -30,6 +31,21 @@ NEVER_RECORDED = {
 
 # These arguments do not identify a step, so a new version may change them.
 UNIDENTIFYING = ("timeout", "attempts", "listener", "checking")
+
+# A stored step names a class by the module that it had in release 0.10.0, so that every release can read it.
+STORED_MODULES = {
+    "ampmesh.thinking.account": "ampmesh.account",
+    "ampmesh.apps.asking": "ampmesh.asking",
+    "ampmesh.graph.beliefs": "ampmesh.beliefs",
+    "ampmesh.work.offers": "ampmesh.calls",
+    "ampmesh.define.directory": "ampmesh.directory",
+    "ampmesh.graph.graph": "ampmesh.graph",
+    "ampmesh.graph.memory": "ampmesh.memory",
+    "ampmesh.connection.node": "ampmesh.node",
+    "ampmesh.apps.searching": "ampmesh.searching",
+    "ampmesh.calls.values": "ampmesh.values",
+    "ampmesh.decisions.votes": "ampmesh.votes",
+}
 
 recording_journal: contextvars.ContextVar[Journal | None] = contextvars.ContextVar("recording_journal", default=None)
 """The journal that records the running method of the agent."""
@@ -114,7 +130,8 @@ def _describe(value: Any) -> Any:
 
 def _pack(value: Any) -> Any:
     """Each container becomes a list of its class and its content."""
-    kind = f"{type(value).__module__}:{type(value).__name__}"
+    module = type(value).__module__
+    kind = f"{STORED_MODULES.get(module, module)}:{type(value).__name__}"
     if isinstance(value, Node):
         return ["node", None]
     if isinstance(value, dict):
@@ -156,6 +173,9 @@ def _unpack(packed: Any, node: Node) -> Any:
 def _find_class(kind: str) -> Any:
     """A record can name only a list, a tuple or a dataclass of this package."""
     module, _, name = kind.partition(":")
+    if module in STORED_MODULES.values():
+        importlib.import_module(module)
+
     found = getattr(sys.modules.get(module), name, None) if module.split(".")[0] in ("ampmesh", "builtins") else None
     if isinstance(found, type) and (issubclass(found, list | tuple) or dataclasses.is_dataclass(found)):
         return found

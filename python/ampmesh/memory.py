@@ -1,0 +1,5 @@
+"""Stored steps name these classes by this module."""
+
+from .graph.memory import Listed, Memory
+
+__all__ = ["Listed", "Memory"]

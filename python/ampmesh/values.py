@@ -1,0 +1,5 @@
+"""Stored steps name these classes by this module."""
+
+from .calls.values import FileData
+
+__all__ = ["FileData"]
