@@ -131,7 +131,7 @@ async def test_a_budget_that_the_bids_use_up_is_named_once(mesh: Mesh) -> None:
 
 async def test_somebody_is_named_for_work_that_reports_no_usage(mesh: Mesh, monkeypatch: Any) -> None:
     # Simulated nodes have no HTTP endpoint for questions.
-    monkeypatch.setattr("ampmesh.agent.ask", lambda *_: asyncio.sleep(0))
+    monkeypatch.setattr("ampmesh.agent.questions.ask", lambda *_: asyncio.sleep(0))
     ada = Agent("ada")
     counter = Agent("counter")
     counter.can("Counts the words of a text")(lambda _: "2")

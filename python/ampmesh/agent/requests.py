@@ -1,0 +1,246 @@
+"""What an agent asks of other agents: calls, coalitions, votes, claims and LLM replies."""
+
+import asyncio
+import os
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Literal, overload
+
+from ..apps.asking import Budget
+from ..apps.board import Board
+from ..calls.limiter import freeing_place
+from ..connection.liveness import Liveness, holding_deadline, watch_liveness
+from ..connection.node import Node, home
+from ..decisions.hold_vote import VOTE_SECONDS, Vote, hold_vote
+from ..decisions.vote_machines import spread_voters
+from ..decisions.votes import Decision, Rule, summarize_vote
+from ..define.auction.coalition import Parts, form_coalition
+from ..define.calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, CallOptions, to_tool
+from ..define.directory import AgentRef, Peer, find_by_meaning, resolve
+from ..define.journal.inner_records import open_inner_records
+from ..define.journal.recording import recorded
+from ..define.lending import lending_place
+from ..define.llm.llm import Llm
+from ..define.llm.meter import Bill, Meter, check_budget
+from ..define.llm.reply_form import to_reply_form
+from ..define.llm.shared_llm import LlmRequest
+from ..define.llm.usage_log import UsageLog
+from ..define.rate_work import Receipt, Verdict, rate_work
+from ..define.skills import discover
+from ..define.typed import In, Out, Skill, Topic, dump, misuse
+from ..graph.graph import Graph, Traces
+from ..graph.memory import Memory
+from ..protocol.environment import qualify_topic
+from ..protocol.wire import AmpError, Content, Message
+from ..queue.queues import Queue
+from ..thinking.reports import report_unknown
+from ..work.offers import Coalition, FinishedPart, Offer, collect_offers
+from .base import AgentBase
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+
+class AgentRequests(AgentBase):
+    def memory(self, space: str = "commons") -> Memory:
+        return Memory(self._connection, space)
+
+    async def board(self, folder: str | os.PathLike[str] = ".") -> Board:
+        """The task board of the git repository that contains `folder`."""
+        return await asyncio.to_thread(Board, self._connection, os.fspath(folder))
+
+    def queue(self, name: str) -> Queue:
+        return Queue(self._connection, name, on_added=lambda: report_unknown(self._connection))
+
+    @property
+    def graph(self) -> Graph:
+        """The knowledge graph that the whole mesh shares."""
+        return Graph(self._connection)
+
+    @property
+    def traces(self) -> Traces:
+        return Traces(self._connection)
+
+    @recorded("find", lambda peers: ", ".join(one.name for one in peers))
+    async def find(self, description: str, *, count: int | None = None) -> list[Peer]:
+        """Find other agents by meaning, the best first: exactly `count`, or else all that match.
+
+        Raises `AmpError` if too few, or none, appear within 5 s.
+        """
+        if count is not None and (type(count) is not int or count < 1):
+            raise misuse("`count` must be a whole number of 1 or more.")
+        return (await find_by_meaning(self._connection, description, count or 1))[:count]
+
+    @overload
+    async def call(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> Out: ...
+    @overload
+    async def call(self, skill: str, input: Content, **options: "Unpack[CallInit]") -> Content: ...
+    async def call(self, skill: Any, input: Any, **options: Any) -> Any:
+        """Call a skill of another agent. With a description instead of a `Skill`, the call has no types.
+
+        Unless the skill is idempotent, it runs at most once. Cancelling the task cancels the call.
+        """
+        return await self._find_caller().call(skill, input, CallOptions(**options))
+
+    def stream(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> AsyncIterator[Out]:
+        """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""
+        return self._find_caller().stream(skill, input, CallOptions(**options))
+
+    async def submit(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> str:
+        """Store a call with a key, and return its id without waiting for it. A handler may submit to its own key."""
+        own = CallOptions(**options, is_submitted=True, default_timeout=SUBMITTED_SECONDS)
+        return str(await self._find_caller().call(skill, input, own))
+
+    def tool(self, skill: Skill[Any, Any], **options: "Unpack[CallInit]") -> Callable[..., Awaitable[str]]:
+        """A skill as a function for an LLM framework. Its calls may wait for a person's approval."""
+        given: Any = {"default_timeout": APPROVAL_SECONDS, **options}
+        return to_tool(skill, self._find_caller, CallOptions(**given, chooser="llm"))
+
+    @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
+    async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
+        """Ask the mesh who can help. The most confident offer is first. `wait` is 2 s, or more for thinkers."""
+        async with lending_place(), self._find_caller().accounts.open() as account:
+            return await collect_offers(self._connection, account, text, wait)
+
+    async def form_coalition(
+        self,
+        goal: str,
+        parts: Parts,
+        *,
+        timeout: float | None = None,
+        budget: Budget | None = None,
+        attempts: int | None = None,
+        on_part: Callable[[FinishedPart], object] | None = None,
+        check: Callable[..., bool | Awaitable[bool]] | None = None,
+        prefer: Literal["price"] | None = None,
+    ) -> Coalition:
+        """Have other agents bid for the parts and do them in parallel. Raises `AmpError` unless all are done.
+
+        By default it has 60 s, plus the time in which bidders and workers think. Cancelling the task cancels the parts.
+        A part may fail `attempts` times, or else once at each bidder. `on_part` gets each part as it finishes.
+
+        `check` gets each result, and optionally a `CheckedPart`. If it returns False or raises, a part of an idempotent
+        skill gets another attempt, up to three in all. With `prefer="price"`, cheap bidders get the earlier ones.
+        """
+        caller = self._find_caller()
+        return await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer)
+
+    async def rate(self, work: Coalition | Decision | Receipt, verdict: Verdict) -> None:
+        """Rate all parts of a coalition, or some by their keys: True, False, or a number from 0 to 1.
+
+        For a vote with `record`, give the option that was right. `work` may also be a stored `receipt`.
+        """
+        await rate_work(self._connection, work, verdict)
+
+    @recorded("publish")
+    async def publish(self, topic: Topic[In], message: In) -> None:
+        if not isinstance(topic, Topic):
+            raise misuse("`publish` takes a Topic.")
+        content = dump(f"A message of the topic {topic.name}", topic.schema, message)
+        await self.send("proposal", content=content, ext={"amp/topic": qualify_topic(topic.name)})
+
+    @overload
+    async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str: ...
+    @overload
+    async def llm(
+        self, prompt: str, *, choices: Sequence[Out], system: str | None = None, model: str | None = None
+    ) -> Out: ...
+    @overload
+    async def llm(
+        self, prompt: str, *, schema: type[Out], system: str | None = None, model: str | None = None
+    ) -> Out: ...
+    async def llm(
+        self,
+        prompt: str,
+        *,
+        system: str | None = None,
+        model: str | None = None,
+        choices: Sequence[Any] | None = None,
+        schema: Any = None,
+    ) -> Any:
+        """Call an LLM that the mesh shares. Returns its text, one of the `choices`, or a value of a pydantic model."""
+        return await self._open_llm().ask(LlmRequest(prompt, system, model), to_reply_form(choices, schema))
+
+    @overload
+    async def think(self, function: Callable[[Bill], Awaitable[Out]]) -> Out: ...
+    @overload
+    async def think(self, function: Callable[[Bill], Out]) -> Out: ...
+    async def think(self, function: Callable[[Bill], Any]) -> Any:
+        """Wrap a call of another LLM library, so that requesters wait for it and budgets count it."""
+        return await self._open_llm().think(function)
+
+    def _open_llm(self) -> Llm:
+        outgoing = self._find_caller().outgoing
+        if self._meter is None:
+            # The calls of a test or a simulation must not use up a real agent's budget.
+            node = self._connection.node
+            is_real = self._script is None and type(node) is Node
+            usage_log = UsageLog(node.own_home or home(), self._connection.name) if is_real else None
+            self._meter = Meter(self._connection, self._budget, usage_log)
+        return Llm(outgoing, self._meter, self._script)
+
+    @recorded("decide", summarize_vote)
+    async def decide(
+        self,
+        question: str,
+        options: Sequence[str],
+        *,
+        voters: Sequence[AgentRef] | None = None,
+        who: str | None = None,
+        count: int = 5,
+        rule: Rule = "majority",
+        timeout: float | None = None,
+        machines_min: int = 1,
+        tie_break: bool = True,
+        budget: Budget | None = None,
+        record: str | None = None,
+    ) -> Decision:
+        """Hold a signed vote among `voters`, or among up to `count` other agents whose capabilities match `who`.
+
+        Ballots have 10 s. With a `timeout`, every rule but "byzantine" waits that long for all voters on live machines.
+        With `tie_break=False`, a tie is undecided. A `budget` limits the voters' LLM calls.
+        With a `record`, each ballot is weighed by its voter's rated ballots in the votes with that name.
+        """
+        check_budget({} if budget is None else budget, Budget)
+        if who is not None and voters:
+            raise misuse("`decide` takes `voters` or `who`, but not both.")
+        if (who is None and not voters) or isinstance(voters, str):
+            raise misuse('`decide` needs voters=["name", …], or the result of `find` as `voters`.')
+        ends_at = time.monotonic() + (VOTE_SECONDS if timeout is None else timeout)
+        if who is not None:
+            with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+                found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
+            voters = [did for did in found if did != self.did][:count]
+        if not voters:
+            raise AmpError("AMP-1857", f'No agent was found for "{who}".')
+        with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
+            peers = [await resolve(self._connection, voter) for voter in voters]
+            distinct = list({one.identity or one.did: one for one in peers}.values())
+            distinct = await spread_voters(self._connection, distinct, [] if who else voters)
+        if type(machines_min) is not int or not 1 <= machines_min <= len(distinct):
+            raise misuse(f"`machines_min` takes a number from 1 to that of the voters, {len(distinct)}.")
+        if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
+            raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
+
+        async with freeing_place(), self._caller.accounts.open(budget, open_inner_records()) as account:
+            vote = Vote(question, options, rule, timeout, machines_min, tie_break, who is None, account, record)
+            with holding_deadline(self._connection, "The vote", ends_at):
+                decision = await hold_vote(self._vote_spaces, vote, distinct)
+        return replace(decision, usage=account.usage)
+
+    async def watch_liveness(
+        self, agents: Sequence[str], listener: Callable[[Liveness], object]
+    ) -> Callable[[], object]:
+        """Get the verdict on the machine of each of these DIDs, and each change. Returns a function that stops."""
+        return await watch_liveness(self._connection, agents, listener)
+
+    @recorded("discover")
+    async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
+        """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
+        return (await discover(self._connection, [skill], limit, similarity))[0]
+
+    @recorded("send")
+    async def send(self, type: str, **fields: Any) -> str:
+        """Send any agent message of docs/reference/protocol.md. Returns its id once the node has it on disk."""
+        return await self._connection.send(type=type, **fields)
