@@ -1,6 +1,6 @@
 /** How the verdicts of a check combine with bids, ratings and load. Each case returns a percentage. */
-import { AmpError, defineAgent, defineSkill, type RunningAgent } from '../../client.ts';
-import type { TestMesh } from '../../testing/index.ts';
+import { AmpError, defineAgent, defineSkill, type RunningAgent } from '../../../client.ts';
+import type { TestMesh } from '../../../testing/index.ts';
 import type { MeasuredCase } from './rated-cases.ts';
 
 type Check = (result: string) => boolean;

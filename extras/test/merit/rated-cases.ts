@@ -1,7 +1,7 @@
 /** Bidders that differ only in how often they are right. Each case returns its late winners' true share of right results. */
-import { defineAgent, defineSkill, type RunningAgent, type TimedBid } from '../../client.ts';
-import { readModels } from '../../extras/bench/checks/recorded-pool.ts';
-import type { TestMesh } from '../../testing/index.ts';
+import { defineAgent, defineSkill, type RunningAgent, type TimedBid } from '../../../client.ts';
+import type { TestMesh } from '../../../testing/index.ts';
+import { readModels } from '../../bench/checks/recorded-pool.ts';
 
 export interface MeasuredCase {
   readonly nodes?: number;

@@ -1,8 +1,8 @@
 /** Measures who wins once results are checked or rated. No rule was tuned on the seeds from 201 on. */
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent } from '../../client.ts';
-import { type TestMesh, testMesh } from '../../testing/index.ts';
-import { readFirstSeed } from '../tiers.ts';
+import { defineAgent } from '../../../client.ts';
+import { readFirstSeed } from '../../../test/tiers.ts';
+import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { checkedCases, playLoad } from './checked-cases.ts';
 import { ratedCases } from './rated-cases.ts';
 
