@@ -44,7 +44,8 @@ export async function declareSkill({ requester, observer }: TestRun, name: strin
     stream = false,
     idempotent = false,
   } = await caller.find(name, observer.timeoutMs);
-  const [input, output] = [schemas.input, schemas.output].map((schema) => schema && z.looseObject({}));
+  const input = schemas.input && z.looseObject({});
+  const output = schemas.output && z.looseObject({});
   return defineSkill({ name, description, input, output, stream, idempotent });
 }
 

@@ -70,7 +70,8 @@ function callSkill(run: TeamRun, { name, input, isStream }: TestedSkill): Promis
       startKitAgent(run, { name: 'kit-caller' }),
     ]);
     const terms = { timeoutMs: run.observer.timeoutMs, signal: run.observer.signal };
-    const [target, value] = [skill as never, input as never];
+    const target = skill as never;
+    const value = input as never;
     return isStream
       ? Array.fromAsync(caller.stream(target, value, terms))
       : caller.call(target, value, terms);

@@ -41,7 +41,8 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
     /└ notes.*└ logs.*└ inventory.*└ network.*kills the leader.*has taken over.*: repaired.*answers 200.*#code=.*Ctrl-C ends it/s,
     demo,
   );
-  const [swarm, company] = [take('npm start -- swarm'), take('npm start -- company')];
+  const swarm = take('npm start -- swarm');
+  const company = take('npm start -- company');
   if (!isGate) {
     await type(first, swarm, /#code=.*was killed.*Ctrl-C ends it/s, demo);
     await type(first, company, /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);

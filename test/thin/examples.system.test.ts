@@ -17,7 +17,8 @@ const hasGo = spawnSync('go', ['version']).status === 0;
 if (!hasGo) reportMissing('the Go example: no go');
 if (!existsSync(executablePath)) reportMissing('the page of the survey: no chromium');
 
-const [forGo, forPage] = [nodesAsProcesses(), nodesAsProcesses()];
+const forGo = nodesAsProcesses();
+const forPage = nodesAsProcesses();
 const pages = createServer((_, response) =>
   response.setHeader('content-type', 'text/html').end(readFileSync(join(examples, 'survey.html'))),
 );
