@@ -21,7 +21,7 @@ let socket: WebSocket;
 /** The messages that the page's agent sends, by type. */
 function readExchange(): ReadonlyMap<string, object> {
   const page = readFileSync(join(import.meta.dirname, '../../docs/reference/protocol.md'), 'utf8');
-  const section = page.split('## A bid, a claim and a vote')[1]!.split('\n## ')[0]!;
+  const section = page.split('## A bid, a claim and a vote')[1]!.split('\n#')[0]!;
   const sent = [...section.matchAll(/^→ (\{.*\})/gm)].map(([, text]) => JSON.parse(text!));
   return new Map(sent.map((message) => [message.type, message]));
 }

@@ -3,11 +3,10 @@
  * workflow, and exits while all of them are unfinished. Arguments: release folder, data folder, node URL, token.
  */
 import { writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 const [release, folder, url, token] = process.argv.slice(2) as [string, string, string, string];
-const client = await import(createRequire(join(release, 'package.json')).resolve('ampmesh/client'));
+const client = await import(join(release, 'client/index.ts'));
 const { openSqliteStore } = await import(join(release, 'node/adapters/index.ts'));
 
 async function connect(name: string) {
