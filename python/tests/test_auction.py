@@ -152,6 +152,7 @@ async def test_the_error_has_the_finished_results_with_exact_values(mesh: Mesh, 
     sample = Sample(data=b"\xff" * 300_000, share=math.inf)
     with pytest.raises(AmpError) as raised:
         await form(mesh, echo.with_input(sample), train.with_input("no number"))
+    assert list(raised.value.facts.pop("receipt")["parts"]) == ["p0"]
     assert raised.value.facts == {"missing": ["p1"], "results": {"p0": sample}, "workers": {"p0": "only"}}
 
 

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { realEngine } from '../../sim/consensus/engine.ts';
-import { isGate, isLong } from '../tiers.ts';
+import { isLong } from '../tiers.ts';
 import { percentile, runSeed } from './harness/seeds.ts';
 
 const slices = [
@@ -18,7 +18,7 @@ const slices = [
 const allRounds: number[] = [];
 
 for (const { n, ci, long } of slices) {
-  const seedCount = isLong ? long : Math.ceil(ci / (isGate ? 3 : 1));
+  const seedCount = isLong ? long : ci;
   test(`n = ${n}: in ${seedCount} seeds nobody disagrees, all decide once the network is stable`, {
     timeout: 86_400_000,
   }, () => {

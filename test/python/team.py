@@ -42,7 +42,8 @@ async def wait(task: Task) -> None:
 
 async def main() -> Message:
     async with cook, buyer:
-        dinner = asyncio.create_task(buyer.ask("Write a dinner recipe and its shopping list"))
+        # A job waits only 700 ms for its second offer, so this process must do nothing else meanwhile.
+        dinner = await buyer.ask("Write a dinner recipe and its shopping list")
         await buyer.memory().attest(await cook.memory().claim("Lentils need an hour"))
         await cook.memory().deposit("shop/north", "visited", 2)
         long = await buyer.ask("Repeat this word", to="cook")
@@ -63,7 +64,7 @@ async def main() -> Message:
         waiting.cancel()
         await stopped.wait()
         return {
-            "dinner": [(await dinner).is_complete, (await dinner).text],
+            "dinner": [dinner.is_complete, dinner.text],
             "known": [one["body"]["text"] for one in await buyer.memory().query("lentils")],
             "traces": [round(one["amount"]) for one in await buyer.memory().sense("shop", prefix=True)],
             "longLength": len(long.files[0].read_text()),
