@@ -3,7 +3,8 @@ import { setImmediate as yieldToPromises } from 'node:timers/promises';
 import { listFeatures } from '../node/gateway/features.ts';
 import { LockStep, mainReceiver, Pipe, type TestAction, type TestFault } from '../sim/python/index.ts';
 import { answerOldest } from './test-approvals.ts';
-import { createTestWorld, isAboutToSwitch, testIndexes } from './virtual-world.ts';
+import { testIndexes } from './test-index.ts';
+import { createTestWorld, isAboutToSwitch } from './virtual-world.ts';
 
 type Terms = [input: number, output: number, nodes: number, seed: number, timeLimitMs: number];
 

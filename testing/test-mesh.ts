@@ -21,14 +21,9 @@ import { createTestFaults } from './create-test-faults.ts';
 import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import type { TestFaults } from './test-faults.ts';
+import { type TestIndex, testIndexes } from './test-index.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
-import {
-  isAboutToSwitch,
-  runVirtually,
-  type TestIndex,
-  testIndexes,
-  type VirtualWorld,
-} from './virtual-world.ts';
+import { isAboutToSwitch, runVirtually, type VirtualWorld } from './virtual-world.ts';
 
 export interface TestMeshInit {
   /** The number of nodes. @default 3 */
