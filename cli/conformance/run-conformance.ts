@@ -25,7 +25,7 @@ export interface ConformanceInit {
   readonly isPlain: boolean;
   /** Tests this typed skill, and no job. */
   readonly skill?: TestedSkill | undefined;
-  /** Also tests a bid for that skill, and a ballot. A thin agent is always tested so. */
+  /** Also tests a bid for that skill, and a ballot. For a thin agent, these tests always run. */
   readonly isInTeam?: boolean;
   /** How long to wait for each expected message. */
   readonly timeoutMs: number;

@@ -1,4 +1,4 @@
-/** Names the records of rated skills for people. It imports no schema, because `ampmesh status` must start quickly. */
+/** Helps the CLI and the web UI to show the records of rated skills. This file loads no schema, because `ampmesh status` must start quickly. */
 import type { SkillRecord } from './rated-work.ts';
 
 /** The name under which an operator resets it, such as `draft~staging`. */

@@ -49,6 +49,7 @@ beforeAll(async () => {
   writeFileSync(join(resolved, 'package.json'), '{}');
   const [packed] = globSync(join(folder, '*.tgz'));
   resolving = run('npm', ['install', '--package-lock-only', '--no-audit', packed!], resolved);
+  // A later test awaits it, and reports its error.
   resolving.catch(() => undefined);
 }, 900_000);
 
