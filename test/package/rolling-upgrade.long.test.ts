@@ -1,4 +1,4 @@
-/** Three machines of release 0.9.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
+/** Three machines of release 0.10.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -21,12 +21,12 @@ const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
+test('a cluster of 0.10.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const old = unpackRelease('0.9.0', join(mesh.folder, 'old'));
+  const old = unpackRelease('0.10.0', join(mesh.folder, 'old'));
   const commands = machines.map(() => old);
   for (const command of commands) await mesh.start({ command });
 
@@ -91,7 +91,7 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
     startProgram('new-caller', mesh.nodes[0]!, calling),
   ]);
 
-  const teamwork = await startTeamwork(mesh.nodes.map(addressOf), oldClient.client);
+  const teamwork = await startTeamwork(mesh.nodes.map(addressOf), join(mesh.folder, 'old'));
   const failures: string[] = [];
   const owner = await createAgentKey();
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
@@ -114,7 +114,6 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
     });
     return [
       repeat(100, async (count) => tasks[at]!.set(await queues[at]!.add(`${at}/${count}`), `${at}/${count}`)),
-      repeat(1_000, (count) => teamwork.playRound(at, count)),
       repeat(1_000, async (count) => {
         const code = `live-m${at}n${count}`;
         const job = await ask(agents[at]!, { query: `Has the order ${code} shipped?` });
@@ -125,14 +124,16 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
       }),
     ];
   });
+  lanes.push(...teamwork.rounds.map((playRound) => repeat(1_000, playRound)));
   const listFailures = () => [...new Set([...failures, ...callers.flatMap(({ list }) => list('failed'))])];
-  /** Every caller reaches every worker, and every machine adds tasks and ends jobs. */
+  /** Every caller reaches every worker, every machine adds tasks and ends jobs, and every scout ends a round. */
   async function untilAllAdvance(): Promise<void> {
     const count = () => [
       ...callers.flatMap(({ list }) =>
         calling.workers.map((to) => list('ok').filter((id) => id.includes(to)).length / 10),
       ),
-      ...machines.flatMap((at) => [tasks[at]!.size / 10, jobs[at]!.length / 2, teamwork.claims[at]!.length]),
+      ...machines.flatMap((at) => [tasks[at]!.size / 10, jobs[at]!.length / 2]),
+      ...teamwork.claims.map((claims) => claims.length),
     ];
     const before = count();
     await until(() => count().every((now, at) => now >= before[at]! + 1) || listFailures().length > 0);
@@ -154,7 +155,7 @@ test('a cluster of 0.9.0 is upgraded node by node and one node goes back, and no
     changed = Promise.withResolvers();
     await untilAllAdvance();
     expect(JSON.parse(await run(at, 'doctor', '--peers', '2', '--json'))).toMatchObject({
-      release: command === old ? '0.9.0' : readPackageInfo().version,
+      release: command === old ? '0.10.0' : readPackageInfo().version,
       toleratedLosses: { queues: 1 },
     });
   }
