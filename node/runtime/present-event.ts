@@ -10,7 +10,13 @@ import type { MeshPeer } from './mesh-peer.ts';
 /** The reader must be allowed to see the event. @param access omitted for a reader that may see everything */
 export function presentEvent(peer: MeshPeer, event: MeshEvent, access?: Access): MeshEvent {
   const mayWatch = access === undefined || hasRight(access, 'watch');
-  const agents = listDids(event.name === undefined && event.agent, event.asker, event.missing, event.added);
+  const agents = listDids(
+    event.name === undefined && event.agent,
+    event.asker,
+    event.missing,
+    event.added,
+    event.postedFor,
+  );
   const names = [
     ...(access?.limits === undefined ? agents : []).map((did) => [did, peer.nameOfAgent(did as Did)]),
     ...(mayWatch ? listDids(event.peer, event.peers) : []).map((did) => [did, peer.nameOfNode(did)]),

@@ -10,6 +10,8 @@ interface Space {
   hasMessages?: boolean;
   /** The last known holder of the coordinator lease. */
   coordinator?: string;
+  /** The first statement of the goal. Its sender is the requester. */
+  goal?: { readonly from: unknown; readonly excerpt: unknown };
 }
 
 const verbs: Readonly<Record<string, string>> = {
@@ -44,15 +46,26 @@ export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentenc
     if (isOfVote || event.isVoteOnly === true || event.isFormCheck === true || authors.has(event.message))
       return [];
 
-    const who = String(event.name ?? nameIn(event, event.from));
+    const isOfRequester = space.goal !== undefined && space.goal.from === event.from;
+    const isRelayed = isOfRequester && event.postedFor !== undefined;
+    const sender = String(event.name ?? nameIn(event, event.from));
+    const who = isRelayed ? nameIn(event, event.postedFor) : sender;
     authors.set(event.message, who);
     space.hasMessages = true;
-    if (type === 'progress') return [...takeJoined(space), ...describeNote(event, who, space)];
+    if (type === 'progress') return [...takeJoined(space), ...describeNote(event, sender, space)];
+
+    if (type === 'broadcast') {
+      // The requester posts the goal again whenever it adds a part.
+      if (isOfRequester && space.goal?.excerpt === event.excerpt) return [];
+      space.goal ??= { from: event.from, excerpt: event.excerpt };
+    }
 
     const causes = [event.references, event.parent].flat().flatMap((id) => authors.get(id) ?? []);
     const others = [...new Set(causes)].filter((name) => name !== who);
     const detail = `${others.length > 0 ? `on ${others.join(', ')}:` : ''} ${excerptOf(event)}`.trim();
-    return [...takeJoined(space), { kind: 'message', who, what: verbs[type] ?? type, detail }];
+    // Only the sender has signed the message, so the line always names it.
+    const what = `${verbs[type] ?? type}${isRelayed ? `, as reported by ${sender}` : ''}`;
+    return [...takeJoined(space), { kind: 'message', who, what, detail }];
   }
 
   return (event) => {

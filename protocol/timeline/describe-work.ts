@@ -142,7 +142,8 @@ function explainBid(bid: ReportedBid): string {
 
 function explainAward(event: WorkEvent): string | undefined {
   const { because, rule, score = 0, rivalScore = 0 } = event;
-  const rival = nameIn(event, event.rival);
+  const rivalName = nameIn(event, event.rival);
+  const rival = rivalName === nameIn(event, event.worker) ? `another replica of ${rivalName}` : rivalName;
   const digits = [2, 3, 4].find((count) => score.toFixed(count) !== rivalScore.toFixed(count)) ?? 2;
   const scores = `${score.toFixed(digits)} against ${rivalScore.toFixed(digits)} for ${rival}`;
   const lead = `${rival} scores ${rivalScore > score ? 'higher' : 'the same'}`;

@@ -34,6 +34,7 @@ export function createDescriber(
       event.peers,
       event.added,
       event.missing,
+      event.postedFor,
     ];
     const known = dids.flat().flatMap((did) => (names.has(did) ? [[did, names.get(did)]] : []));
     return { ...event, names: { ...Object.fromEntries(known), ...Object(event.names) } };
@@ -66,7 +67,7 @@ export function createDescriber(
       case 'members':
         return describeSpace(withKnownNames(event));
       case 'space-entry':
-        return repeatsWorkStep(event) ? [] : describeSpace(event);
+        return repeatsWorkStep(event) ? [] : describeSpace(withKnownNames(event));
       case 'dead-letter': {
         const detail = `${event.reason} to ${nameIn(withKnownNames(event), event.receiver)}`;
         return [{ kind: 'routine', who: event.node, what: 'gives up on a message', detail }];

@@ -4,7 +4,9 @@ import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import { limits } from '../../protocol/limits.ts';
+import { toolsTag } from '../../protocol/own-marks.ts';
 import { isSuperseded } from '../../protocol/selection/describe-records.ts';
 import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
@@ -12,10 +14,11 @@ import { loadOfAgent } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 import type { Traffic } from './traffic.ts';
 
+/** What agents offer to the whole mesh. A deployed agent also announces a proof of its identity, which is no offer. */
 export const listPublic = ({ peer }: Observability) =>
   [...peer.capabilities.index.records()]
     .map(({ body }) => body)
-    .filter(({ audience }) => audience === 'mesh');
+    .filter(({ audience, capability }) => audience === 'mesh' && !isProofCapability(capability));
 
 export function showAgents(
   observability: Observability,
@@ -40,7 +43,10 @@ export function showAgents(
   });
   const agents = listed.map(({ agent: did, name = did.slice(-8), node }) => {
     const own = skills.get(did);
-    const main = own?.find(({ capability }) => capability === 'main') ?? own?.[0];
+    const main =
+      own?.find(({ capability }) => capability === 'main') ??
+      own?.find(({ tags }) => !tags?.includes(toolsTag)) ??
+      own?.[0];
     const load = loadOfAgent(peer, did, node);
     return {
       did,

@@ -2,7 +2,6 @@
 import { listOwners } from '../../apps/documents/client/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import type { Observability } from '../../node/observability/index.ts';
-import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import { listPublic } from './agents.ts';
 import type { StartPage } from './browser/api-types.ts';
 import type { PageViewer } from './person.ts';
@@ -23,7 +22,7 @@ async function hasUseForChat({ observability, models }: IntegrationHost, { perso
 
 /** Such as an LLM agent. It describes what it can do in words, whereas a defined agent has typed skills. */
 function hasAnsweringAgent(observability: Observability): boolean {
-  const records = listPublic(observability).filter(({ capability }) => !isProofCapability(capability));
+  const records = listPublic(observability);
   const isTypedOrPerson = (tag: string) => tag.startsWith('skill:') || tag === 'person';
   return Map.groupBy(records, ({ agent }) => agent)
     .values()

@@ -3,6 +3,7 @@
 import { expect, test, vi } from 'vitest';
 import {
   type AgentDefinition,
+  ask,
   callForProposals,
   connectAgent,
   createAgentKey,
@@ -138,6 +139,35 @@ test('a contract shows its bids and its winner', () =>
       'buyer has all results',
     ]);
   }));
+
+test('a job states its goal once, and shows each result under its author and its sender', () =>
+  onFarm([0.8, 0.6], async ({ buyer, read }) => {
+    await ask(buyer, { query: 'Measures soil moisture' });
+
+    expect((await read()).filter((line) => /states|proposes/.test(line)).sort()).toEqual([
+      'buyer states the goal (Measures soil moisture)',
+      's0 proposes, as reported by buyer (dry)',
+      's1 proposes, as reported by buyer (dry)',
+    ]);
+  }));
+
+test('only the requester can report for another agent, and a changed goal is shown', () => {
+  const entry = { kind: 'space-entry', atMs: 0, node: 'n0', space: 'job', names: { a: 'ada' } };
+  const events = [
+    { from: 'b', name: 'buyer', type: 'broadcast', excerpt: 'Dig' },
+    { from: 'e', name: 'eve', type: 'broadcast', excerpt: 'Dig' },
+    { from: 'e', name: 'eve', type: 'proposal', postedFor: 'a' },
+    { from: 'b', name: 'buyer', type: 'broadcast', excerpt: 'Sow' },
+  ].map((facts, message) => ({ ...entry, ...facts, message }));
+
+  expect(events.flatMap(createDescriber()).map(({ who }) => who)).toEqual(['buyer', 'eve', 'eve', 'buyer']);
+});
+
+test('a rival with the name of the winner is called another replica', () => {
+  const award = { step: 'award', because: 'tie', worker: 'a', rival: 'b', names: { a: 's0', b: 's0' } };
+  const [entry] = createDescriber()({ kind: 'work', atMs: 0, node: 'n0', ...award });
+  expect(entry?.detail).toBe('a tie with another replica of s0');
+});
 
 test('an outsider sees nothing of a coalition, a claim or a vote', () =>
   onFarm([0.8, 0.6], async ({ grower, buyer, read }) => {

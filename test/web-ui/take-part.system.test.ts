@@ -167,11 +167,27 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await expect(shop!.call(order, '', { key: 'kim' })).rejects.toThrow();
 
     await go('Jobs');
+    await region('Recent durable calls').getByText('ampmesh queue tasks').waitFor();
     await region('Recent durable calls').getByRole('link', { name: 'order for kim' }).click();
     for (const text of ['Seat 7', 'undone', 'version 4']) await region('Steps').getByText(text).waitFor();
     await inspect('call');
     await press('Retry');
     await region('Steps').getByText('done', { exact: true }).waitFor();
+  });
+
+  test('is told what the lists of jobs, events and agents leave out', async () => {
+    await go('Jobs');
+    await page.getByLabel('Filter by text').fill('no such words');
+    await page.getByText(/^No question(s yet| matches)/).waitFor();
+
+    await go('Timeline');
+    await page.getByText('on the nodes whose agents take part').waitFor();
+
+    (await scene.mesh.attach(0, 'twin')).close();
+    await scene.mesh.attach(0, 'twin-2');
+    await go('Agents');
+    await page.getByLabel('Filter by name').fill('twin');
+    await region('1 agent online, 1 away').waitFor();
   });
 
   test('is told why no agent helps', async () => {

@@ -32,6 +32,12 @@ const nodeText = ({ nodes }: ShownNow, did: string) => {
   return `${node?.name ?? `…${did.slice(-8)}`}${node?.isUp === false ? ' (unreachable)' : ''}`;
 };
 
+function countText(agents: readonly ShownAgent[]): string {
+  const awayCount = agents.filter(({ load }) => load === undefined).length;
+  const online = counted(agents.length - awayCount, 'agent');
+  return awayCount === 0 ? online : `${online} online, ${awayCount} away`;
+}
+
 export function AgentsView({ now, node }: { readonly now: ShownNow; readonly node: string | null }) {
   const { value, error } = usePolled<ShownAgents>('page/agents', 3_000);
   const [sought, setSought] = useState('');
@@ -68,7 +74,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
       h1('', node === null ? 'Agents' : `Agents at ${nodeText(now, node)}`),
     ),
     card(
-      counted(fitting.length, 'agent'),
+      countText(fitting),
       labelled('Filter by name, skill or node', { type: 'search', onInput }),
       value === undefined
         ? loading(error)

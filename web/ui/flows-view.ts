@@ -46,6 +46,9 @@ const spentText = ({ tasks, cost }: ShownRun['spent']) =>
   `${counted(tasks, 'task')}${cost > 0 ? `, cost ${costText(cost)}` : ''}`;
 
 const headings = { flows: ['Workflow runs', 'Workflow'], calls: ['Recent durable calls', 'Call'] } as const;
+/** The leader of a queue holds the list of ended calls only in memory. */
+const callsNote =
+  'This list has the calls that wait, and the latest that failed or took steps. Calls that ended before a node restarted may be missing. “ampmesh queue tasks @state.NAME --operator” lists all calls of a state.';
 
 export function FlowsCard({ of }: { readonly of: keyof typeof headings }) {
   const [title, column] = headings[of];
@@ -57,7 +60,13 @@ export function FlowsCard({ of }: { readonly of: keyof typeof headings }) {
     drawRunState(state),
     momentText(addedAt),
   ]);
-  return card(title, failure(error), rowsTable([column, 'State', 'Started'], rows), more);
+  return card(
+    title,
+    failure(error),
+    rowsTable([column, 'State', 'Started'], rows),
+    more,
+    of === 'calls' && para('quiet', callsNote),
+  );
 }
 
 export function FlowRunView({ id, of }: { readonly id: string; readonly of: keyof typeof headings }) {

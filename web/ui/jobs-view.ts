@@ -99,7 +99,12 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
       jobs === undefined
         ? loading(error)
         : rows.length === 0
-          ? para('quiet', 'No job.')
+          ? para(
+              'quiet',
+              jobs.length === 0
+                ? 'No questions yet. Ask one above, or with “ampmesh ask”.'
+                : 'No question matches the filter.',
+            )
           : rowsTable(['Question', 'State', 'Asked', 'Time', 'Model cost'], rows),
       more,
     ),

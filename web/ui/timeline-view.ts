@@ -81,7 +81,7 @@ export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps)
     ),
     para(
       'quiet',
-      `As seen by ${node}, the latest card first. A bid’s score weighs its confidence by the bidder’s reputation and past results.`,
+      `As seen by ${node}, the latest card first. Coalitions and votes appear only on the nodes whose agents take part, so open this page on the node of the agent that starts them. A bid’s score weighs its confidence by the bidder’s reputation and past results.`,
       !me.may.includes('operate') && ' Only an operator sees the work and votes of others.',
     ),
     div(

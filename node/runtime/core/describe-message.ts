@@ -1,6 +1,7 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
 
 import { voteOnlyMark } from '../../../protocol/crowds.ts';
+import { isDid } from '../../../protocol/identity/did.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -18,6 +19,8 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
   const { supersedes, concern, of, task } = envelope as Readonly<Record<string, unknown>>;
   const isFormCheck =
     envelope.type === 'review' && envelope.verdict === 'accept' && envelope.ext?.judged !== true;
+  // This is the sender's own statement, so a reader must show the sender too.
+  const postedFor: unknown = Object(envelope.ext?.for).agent;
   return {
     type,
     message,
@@ -34,6 +37,7 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
     task,
     ...(envelope.ext?.[voteOnlyMark] === true && { isVoteOnly: true }),
     ...(isFormCheck && { isFormCheck }),
+    ...(typeof postedFor === 'string' && isDid(postedFor) && { postedFor }),
     excerpt: excerpt && cutText(excerpt, 160),
   };
 }
