@@ -1,5 +1,6 @@
-"""`test/auction/pass-rates.test.ts` replays the same table."""
+"""`test/auction/pass-rates.test.ts` and `test/merit/careful-workers.system.test.ts` replay the same tables."""
 
+import asyncio
 import json
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,7 @@ from ampmesh.protocol.auction.pass_rates import PassRates
 from ampmesh.testing import Mesh
 
 rows = json.loads((Path(__file__).parent / "pass_rates.json").read_text())
+careful_rows = json.loads((Path(__file__).parent / "careful_workers.json").read_text())
 draft: Skill[str, str] = Skill("draft", "Drafts a text", read_only=True)
 
 
@@ -57,3 +59,24 @@ async def test_a_misused_or_broken_check_ends_its_coalition_early(mesh: Mesh) ->
     assert seen[0] == CheckedPart("p0", "writer")
     assert raised.value.facts["refused"]["p0"][0]["result"] == "secret"
     assert "secret" not in str(raised.value)
+
+
+@pytest.mark.mesh(nodes=1, seed=1)
+@pytest.mark.parametrize("row", careful_rows, ids=lambda row: row["name"])
+async def test_every_part_reaches_the_careful_worker(mesh: Mesh, row: dict[str, Any]) -> None:
+    sloppy = [Agent(f"sloppy{at}") for at in range(row["sloppyCount"])]
+    for agent in sloppy:
+        agent.skill(draft)(lambda _: "wrong")
+    careful = Agent("careful")
+    buyer = Agent("buyer")
+
+    @careful.skill(draft, concurrency=row["places"])
+    async def write(seconds: str) -> str:
+        await asyncio.sleep(float(seconds))
+        return "right"
+
+    await mesh.start(*sloppy, careful, buyer)
+    for seconds in row["seconds"]:
+        parts = {f"item{at}": draft.with_input(str(seconds)) for at in range(row["partCount"])}
+        team = await buyer.form_coalition("Price", parts, check=lambda result: result == "right", timeout=600)
+        assert list(team.workers.values()) == ["careful"] * row["partCount"]

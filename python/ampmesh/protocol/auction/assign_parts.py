@@ -3,7 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 STRANGER_TRUST = 0.5
 # The time of a task while nobody has promised or measured one.
@@ -16,7 +16,8 @@ SCORE_MIN = 1e-6
 AWARDS_PER_LOT_MAX = 32
 BACKUPS_MAX = 16
 BASE_CONFIDENCE = 0.6
-RATED_TIME_MIN_MS = 1000
+MERIT_TIME_MIN_MS = 1000
+FAR_WORSE_SHARES = {"slow": 0.5, "overdue": 0.1}
 PEER_SHARE = 0.92
 
 
@@ -103,7 +104,7 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
         is_too_late = wait_ms + own_ms > left_ms and (wait_ms > 0 or _has_timely_bid(lots[lot].bids, left_ms))
 
         score = bid.score * (1 + _find_synergy(bid.bidder, held, pairs)) ** 2
-        counted_ms = time_ms if bid.rating is None else max(time_ms, RATED_TIME_MIN_MS)
+        counted_ms = time_ms if bid.merit is None else max(time_ms, MERIT_TIME_MIN_MS)
         value = (LAST_SHARE if is_too_late else 1) * score / (wait_ms + counted_ms)
         return _Option(bid, counted_ms, wait_ms, held[bid.bidder], score, value)
 
@@ -117,6 +118,27 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
             held[award.winner.bidder] += 1
             awards.append(award)
     return awards
+
+
+def excuse_lateness(bids: Sequence[Bid]) -> list[Bid]:
+    """The bids without the handicaps that their merit outweighs. A low price outweighs none."""
+    healthy = [one for one in bids if one.handicap is None]
+
+    def quality_of(bid: Bid) -> float:
+        return bid.pass_rate or bid.rating or 0
+
+    def is_excused(bid: Bid) -> bool:
+        share = FAR_WORSE_SHARES.get(bid.handicap or "")
+        if share is None or bid.merit is None or not healthy:
+            return False
+
+        merit_max = share * bid.merit
+        return all(
+            rival.merit is not None and rival.merit < merit_max and quality_of(rival) < quality_of(bid)
+            for rival in healthy
+        )
+
+    return [replace(bid, handicap=None) if is_excused(bid) else bid for bid in bids]
 
 
 def rank_free(bids: Sequence[Bid]) -> list[Bid]:

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from ...define.typed import Skill
 from ..well_formed import count_units, cut_text
-from .assign_parts import Award, Bid, Lot, assign_parts
+from .assign_parts import Award, Bid, Lot, assign_parts, excuse_lateness
 from .books import BidBook, LeaveTicket, Offer, Schedule, TakeTicket, TicketBook
 
 PartEnd = Literal["final", "done", "failed", "late", "postponed"]
@@ -360,4 +360,4 @@ class AuctionMachine:
 
     def _list_bids(self, group: _Group, at: int) -> list[Bid]:
         offers = self._list_offers(group.lot, group.excluded)
-        return self._weigh([self.tickets.to_bid(one, at) for one in offers], group)
+        return excuse_lateness(self._weigh([self.tickets.to_bid(one, at) for one in offers], group))
