@@ -59,10 +59,19 @@ export default defineConfig({
       { text: 'Reference', link: '/reference/agent-api' },
       // `target` makes the browser load these, because they are no pages of VitePress.
       ...(hasApi ? [{ text: 'TypeScript API', link: '/api/index.html', target: '_self' }] : []),
+      { text: 'Python API', link: '/reference/python' },
       { text: 'llms.txt', link: '/llms.txt', target: '_self' },
     ],
     sidebar,
     outline: [2, 3],
-    search: { provider: 'local', options: { detailedView: true, _render: renderForSearch } },
+    search: {
+      provider: 'local',
+      options: {
+        detailedView: true,
+        _render: renderForSearch,
+        // A term of one letter would be highlighted within every word.
+        miniSearch: { options: { processTerm: (term) => term.length > 1 && term.toLowerCase() } },
+      },
+    },
   },
 });

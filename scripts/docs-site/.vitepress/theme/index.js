@@ -9,9 +9,13 @@ const languageKey = 'ampmesh-language';
 
 function showChosenLanguage() {
   const language = localStorage.getItem(languageKey);
+  // VitePress scrolls to each tab that is clicked.
+  const { scrollX, scrollY } = window;
+
   for (const label of document.querySelectorAll('.vp-code-group label')) {
     if (label.textContent === language && !label.control.checked) label.control.click();
   }
+  window.scrollTo(scrollX, scrollY);
 }
 
 function chooseLanguage({ target }) {
