@@ -76,7 +76,9 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
     note(
       `${twin.name} ${twin.identity === undefined ? 'runs already' : 'is deployed'}, so your agents run in the environment ${environment}, with their own calls and state.`,
       describeEnvironment(environment, loaded.names[0]!),
-      'To share those of the deployment, add --environment default.',
+      twin.identity === undefined
+        ? 'To share its calls and state, or to continue its work after a crash, add --environment default.'
+        : 'To share those of the deployment, add --environment default.',
     );
     return environment;
   }

@@ -51,6 +51,7 @@ WASTED_RUNS_PER_PART = 2
 ADVICE_ON_REFUSALS = (
     ' `facts["refused"]` has the results and the check\'s errors.'
     " A part of an idempotent or read-only skill gets three attempts, or `attempts`. Any other part gets one."
+    " No attempt starts after a handler's error has ended the coalition."
 )
 
 
@@ -119,7 +120,7 @@ async def _record_parts(
     listener: PartListener | None,
 ) -> Coalition:
     if not isinstance(parts, Mapping) or not parts:
-        raise misuse('`parts` must be a dict such as {"key": skill.with_input(input)}.')
+        raise misuse('`parts` must be a dict with at least one part, such as {"key": skill.with_input(input)}.')
     check_budget({} if budget is None else budget, Budget)
 
     on_finished = listener.notify if listener else None
