@@ -12,6 +12,7 @@ import { reportMissing } from '../tiers.ts';
 
 const run = promisify(execFile);
 const examples = join(import.meta.dirname, '../../examples/any-language');
+const guide = readFileSync(join(import.meta.dirname, '../../docs/any-language.md'), 'utf8');
 const executablePath = '/usr/bin/chromium';
 const hasGo = spawnSync('go', ['version']).status === 0;
 if (!hasGo) reportMissing('the Go example: no go');
@@ -43,7 +44,7 @@ test.runIf(hasGo)('the Go agents survey the farm, and again after their node has
 
   scouts.push(spawn(program, ['drone', '0.9'], options), spawn(program, ['rover', '0.6'], options));
   await untilReady();
-  expect(await survey()).toBe('drone: The north field is dry\nwater: yes\n');
+  expect(await survey()).toBe(/```text\n(.*?)```/s.exec(guide)![1]);
 
   await node.kill();
   await Promise.all([untilReady(), forGo.restart(0, { port: Number(new URL(node.agentUrl).port) })]);
