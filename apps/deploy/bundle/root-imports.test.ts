@@ -24,3 +24,15 @@ test.each([
 ])('%s stays as it is', async (path, text) => {
   expect(await redirect(text, path)).toBe(text);
 });
+
+test.each(['a.js', 'a.mjs', 'lib/a.mts'])('the imports of %s change too', async (path) => {
+  expect(await redirect('await import(`ampmesh`);', path)).toBe('await import(`ampmesh/client`);');
+});
+
+test.each([
+  ['a.json', Buffer.from("import 'ampmesh';")],
+  ['latin1.ts', Buffer.from("import 'ampmesh'; // größe", 'latin1')],
+])('%s keeps its bytes', async (path, content) => {
+  const file = { path, content, isExecutable: false };
+  expect(await redirectRootImports(file)).toEqual(file);
+});

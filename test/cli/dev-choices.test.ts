@@ -1,0 +1,85 @@
+/** What `ampmesh agent dev` prints, when it moves aside, and which graph the commands use. */
+import { afterEach, expect, test, vi } from 'vitest';
+import type { Loaded } from '../../apps/launch/host/host-protocol.ts';
+import { isActivityShown } from '../../cli/agent/dev/choose-activity.ts';
+import { describeEnvironment, findCommonWrite, findTwin } from '../../cli/agent/dev/choose-environment.ts';
+import { readGraphEnvironment } from '../../cli/commands/memory-access.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+
+afterEach(() => {
+  vi.restoreAllMocks().unstubAllEnvs();
+});
+
+function nodeWith(agents: readonly object[]): NodeAccess {
+  const listed = agents.map((one) => ({ isOnline: true, capabilities: [], ...one }));
+  vi.spyOn(globalThis, 'fetch').mockResolvedValue(Response.json(listed));
+  return { httpUrl: 'http://127.0.0.1:1', token: '' } as NodeAccess;
+}
+
+test.each([
+  [{}, {}, true],
+  [{ caller: 'stranger' }, {}, true],
+  [{ caller: 'scout' }, {}, false],
+  [{ isDetail: true }, {}, false],
+  [{}, { quiet: true }, false],
+  [{}, { timeline: true }, false],
+  [{ isDetail: true, caller: 'scout' }, { messages: true }, true],
+] as const)('the activity %j with the flags %j is printed: %s', (facts, flags, isShown) => {
+  expect(isActivityShown(facts, flags, ['scout'])).toBe(isShown);
+});
+
+const scout = { name: 'scout' };
+const deployed = { name: 'rover-1', identity: 'did:key:a', identityName: 'rover' };
+
+test.each([
+  ['a deployed agent of its name', true, [{ ...deployed, identityName: 'scout' }], true],
+  ['a deployed agent with one of its skills', true, [{ ...deployed, skills: ['survey'] }], false],
+  ['another deployed agent', false, [{ ...deployed, skills: ['dig'] }], false],
+  ['another environment', false, [{ ...deployed, name: 'rover~staging', skills: ['survey'] }], false],
+  ['a running agent of its name', true, [scout], false],
+  ['a stopped agent of its name', false, [{ ...scout, isOnline: false }], false],
+  ['a running agent with only its skill', false, [{ name: 'rover', skills: ['survey'] }], false],
+  ['its own agents', false, [scout, { name: 'grower' }], true],
+  ['a namesake beside its own agent', true, [scout, scout], true],
+])('a draft moves aside for %s: %s', async (_, hasTwin, agents, isRunning) => {
+  const loaded = { names: ['scout', 'grower'], skills: [{ name: 'survey' }, { name: 'water' }] };
+  const twin = await findTwin(nodeWith(agents), loaded as unknown as Loaded, isRunning);
+
+  expect(twin !== undefined).toBe(hasTwin);
+});
+
+const writer = { name: 'scout~dev', hasWrittenCommons: true };
+
+test.each([
+  ['a write beside a deployed agent', true, [writer, deployed]],
+  ['a write beside a worker', true, [writer, { name: 'rover', capabilities: ['Digs'] }]],
+  ['a write beside a namesake', true, [writer, scout]],
+  ['a write beside a person', false, [writer, { name: 'person' }]],
+  ['a write beside a stopped agent', false, [writer, { ...deployed, isOnline: false }]],
+  ['a write beside another environment', false, [writer, { ...deployed, name: 'rover~staging' }]],
+  ['another draft’s write', false, [{ ...writer, name: 'scout~other' }, deployed]],
+  ['no write', false, [{ name: 'scout~dev' }, deployed]],
+])('%s causes a warning: %s', async (_, isWarned, agents) => {
+  const warning = await findCommonWrite(nodeWith(agents), 'dev', ['scout', 'grower']);
+  expect(warning !== undefined).toBe(isWarned);
+});
+
+test('callers are told to set AMPMESH_GRAPH only for an own graph', () => {
+  expect(describeEnvironment('dev', 'scout', true)).toContain('AMPMESH_ENVIRONMENT=dev AMPMESH_GRAPH=own');
+  expect(describeEnvironment('dev', 'scout')).not.toContain('AMPMESH_GRAPH');
+});
+
+test.each([
+  [{}, 'own', 'dev'],
+  [{}, 'common', ''],
+  [{}, undefined, ''],
+  [{ environment: 'staging' }, 'own', 'staging'],
+  [{ environment: 'staging' }, undefined, 'staging'],
+  [{ environment: 'default' }, 'own', ''],
+])(
+  'in the environment dev, the flags %j and AMPMESH_GRAPH=%s choose the graph of "%s"',
+  (flags, graph, chosen) => {
+    vi.stubEnv('AMPMESH_ENVIRONMENT', 'dev').stubEnv('AMPMESH_GRAPH', graph);
+    expect(readGraphEnvironment(flags)).toBe(chosen);
+  },
+);

@@ -1,0 +1,98 @@
+/** The rules of "The trial of a new version" in docs/reference/deployments.md. */
+import { expect, test } from 'vitest';
+import { judgeProbation, judgeTrial, type TrialVerdict } from '../../apps/deploy/host/judge-trial.ts';
+import type { Probation, ReplicaReport } from '../../apps/deploy/host/reports.ts';
+import { release, replicaOf } from './sample-reports.ts';
+
+type Counts = Partial<ReplicaReport>;
+const dayMs = 86_400_000;
+
+function skillOf(done: number, failed: number, name = 'price') {
+  return { agent: 'shop', name, done, failed, open: 0, oldestMs: 0, recent: { done, failed } };
+}
+
+/** The replica's other calls hide this skill's failures in the totals. */
+const withSkill = (done: number, failed: number): Counts => ({
+  done: 1_000,
+  failed,
+  skills: [skillOf(done, failed)],
+});
+
+function summarize(verdict: TrialVerdict | undefined): string {
+  return verdict?.do === 'pass' && verdict.probation ? 'probation' : (verdict?.do ?? 'wait');
+}
+
+test.each<[string, string, fresh: Counts, old?: Counts]>([
+  ['time left', 'wait', { done: 30, runningMs: 9_999 }],
+  ['a replica that still starts', 'wait', { state: 'starting' }],
+  ['30 ended calls', 'pass', { done: 29, failed: 1 }],
+  ['29 ended calls', 'probation', { done: 29, open: 1 }],
+  ['no call', 'probation', {}],
+  ['only a call that hangs', 'wait', { open: 1 }],
+  ['one crash', 'reject', { done: 30, crashCount: 1 }],
+  ['a replica that cannot start', 'reject', { state: 'failing' }],
+  ['only a failure, at its end', 'reject', { failed: 1 }],
+  ['only two failures, before its end', 'wait', { failed: 2, runningMs: 1 }],
+  ['clearly more failures, before its end', 'reject', { done: 5, failed: 5, runningMs: 1 }],
+  ['as many failures as before', 'pass', { done: 15, failed: 15 }, { done: 50, failed: 50 }],
+  ['failures after a version that never worked', 'pass', { failed: 5 }, { failed: 1 }],
+  ['a failure after a version that had no call', 'reject', { failed: 1 }, {}],
+  ['one skill that is clearly worse', 'reject', withSkill(5, 5)],
+  ['one skill that is as bad as before', 'pass', withSkill(5, 5), withSkill(50, 50)],
+  [
+    'one skill that is as bad as the totals of 0.6.0',
+    'pass',
+    withSkill(5, 5),
+    { done: 50, failed: 50, skills: undefined },
+  ],
+  ['a flaky skill that has only failed three times', 'reject', withSkill(0, 3), withSkill(50, 50)],
+  ['that skill, before its end', 'wait', { ...withSkill(0, 3), runningMs: 1 }, withSkill(50, 50)],
+  ['a skill that never worked', 'pass', withSkill(0, 3), withSkill(0, 1)],
+  ['a skill in doubt', 'wait', { ...withSkill(0, 2), runningMs: 29_999 }],
+  ['a skill in doubt for three times as long', 'probation', { ...withSkill(0, 2), runningMs: 30_000 }],
+])('a trial with %s: %s', (_, verdict, fresh, old = { done: 100 }) => {
+  expect(summarize(judgeTrial(replicaOf(fresh), [replicaOf(old)], release))).toBe(verdict);
+});
+
+test('a trial of 0 s waits for no call, and has no probation', () => {
+  expect(judgeTrial(replicaOf({ open: 1 }), [], { ...release, trialMs: 0 })).toEqual({
+    do: 'pass',
+    version: 2,
+  });
+});
+
+test.each([
+  [3, [2, 1]],
+  [12, [11, 10, 9, 8, 7, 6, 5, 4, 3, 2]],
+])('of %i old skills, a probation keeps the sums of at most ten that failed most', (length, kept) => {
+  const skills = Array.from({ length }, (_, at) => skillOf(5, at, `s${at}`));
+  const old = replicaOf({ done: 100, failed: 70, skills });
+
+  expect(judgeTrial(replicaOf(), [old, old], release)).toHaveProperty('probation', {
+    version: 2,
+    done: 200,
+    failed: 140,
+    skills: kept.map((at) => ({ name: `shop/s${at}`, done: 10, failed: 2 * at })),
+  });
+});
+
+const flaky = { skills: [{ name: 'shop/price', done: 50, failed: 50 }] };
+
+test.each<[string, string, replicas: Counts[], old?: Partial<Probation>]>([
+  ['29 calls', 'wait', [{ done: 15 }, { done: 14 }]],
+  ['30 calls', 'pass', [{ done: 15 }, { done: 14, failed: 1 }]],
+  ['almost a day', 'wait', [{ runningMs: dayMs - 1 }]],
+  ['a day on one host', 'pass', [{ runningMs: dayMs }, {}]],
+  ['a crash', 'wait', [{ crashCount: 1, state: 'failing' }]],
+  ['two failures', 'wait', [{ failed: 2 }]],
+  ['three failures', 'reject', [{ failed: 2 }, { failed: 1 }]],
+  ['three failures after a flaky version', 'wait', [{ failed: 3 }], { failed: 100 }],
+  ['a skill in doubt', 'wait', [withSkill(0, 2)]],
+  ['a skill that works on another host', 'pass', [withSkill(0, 2), withSkill(9, 0)]],
+  ['a skill that is clearly worse', 'reject', [withSkill(5, 5)]],
+  ['a skill that is as bad as before', 'pass', [withSkill(5, 5)], flaky],
+  ['a flaky skill that has only failed three times', 'reject', [withSkill(0, 2), withSkill(0, 1)], flaky],
+])('a probation with %s: %s', (_, verdict, replicas, old = {}) => {
+  const probation = { version: 2, done: 100, failed: 0, skills: [], ...old };
+  expect(summarize(judgeProbation(replicas.map(replicaOf), probation))).toBe(verdict);
+});
