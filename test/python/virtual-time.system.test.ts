@@ -4,19 +4,39 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { makeFolder } from '../sources/local-share.ts';
+import { isGate } from '../tiers.ts';
 import { openSharedVenv } from './venv.ts';
 
-test.each(['auction', 'beliefs', 'checks', 'endurance', 'thinking', 'topic_gaps'])(
-  'pytest passes test_%s.py',
-  async (name) => {
-    const { python } = await openSharedVenv();
-    const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-    const words = ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command];
-    const file = fromRoot(`python/tests/test_${name}.py`);
+/** One case for each way in which work moves or lends its place. `test/places/` runs the whole file. */
+const placesInGate = [
+  'test_ids_and_terms_are_those_of_typescript',
+  'test_added_replicas_take_waiting_calls',
+  'test_tasks_of_untyped_handlers_move_between_instances',
+  'test_a_call_with_a_key_leaves_a_full_agent',
+  'test_calls_to_one_agent_stay_there_in_order',
+  'test_a_failing_replica_attracts_no_work',
+  'test_an_upgrade_passes_the_queue_on',
+  'test_the_queue_of_a_sole_replica_ends_as_not_started',
+  'test_a_blocked_stream_lends_its_place_to_another_skill',
+  'test_a_broadcast_lends_its_place_only_to_other_skills',
+  'test_parts_with_equal_inputs_share_their_bids',
+];
 
-    const ended = await promisify(execFile)(python, [...words, file], { cwd: makeFolder() }).catch(
-      (error) => error,
-    );
-    expect(ended.code, ended.stdout).toBeUndefined();
-  },
+async function runPytest(target: string): Promise<void> {
+  const { python } = await openSharedVenv();
+  const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
+  const words = ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command];
+  const path = fromRoot(`python/tests/${target}`);
+
+  const ended = await promisify(execFile)(python, [...words, path], { cwd: makeFolder() }).catch(
+    (error) => error,
+  );
+  expect(ended.code, ended.stdout).toBeUndefined();
+}
+
+test.each(['auction', 'beliefs', 'checks', 'claims', 'endurance', 'handler_ends', 'thinking', 'topic_gaps'])(
+  'pytest passes test_%s.py',
+  (name) => runPytest(`test_${name}.py`),
 );
+
+test.runIf(isGate).each(placesInGate)('pytest passes %s', (name) => runPytest(`test_places.py::${name}`));

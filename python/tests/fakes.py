@@ -1,0 +1,98 @@
+"""A clock and a connection for tests of single classes, which need no node."""
+
+import asyncio
+import time
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import closing, contextmanager
+from functools import wraps
+from typing import Any
+from unittest.mock import AsyncMock, Mock, patch
+
+import pytest
+
+from ampmesh import AmpError
+from ampmesh.define.running import Workload
+from ampmesh.graph.own_entries import OwnEntries
+
+SECONDS_MAX = 10_000
+
+
+class JumpingLoop(asyncio.BaseEventLoop):
+    """Jumps to its next timer instead of waiting. It supports neither sockets nor threads."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._selector = self
+        self._now = 0.0
+
+    def time(self) -> float:
+        return self._now
+
+    def select(self, timeout: float | None) -> None:
+        assert timeout is not None and self._now < SECONDS_MAX, "The test would wait forever."
+        self._now += timeout
+
+    def _process_events(self, _: object) -> None:
+        """There is no I/O."""
+
+    def _write_to_self(self) -> None:
+        """The loop never sleeps."""
+
+
+def with_fake_clock(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
+    """Runs an `async` test whose clocks start at 0. Its leftover tasks are cancelled."""
+
+    @wraps(test)
+    def run(**given: Any) -> None:
+        loop = JumpingLoop()
+        clocks = {"monotonic": loop.time, "time": loop.time, "time_ns": lambda: round(1e9 * loop.time())}
+        with closing(loop), patch.multiple(time, **clocks):
+            try:
+                loop.run_until_complete(test(**given))
+            finally:
+                while leftovers := asyncio.all_tasks(loop):
+                    for task in leftovers:
+                        task.cancel()
+                    loop.run_until_complete(asyncio.wait(leftovers))
+
+    return run
+
+
+def make_connection(*features: str) -> Mock:
+    """The connection of the agent `own`. Its node finds nothing, and other agents' accounts are open."""
+    connection = Mock(did="did:key:own", mesh="test", features=features, on_reconnect=[])
+    connection.name = "own"
+    connection.loop = asyncio.get_running_loop()
+    connection.reading = connection.loop.create_future()
+    connection.spawn = asyncio.ensure_future
+    connection.share = asyncio.ensure_future
+    connection.workload = Workload()
+    connection.own_entries = OwnEntries()
+    connection.request = AsyncMock(return_value={"items": []})
+    connection.send = AsyncMock()
+    connection.subscribe = AsyncMock()
+    connection.reporter.send = AsyncMock(return_value="open")
+    return connection
+
+
+class StoredRecords:
+    """The inner records of a durable step. As at the keepers, a name keeps its first value."""
+
+    def __init__(self) -> None:
+        self.retry = 0
+        self.step = Mock(id="step")
+        self.journal = Mock(writer=AsyncMock())
+        self._values: dict[tuple[object, ...], Any] = {}
+
+    async def read(self, *name: object) -> Any:
+        return self._values.get(name)
+
+    async def write(self, value: Any, *name: object) -> None:
+        self._values.setdefault(name, value)
+
+
+@contextmanager
+def raises_code(code: str) -> Iterator[pytest.ExceptionInfo[AmpError]]:
+    with pytest.raises(AmpError) as raised:
+        yield raised
+    assert raised.value.code == code

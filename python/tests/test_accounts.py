@@ -1,0 +1,205 @@
+"""Budgets and bills at the requester. docs/reference/scopes.md has the rules."""
+
+import asyncio
+from contextlib import suppress
+from dataclasses import asdict
+from typing import Any
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+from fakes import StoredRecords, make_connection, raises_code, with_fake_clock
+
+from ampmesh import AmpError
+from ampmesh.calls.outgoing import Request
+from ampmesh.define.auction.links import Auction
+from ampmesh.define.bill_call import CallBill
+from ampmesh.protocol.trace_context import AccountAddress, read_account, to_account_address, write_account
+from ampmesh.protocol.wire import Message, new_id
+from ampmesh.thinking.account import Account, Usage
+from ampmesh.thinking.accounts import Accounts
+
+ONE_CALL = {"calls": 1, "tokens": 10, "cost": 0.5}
+
+
+def make_accounts() -> Accounts:
+    return Accounts(Mock(connection=make_connection()))
+
+
+def make_ask(account: str) -> Message:
+    return {"step": "ask", "account": account, "thought": new_id(), "name": "ada", "isLimited": True}
+
+
+async def think(accounts: Accounts, account: str) -> str:
+    """Makes one LLM call if the account admits it, and returns the account's answer."""
+    ask = make_ask(account)
+    state = await accounts.answer(ask)
+    spent = {"spent": ONE_CALL} if state in ("open", "late") else {}
+    await accounts.answer({**ask, **spent, "step": "end"})
+    return state
+
+
+@pytest.mark.parametrize("budget", [{"calls": 2}, {"tokens": 20}, {"cost": 0.6}, {"calls": 9, "tokens": 11}])
+@with_fake_clock
+async def test_an_inner_account_keeps_the_outer_budget_and_both_bill(budget: Message) -> None:
+    accounts = make_accounts()
+    async with accounts.open(budget) as outer, accounts.open(tracestate=outer.tracestate) as inner:
+        assert [await think(accounts, inner.id) for _ in range(3)] == ["open", "open", "used-up"]
+
+    assert inner.has_refused
+    assert inner.usage == outer.usage == Usage(2, 20, 1, [])
+    assert to_account_address("did:key:own", inner.id).is_limited
+
+
+@with_fake_clock
+async def test_calls_in_flight_count_and_their_cost_is_unknown() -> None:
+    accounts = make_accounts()
+    async with accounts.open() as outer, accounts.open({"calls": 1}, tracestate=outer.tracestate) as inner:
+        assert [await accounts.answer(make_ask(inner.id)) for _ in range(2)] == ["open", "used-up"]
+        inner.unreported.add("lost")
+    assert inner.usage == outer.usage == Usage(1, 0, 0, ["ada", "lost"])
+
+
+@pytest.mark.parametrize(
+    ("is_limited", "outer_state", "state"),
+    [
+        (True, "unreachable", "wait"),
+        (True, "wait", "wait"),
+        (True, "closed", "used-up"),
+        (True, "late", "open"),
+        (True, "refused", "open"),
+        (False, "unreachable", "open"),
+        (False, "closed", "open"),
+        (False, "used-up", "used-up"),
+    ],
+)
+@with_fake_clock
+async def test_a_lost_outer_account_matters_only_with_a_budget(is_limited: bool, outer_state: str, state: str) -> None:
+    connection = make_connection()
+    connection.reporter.send.return_value = outer_state
+    account = Account(connection, {}, None, write_account(AccountAddress("did:key:boss", "outer", is_limited)))
+
+    assert await account.answer(make_ask(account.id)) == state
+    assert account.spent["calls"] == (1 if state == "open" else 0)
+
+
+@pytest.mark.parametrize(("later_count", "states"), [(999, ["late", "used-up"]), (1000, ["closed", "closed"])])
+@with_fake_clock
+async def test_the_latest_1000_budgets_still_limit_leftover_work(later_count: int, states: list[str]) -> None:
+    accounts = make_accounts()
+    ids = []
+    for budget in [{"calls": 1}] * (1 + later_count) + [{}]:
+        async with accounts.open(budget) as account:
+            ids.append(account.id)
+    assert [await think(accounts, ids[0]) for _ in range(2)] == states
+
+
+@pytest.mark.parametrize(
+    ("will_resume", "wants_cause", "state"), [(False, True, "left"), (False, False, "closed"), (True, True, "closed")]
+)
+@with_fake_clock
+async def test_a_run_that_moves_does_not_count_as_cancelled(will_resume: bool, wants_cause: bool, state: str) -> None:
+    accounts = make_accounts()
+    records = StoredRecords()
+    records.journal.will_resume = will_resume
+    with suppress(asyncio.CancelledError):
+        async with accounts.open(records=records) as account:
+            raise asyncio.CancelledError
+
+    assert await accounts.answer({"step": "watch", "account": account.id, "wantsCause": wants_cause}) == state
+
+
+@with_fake_clock
+async def test_wasted_runs_add_up_in_all_accounts_above() -> None:
+    accounts = make_accounts()
+    async with accounts.open() as top, accounts.open(tracestate=top.tracestate) as middle:
+        for run_count in (3, 1):
+            async with accounts.open(tracestate=middle.tracestate) as failed:
+                await failed.waste(run_count)
+    assert (top.wasted_count, middle.wasted_count) == (4, 4)
+
+
+@pytest.mark.parametrize(("wasted", "attempt", "is_last_try"), [(11, 2, False), (12, 2, True), (12, 1, False)])
+@with_fake_clock
+async def test_wasted_runs_limit_only_the_work_below_a_repeated_part(
+    wasted: int, attempt: int, is_last_try: bool
+) -> None:
+    connection = make_connection()
+    account = Account(connection, {}, None, None)
+    head = {"tracestate": account.tracestate}
+    auction = Auction(connection, Mock(), "Goal", Mock(), "", head, account, account.id, wasted_max=12)
+    await account.waste(wasted)
+
+    nested = Account(connection, {}, None, auction.head_of(attempt)["tracestate"])
+    assert nested.address.is_last_try == is_last_try
+
+
+@pytest.mark.parametrize(
+    ("limit", "used", "retry", "left"),
+    [
+        pytest.param(50, 29, 0, 21, id="a small budget loses nothing"),
+        pytest.param(3, 3, 0, 0, id="a spent budget stays spent"),
+        pytest.param(200, 9, 0, 189, id="the begun step of 2 % counts as spent"),
+        pytest.param(3, 3, 1, 3, id="a retry gets the whole budget"),
+    ],
+)
+@with_fake_clock
+async def test_a_durable_run_continues_its_budget(limit: int, used: int, retry: int, left: int) -> None:
+    accounts = make_accounts()
+    records = StoredRecords()
+    async with accounts.open({"calls": limit}, records) as first:
+        for _ in range(used):
+            await think(accounts, first.id)
+
+    records.retry = retry
+    async with accounts.open({"calls": limit}, records) as second:
+        assert [await think(accounts, second.id) for _ in range(limit)].count("open") == left
+    assert second.usage.unknown == ([] if retry else ["own"])
+
+
+@with_fake_clock
+async def test_an_llm_call_that_outlasts_a_move_is_billed_once() -> None:
+    accounts = make_accounts()
+    records = StoredRecords()
+    async with accounts.open({"calls": 5}, records) as first:
+        await accounts.answer(ask := make_ask(first.lasting_id))
+
+    async with accounts.open({"calls": 5}, records) as second:
+        await accounts.answer({**ask, "step": "alive", "isCalling": True})
+        await accounts.answer({**ask, "step": "end", "spent": ONE_CALL})
+    assert second.usage == Usage(**ONE_CALL, unknown=["own"])
+
+
+@pytest.mark.parametrize(
+    "end", [{}, AmpError("AMP-1407", "It failed."), asyncio.CancelledError()], ids=["returned", "failed", "cancelled"]
+)
+@with_fake_clock
+async def test_on_usage_gets_what_was_spent_however_the_call_ends(end: Any) -> None:
+    accounts = make_accounts()
+    bill = CallBill(accounts, "own", {"calls": 1})
+    on_usage = AsyncMock()
+
+    async def route(request: Request) -> Message:
+        for _ in range(2):
+            await think(accounts, read_account(request.head["tracestate"]).id)
+        if isinstance(end, BaseException):
+            raise end
+        return end
+
+    with suppress(AmpError, asyncio.CancelledError):
+        await bill.report(bill.route(Request("draft", "", 10, {}), False, route), on_usage)
+    on_usage.assert_called_once_with(Usage(**ONE_CALL, unknown=[]))
+
+
+@with_fake_clock
+async def test_a_replayed_call_reports_its_recorded_bill_or_an_unknown_one() -> None:
+    usage = Usage(**ONE_CALL, unknown=[])
+    recorded = {"usage": asdict(usage)}
+    replay = AsyncMock(side_effect=[recorded, AmpError("AMP-1407", "It failed.", recorded), {}])
+    bill = CallBill(make_accounts(), "own", None)
+    on_usage = AsyncMock()
+
+    await bill.report(replay(), on_usage)
+    with raises_code("AMP-1407"):
+        await bill.report(replay(), on_usage)
+    await bill.report(replay(), on_usage)
+    assert [one.args[0] for one in on_usage.call_args_list] == [usage, usage, Usage(0, 0, 0, ["own"])]
