@@ -4,7 +4,7 @@ import asyncio
 from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import AsyncMock, Mock, patch
 
 import pytest
 from fakes import StoredRecords, make_connection, raises_code, with_fake_clock
@@ -203,3 +203,17 @@ async def test_a_replayed_call_reports_its_recorded_bill_or_an_unknown_one() -> 
         await bill.report(replay(), on_usage)
     await bill.report(replay(), on_usage)
     assert [one.args[0] for one in on_usage.call_args_list] == [usage, usage, Usage(0, 0, 0, ["own"])]
+
+
+@pytest.mark.parametrize(("fencing", "has_key", "unknown"), [(1, False, []), (2, False, ["own"]), (2, True, [])])
+@with_fake_clock
+async def test_only_a_repeated_call_without_a_key_has_an_unknown_cost(
+    fencing: int, has_key: bool, unknown: list[str]
+) -> None:
+    journal = Mock(attempt=Mock(claimed={"fencing": fencing}))
+    in_run = {"read_journal": Mock(return_value=journal), "open_inner_records": Mock(return_value=StoredRecords())}
+    bill = CallBill(make_accounts(), "own", {"calls": 1})
+
+    with patch.multiple("ampmesh.define.bill_call", **in_run):
+        output = await bill.route(Request("draft", "", 10, {}), has_key, AsyncMock(return_value={}))
+    assert output["usage"]["unknown"] == unknown

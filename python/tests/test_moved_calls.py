@@ -62,3 +62,17 @@ async def test_a_task_moves_only_to_an_instance_of_the_same_agent(
         with nullcontext() if moves else raises_code("AMP-1407"):
             await request_any_instance(make_connection(), Mock(did="a"), "Count", "text", 60)
     assert send.call_args.args[1].did == ("b" if moves else "a")
+
+
+@pytest.mark.parametrize(("first", "outcome"), [("unknown", "unknown"), ("overloaded", "not-started")])
+@with_fake_clock
+async def test_a_later_refusal_does_not_hide_that_a_call_may_have_run(first: str, outcome: str) -> None:
+    connection = make_connection("calls")
+    outgoing = OutgoingCalls(connection)
+    replies = [{"error": {"kind": kind, "message": "no result"}} for kind in (first, "overloaded")]
+    replicas = AsyncMock(return_value=[Replica("a", "a", {}), Replica("b", "b", {})])
+    request = Request("report", "", 60, {}, is_idempotent=True)
+
+    with patch.object(outgoing, "attempt", AsyncMock(side_effect=replies)), raises_code("AMP-1431") as raised:
+        await call_replicas(connection, outgoing, request, replicas, AsyncMock(), Mock())
+    assert raised.value.facts["outcome"] == outcome

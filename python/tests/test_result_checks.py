@@ -176,3 +176,13 @@ async def test_a_resumed_part_with_a_key_follows_its_latest_winner() -> None:
     await records.award(PART, KeyedAward(1, "did:ada", "ada"))
     await records.award(PART, latest := KeyedAward(2, "did:bo", "bo", "v2"))
     assert (await resume(stored)).awards == {"text": latest}
+
+
+@with_fake_clock
+async def test_a_crash_during_a_check_keeps_the_result_of_a_part_that_must_not_repeat() -> None:
+    stored = StoredRecords()
+    checking = asyncio.ensure_future(Requester(stored=stored).checks.judge(PART, "ada", "right", False))
+    await asyncio.sleep(0.5)
+    checking.cancel()
+
+    assert (await resume(stored)).unchecked["text"]["value"] == "right"

@@ -1,5 +1,5 @@
 /** The rules under "Ratings of skills and votes" in `docs/reference/learning.md`. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createTeamHistory, sealTeamRecord } from '../../discovery/learning/index.ts';
 import { RatingService } from '../../node/runtime/reputation/rating-service.ts';
 import { isSuperseded, nameRecord } from '../../protocol/selection/describe-records.ts';
@@ -111,6 +111,15 @@ test('a vote’s record leaves out the rater’s own ballot, and has the mean of
     score: 0.5,
     members: members.slice(1),
   });
+});
+
+test('a replica cannot rate the work of its own agent', () => {
+  const { core, service } = openRatings();
+  vi.spyOn(core.instances, 'identityOf').mockImplementation((did) => (did === rater.did ? ann : did));
+  const members = [ann, ben].map((agent) => ({ agent, score: 1 }));
+  service.rate(rater, { kind: 'vote', name: 'triage', subject: '', ratings: [{ task: idOf(1), members }] });
+
+  expect(service.list().map(({ agent }) => agent)).toEqual([ben]);
 });
 
 test.for([

@@ -10,6 +10,7 @@ import {
 } from '../../protocol/decisions/index.ts';
 import { signObject } from '../../protocol/signing/signing.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
+import { verifyVote } from '../../server/verify-vote.ts';
 import { createStandInKeys, standInDid } from '../../sim/discovery/stand-ins.ts';
 import { attachmentOf, idOf, openLoneCore } from '../harness/lone-core.ts';
 import { partial } from '../harness/partial.ts';
@@ -125,3 +126,16 @@ test.for([
     toleratedFaults: 0,
   });
 });
+
+test.for([
+  [0, true],
+  [1, false],
+  [1.5, true],
+] as const)(
+  '`verifyVote` refuses the minimum of %d machines as an option: %s',
+  ([machinesMin, isRefused]) => {
+    const wrongOption = expect.objectContaining({ code: 'AMP-1502' });
+    const verifying = expect(() => verifyVote({}, { machinesMin }));
+    (isRefused ? verifying : verifying.not).toThrow(wrongOption);
+  },
+);

@@ -16,7 +16,7 @@ const first = {
 };
 const next = { ...first, decision: 'next' };
 
-function openGate(gate: string) {
+function openGate(gate: string, entries: object[] = [{ type: 'invite' }, first]) {
   const errors: unknown[] = [];
   const voter = localAgent(2, 'ben', { link: { send: (text: string) => errors.push(JSON.parse(text)) } });
   const onVoteApproved = vi.fn();
@@ -26,7 +26,7 @@ function openGate(gate: string) {
       local: new Map([[voter.did, voter]]),
       speaker: { post: vi.fn() },
       findOperator: () => localAgent(0),
-      listEntries: () => [{ type: 'invite' }, first],
+      listEntries: () => entries,
       onVoteApproved,
     }),
     { gates: [gate] },
@@ -45,6 +45,11 @@ test.for([
   ['invite', 'passes a further ballot', next, false],
 ] as const)('the gate %s %s', ([gate, , opening, isHeld]) => {
   expect(openGate(gate).vote(partial(opening))).toEqual({ ok: true, value: isHeld });
+});
+
+test('the ballot that opens a series passes, because its invitations were held', () => {
+  const { approvals } = openGate('invite', [{ type: 'invite' }]);
+  expect(approvals.hold(asker, partial({ envelope: { ...first, id: idOf(0) }, text: '{}' }))).toBe(false);
 });
 
 test('a person is asked once for each voter, also if it repeats its ballot', () => {

@@ -73,6 +73,7 @@ test.each([
   ['the oldest work moves first', { queued: 3 }, { count: 2 }, [0, 1]],
   ['nothing moves without a free place', {}, { count: 0 }, []],
   ['work does not move to its own sender', { from: 'r0' }, {}, []],
+  ['work does not move to a replica that has sent it', { from: 'r0', isInstance: true }, {}, []],
   ['work for a deployed agent does not move to a stranger', { scope: 'instances' }, {}, []],
   ['work for a deployed agent moves to its replica', { scope: 'instances', isInstance: true }, {}, [0]],
   ['a replica that needs three times as long gets work', {}, { usualMs: 9_000 }, [0]],
