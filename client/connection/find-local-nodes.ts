@@ -18,6 +18,7 @@ interface FoundNode {
 
 /**
  * Returns the nodes that `AMPMESH_NODE` names, or else those of the current project, each with its token for agents.
+ * The `url` of a node on this machine is looked up at each use, because a restart can change its port.
  * @throws AmpError AMP-1503 if there is none, and AMP-1502 in a browser or if a token cannot be read.
  */
 export function findLocalNodes(): readonly FoundNode[] {
@@ -28,7 +29,9 @@ export function findLocalNodes(): readonly FoundNode[] {
   const token = AMPMESH_TOKEN ?? (AMPMESH_TOKEN_FILE ? readToken(AMPMESH_TOKEN_FILE) : undefined);
   const running = listRunning();
   const toAddress = (node: LocalNode): FoundNode => ({
-    url: node.agentUrl,
+    get url() {
+      return (listRunning().find(({ tokenFile }) => tokenFile === node.tokenFile) ?? node).agentUrl;
+    },
     token: token ?? readToken(node.agentTokenFile ?? node.tokenFile),
   });
   if (!named) {

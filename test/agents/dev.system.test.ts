@@ -1,6 +1,6 @@
 /** The commands of `docs/write-agents.md`, and the examples that need real processes. */
 
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { connectAgent, requestTask } from '../../client.ts';
@@ -19,6 +19,16 @@ const alone = (home: string) => ({
   AMPMESH_HOME: inFolder(home),
   AMPMESH_EMBEDDER: 'builtin',
 });
+
+const napper = `import { defineAgent, defineSkill } from 'ampmesh';
+const nap = defineSkill({ name: 'nap', description: 'Takes a nap', state: { name: 'nap' } });
+const takeNap = nap.handle(async (_, self) => {
+  self.log('lies down');
+  await self.sleep(4_000);
+  return 'rested';
+});
+export const napper = defineAgent({ name: 'napper', skills: [takeNap] });
+`;
 
 /** Runs a command until it has printed `text`. */
 async function runUntil(command: readonly string[], text: string, env = {}) {
@@ -78,6 +88,32 @@ export const author = defineAgent({
   );
   expect(stdout, stderr).toBe('author: fact\n');
   expect(stderr.match(/failed: .*/g)).toEqual([expect.stringContaining('not a wildcard')]);
+});
+
+test('agents, their timeline and a waiting call follow a node that restarts on another port', async () => {
+  writeFileSync(inFolder('napper.ts'), napper);
+  const env = alone('restart');
+  const place = ['--name', 'office', '--data', 'office', '--port', '0', '--listen', '/ip4/127.0.0.1/tcp/0'];
+  const startNode = () => launch([...ampmesh, 'node', ...place], env);
+  const first = startNode();
+  await until(() => globSync(inFolder('restart/running/*.json')).length > 0);
+
+  const dev = launch([...ampmesh, 'agent', 'dev', 'napper.ts', '--node', 'office'], env);
+  await until(() => dev.said.stderr.includes('Running'));
+  const call = launch([...ampmesh, 'tools', 'call', 'nap', '--key', 'ada', '--node', 'office'], env);
+  await until(() => dev.said.stdout.includes('lies down'));
+
+  first.child.kill('SIGKILL');
+  await first.ended;
+  const second = startNode();
+  expect(await call.ended).toMatchObject({ code: 0, stdout: 'rested\n' });
+
+  const claim = () => launch([...ampmesh, 'graph', 'claim', 'The office is back'], env).ended;
+  await until(async () => (await claim()).code === 0 && dev.said.stderr.includes('The office is back'));
+  for (const { child, ended } of [dev, second]) {
+    child.kill('SIGTERM');
+    await ended;
+  }
 });
 
 test('an edit replaces the agents, and one that does not load leaves them running', async () => {

@@ -1,6 +1,6 @@
 /** Prints the timeline of the agents' node while `ampmesh agent dev` runs. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeAccess } from '../../../node/local/local-nodes.ts';
+import { type NodeAccess, relocateNode } from '../../../node/local/local-nodes.ts';
 import { followEvents } from '../../follow-events.ts';
 import { note } from '../../screen.ts';
 import { createTimeline } from '../../timeline.ts';
@@ -20,7 +20,8 @@ export async function followTimeline(node: NodeAccess, signal: AbortSignal): Pro
 
   while (isInterrupted && !signal.aborted) {
     isInterrupted = false;
-    await followEvents(node, {
+    // Another node must not substitute, because `since` counts the events of this one.
+    await followEvents(relocateNode({ ...node, foundAmong: undefined }), {
       since,
       signal,
       onEvent(event) {
