@@ -64,6 +64,7 @@ const codes: Partial<Record<string, ErrorCode>> = {
 
 const advice: Partial<Record<CallError['kind'], string>> = {
   deadline: 'Raise `timeoutMs` if the skill needs longer.',
+  invalid: 'Check the input, and that the caller and the worker have the same version of the skill.',
   denied: 'Ask the owner of the skill for access, or an operator to add you to a group in its audience.',
 };
 

@@ -32,8 +32,8 @@ In = TypeVar("In")
 Out = TypeVar("Out")
 
 
-def misuse(what: str) -> AmpError:
-    return AmpError("AMP-1502", f"{what} docs/write-agents.md has an example.")
+def misuse(what: str, page: str = "write-agents") -> AmpError:
+    return AmpError("AMP-1502", f"{what} docs/{page}.md has an example.")
 
 
 @dataclass(frozen=True)

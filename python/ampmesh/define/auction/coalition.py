@@ -76,7 +76,7 @@ async def form_coalition(
     if prefer not in (None, "price"):
         raise misuse('`prefer` takes "price".')
     if prefer is not None and check is None:
-        raise misuse('`prefer="price"` needs a `check`, or the cheapest bidder would win with any result.')
+        raise misuse('`prefer="price"` needs a `check`, or the cheapest bidder would win with any result.', "checks")
     if (on_part or check) is not None and (loop := caller.connection.loop) is not asyncio.get_running_loop():
         # A regular handler runs in a thread.
         forming = form_coalition(caller, goal, parts, seconds, budget, attempts, on_part, check, prefer)
@@ -120,7 +120,9 @@ async def _record_parts(
     listener: PartListener | None,
 ) -> Coalition:
     if not isinstance(parts, Mapping) or not parts:
-        raise misuse('`parts` must be a dict with at least one part, such as {"key": skill.with_input(input)}.')
+        raise misuse(
+            '`parts` must be a dict with at least one part, such as {"key": skill.with_input(input)}.', "coalitions"
+        )
     check_budget({} if budget is None else budget, Budget)
 
     on_finished = listener.notify if listener else None

@@ -142,7 +142,7 @@ class ResultChecks:
         has_passed, error = await self._run(part, worker, value)
         del self._running[part.key]
         if not isinstance(has_passed, bool):
-            raise misuse(f"`check` must return True or False, not {has_passed!r}.")
+            raise misuse(f"`check` must return True or False, not {has_passed!r}.", "checks")
 
         if error is None:
             self._raisers = None

@@ -57,7 +57,8 @@ def check_key(skill: Skill[Any, Any], options: KeyOptions) -> None:
 
     is_text = isinstance(key, str) and key.encode(errors="ignore").decode() == key
     if not is_text or not 0 < len(str(key).encode()) <= KEY_BYTES_MAX:
-        raise misuse(f"The skill {skill.name} has state, so give `key`: a text of 1 to {KEY_BYTES_MAX} bytes.")
+        what = f"The skill {skill.name} has state, so give `key`: a text of 1 to {KEY_BYTES_MAX} bytes."
+        raise misuse(what, "durable")
     if f"{skill.state.name}/{key}" in options.held and not is_live_read(skill):
         raise misuse(f'{skill.name} would wait for ever: a handler that waits for this call holds the key "{key}".')
     if not 0 <= 1000 * (options.delay or 0) <= DELAY_MS_MAX:
