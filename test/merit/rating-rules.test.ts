@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { createTeamHistory, sealTeamRecord } from '../../discovery/learning/index.ts';
 import { RatingService } from '../../node/runtime/reputation/rating-service.ts';
+import type { Did } from '../../protocol/brand.ts';
 import { isSuperseded, nameRecord } from '../../protocol/selection/describe-records.ts';
 import { readRatedTask, versionMark, writeRatedTask } from '../../protocol/selection/index.ts';
 import { standInDid } from '../../sim/discovery/stand-ins.ts';
@@ -115,7 +116,9 @@ test('a vote’s record leaves out the rater’s own ballot, and has the mean of
 
 test('a replica cannot rate the work of its own agent', () => {
   const { core, service } = openRatings();
-  vi.spyOn(core.instances, 'identityOf').mockImplementation((did) => (did === rater.did ? ann : did));
+  vi.spyOn(core.instances, 'identityOf').mockImplementation((did) =>
+    did === rater.did ? ann : (did as Did),
+  );
   const members = [ann, ben].map((agent) => ({ agent, score: 1 }));
   service.rate(rater, { kind: 'vote', name: 'triage', subject: '', ratings: [{ task: idOf(1), members }] });
 

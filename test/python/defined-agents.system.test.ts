@@ -148,6 +148,29 @@ def append(text: str, task: Task) -> str:
   expect((await ended).code).toBe(0);
 });
 
+test('`agent dev` shows where a skill has raised, but not the message, which may quote its input', async () => {
+  const saw = `from ampmesh import Agent, Skill
+
+ann = Agent("ann")
+
+@ann.skill(Skill("saw", "Saws a board"))
+def saw(board: str) -> str:
+    raise RuntimeError(board)
+`;
+  writeFileSync(join(mesh.folder, 'saw.py'), saw);
+  const env = { VIRTUAL_ENV: dirname(dirname(python)) };
+  const { child, said, ended } = launch([...ampmesh, 'agent', 'dev', 'saw.py'], env);
+  await until(() => /Running ann|Waiting/.test(said.stderr));
+
+  const call = await launch([...ampmesh, 'tools', 'call', 'saw', 'secret oak']).ended;
+  expect(call.stderr).toContain('secret oak');
+  await until(() => said.stderr.includes('raise RuntimeError'));
+  expect(said.stderr).toMatch(/ann saw failed: RuntimeError\n.*saw.py", line 7/);
+  expect(said.stderr).not.toContain('secret');
+  child.kill('SIGTERM');
+  await ended;
+});
+
 test('a new project, the guide’s programs and the package’s own tests pass with the fixture', {
   timeout: 800_000,
 }, async () => {
