@@ -16,6 +16,14 @@ def test_the_latest_4_mib_of_entries_are_remembered() -> None:
     assert [name for name in "abcde" if name in entries] == list("acde")
 
 
+def test_only_an_entry_of_an_earlier_connection_is_recalled() -> None:
+    entries = OwnEntries()
+    entries.remember("old", "a")
+    entries.connection += 1
+    entries.remember("new", "b")
+    assert (entries.recall("old"), entries.recall("new")) == ("a", None)
+
+
 @pytest.mark.parametrize(
     ("feature", "reconnects", "trace", "base", "after_ms"),
     [

@@ -15,7 +15,7 @@ function openLookup(agents: readonly LocalAgent[] = [], isSigned = true) {
     local: partial({ list: () => agents }),
     attachments: partial({ admitAll: () => isSigned }),
   });
-  return { lookup, run, done: vi.fn() };
+  return { core, lookup, run, done: vi.fn() };
 }
 
 const replyOf = (agent: number) => partial<JsonObject>({ agents: [{ attachment: attachmentOf(agent, 1) }] });
@@ -90,4 +90,16 @@ test('a node reports all its connected agents of that name, and no others', () =
   for (const { body } of host.run()) lookup.admitReply(nodeOf(0), body);
 
   expect(all.filter(({ did }) => lookup.wasJustFound(did))).toEqual(named);
+});
+
+test.for(['ann', 'shop'])('a replica is found by its own name and by that of its agent: %s', (name) => {
+  const replica = localAgent(1);
+  const host = openLookup([replica]);
+  vi.spyOn(host.core.instances, 'find').mockReturnValue(partial({ name: 'shop' }));
+  const { lookup } = openLookup();
+
+  host.lookup.answer(nodeOf(1), { names: [name] });
+  for (const { body } of host.run()) lookup.admitReply(nodeOf(0), body);
+
+  expect(lookup.wasJustFound(replica.did)).toBe(true);
 });

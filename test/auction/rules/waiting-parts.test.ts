@@ -6,6 +6,7 @@ import {
   AuctionMachine,
   type PartEnd,
 } from '../../../protocol/auction/index.ts';
+import { WaitingParts } from '../../../protocol/auction/waiting-parts.ts';
 import { range } from '../workload.ts';
 import { bid, busy, held, part, places, queued, request, times, verdict } from './inputs.ts';
 
@@ -161,4 +162,12 @@ test('the records of pairs reach the award', () => {
     { bidder: 'a' },
     { bidder: 'c' },
   ]);
+});
+
+test('equal parts wait together only if the same workers’ results were refused', () => {
+  const waiting = new WaitingParts();
+  for (const [key, worker] of Object.entries({ p: 'a', q: 'b', r: 'a' }))
+    waiting.add({ ...part(key), refused: [worker] }, [], 0);
+
+  expect(waiting.list().map(({ parts }) => parts.map(({ key }) => key))).toEqual([['p', 'r'], ['q']]);
 });
