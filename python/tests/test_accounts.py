@@ -9,10 +9,11 @@ from unittest.mock import AsyncMock, Mock, patch
 import pytest
 from fakes import StoredRecords, make_connection, raises_code, with_fake_clock
 
-from ampmesh import AmpError
+from ampmesh import AmpError, Skill
 from ampmesh.calls.outgoing import Request
 from ampmesh.define.auction.links import Auction
 from ampmesh.define.bill_call import CallBill
+from ampmesh.define.calling import CallOptions, SkillCaller
 from ampmesh.protocol.trace_context import AccountAddress, read_account, to_account_address, write_account
 from ampmesh.protocol.wire import Message, new_id
 from ampmesh.thinking.account import Account, Usage
@@ -188,6 +189,33 @@ async def test_on_usage_gets_what_was_spent_however_the_call_ends(end: Any) -> N
     with suppress(AmpError, asyncio.CancelledError):
         await bill.report(bill.route(Request("draft", "", 10, {}), False, route), on_usage)
     on_usage.assert_called_once_with(Usage(**ONE_CALL, unknown=[]))
+
+
+async def call_thinker(options: CallOptions) -> list[str]:
+    """Calls a skill that tries two LLM calls, and returns the answers of the call's account."""
+    caller = SkillCaller(make_connection())
+    answers: list[str] = []
+
+    async def call_replicas(_connection: object, _outgoing: object, request: Request, *_: object) -> tuple[Mock, str]:
+        if account := read_account(request.head["tracestate"]):
+            answers.extend([await think(caller.accounts, account.id) for _ in range(2)])
+        return Mock(), "text"
+
+    with patch("ampmesh.define.calling.call_replicas", call_replicas):
+        await caller.call(Skill("draft", "Drafts a text"), "", options)
+    return answers
+
+
+@with_fake_clock
+async def test_a_budget_limits_a_call_without_on_usage() -> None:
+    assert await call_thinker(CallOptions(budget={"calls": 1})) == ["open", "used-up"]
+
+
+@with_fake_clock
+async def test_on_usage_gets_the_bill_of_a_call_without_a_budget() -> None:
+    on_usage = AsyncMock()
+    await call_thinker(CallOptions(on_usage=on_usage))
+    on_usage.assert_called_once_with(Usage(calls=2, tokens=20, cost=1, unknown=[]))
 
 
 @with_fake_clock

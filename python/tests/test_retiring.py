@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import AsyncMock, Mock, patch
 
 import pytest
 from fakes import make_connection, with_fake_clock
@@ -63,6 +63,14 @@ async def test_a_retiring_replica_withdraws_all_but_its_proof_and_finishes_its_q
     worker.connection.withdraw.assert_awaited_once_with("count")
     assert worker.list_answers() == [("a", "result", None), ("b", "result", None)]
     assert (time.monotonic(), worker.overflow.stops_at) == (20, 60)
+
+
+@with_fake_clock
+async def test_the_limit_for_queued_work_does_not_depend_on_the_date() -> None:
+    worker = Worker()
+    with patch.object(time, "time", return_value=1_800_000_000):
+        await worker.retire(60)
+    assert worker.overflow.stops_at == 60
 
 
 @with_fake_clock

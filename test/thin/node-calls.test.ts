@@ -136,6 +136,24 @@ test('open calls hold at most 16 MiB, and a cancelled call frees its bytes and i
   expect(await callLarge()).toBeUndefined();
 });
 
+test("a coalition's results count among the held bytes until its reply", async () => {
+  const finished = Promise.withResolvers<object>();
+  const { call } = openCalls({
+    find: async () => 'found',
+    async formCoalition({ onPart }: Frame) {
+      await onPart({ key: 'text', worker: 'ann', result: 'x'.repeat(2 ** 17) });
+      return finished.promise;
+    },
+  });
+  const callLarge = () => call('find', { text: 'a' }, { chars: 2 ** 24 - 2 ** 16 });
+  await call('formCoalition', { goal: 'Ship', parts: { text: 'Weigh it' } });
+  expect((await callLarge())?.error.code).toBe('AMP-1431');
+
+  finished.resolve({});
+  await settle();
+  expect(await callLarge()).toMatchObject({ value: 'found' });
+});
+
 describe('thoughts', () => {
   function openThinker() {
     const events: unknown[] = [];

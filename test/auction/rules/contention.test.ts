@@ -1,6 +1,6 @@
 /** How the state machine treats results under a check, rival requesters, and more lots than one step weighs. */
-import { expect, test } from 'vitest';
-import type { AuctionPart } from '../../../protocol/auction/auction-types.ts';
+import { expect, test, vi } from 'vitest';
+import type { AuctionInit, AuctionPart } from '../../../protocol/auction/auction-types.ts';
 import { type AuctionInput, AuctionMachine } from '../../../protocol/auction/index.ts';
 import { range } from '../workload.ts';
 import { bid, held, part, queued, times, verdict } from './inputs.ts';
@@ -24,6 +24,16 @@ test.each([
   step(...ranked);
   step(held(0));
   expect(step(returned, end)).toEqual(bidders);
+});
+
+test('the bids for a part are weighed with all its refusals', () => {
+  const weigh = vi.fn<NonNullable<AuctionInit['weigh']>>((bids) => bids);
+  const machine = new AuctionMachine({ ...times, weigh, parts: [{ ...part('p'), refused: ['b'] }] });
+  machine.step(ranked, 0);
+  machine.step([held(0)], 0);
+  machine.step([returned, { type: 'part-refused', ticket: 0, worker: 'a' }], 0);
+
+  expect(weigh.mock.lastCall?.[1].refused.toSorted()).toEqual(['a', 'b']);
 });
 
 test.each([

@@ -1,10 +1,14 @@
 /** What the next attempt of a durable run knows about its coalition's parts and spending. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { OpenPart } from '../../../client/define/auction/open-part.ts';
 import { PartRecords } from '../../../client/define/auction/part-records.ts';
+import type { Caller } from '../../../client/define/call-skills.ts';
 import { openAccount } from '../../../client/define/llm/open-account.ts';
-import type { RunningStep } from '../../../client/define/scope.ts';
+import { runParts } from '../../../client/define/run-parts.ts';
+import { openScope, type RunningStep } from '../../../client/define/scope.ts';
+import { defineSkill } from '../../../client.ts';
 import { useFakeTime } from '../../harness/fake-time.ts';
+import { partial } from '../../harness/partial.ts';
 import { didOf, linkAgents } from './linked-agents.ts';
 
 useFakeTime();
@@ -39,7 +43,14 @@ function openRun(budget = {}) {
     await records.load([plain, keyed], true);
     records.follow(opened);
     await records.begin();
-    return { records, finished, close: opened.close, think: (count: number) => think(opened.account, count) };
+    return {
+      boss,
+      within,
+      records,
+      finished,
+      close: opened.close,
+      think: (count: number) => think(opened.account, count),
+    };
   };
 }
 
@@ -96,6 +107,31 @@ test('a crash keeps all refusals and the latest award, and a refused result is n
   expect([...records.givenUp]).toEqual(['plain']);
   expect(records.unchecked.size).toBe(0);
   expect(records.awards.get('keyed')).toEqual(award(2));
+});
+
+test('a part whose last attempt was refused is not auctioned again after a crash', async () => {
+  const start = openRun();
+  const { records } = await start();
+  await records.refuse(plain, refusal('bad'), true);
+
+  const { boss, within } = await start();
+  const { signal } = new AbortController();
+  const replicas = () => Promise.reject(new Error('It has searched for bidders.'));
+  const caller = partial<Caller>({
+    agent: { ...boss, isUp: true, on: () => vi.fn(), directory: { read: async () => ({}) } },
+    directory: { replicas },
+    scope: openScope({ signal, within, traceparent: undefined }),
+    signal,
+    note: vi.fn(),
+    hint: vi.fn(),
+  });
+  const draft = defineSkill({ name: 'draft', description: 'Drafts a text', readOnly: true });
+  const init = { goal: 'Draft', parts: { plain: draft.with('') }, check: () => true };
+
+  await expect(runParts(caller, init, vi.fn())).rejects.toMatchObject({
+    code: 'AMP-1407',
+    facts: { missing: ['plain'], refused: { plain: [refusal('bad')] } },
+  });
 });
 
 test('a retry keeps only the finished parts, and has the whole budget', async () => {
