@@ -22,4 +22,6 @@ async def plan_days() -> None:
         team = await farmer.form_coalition("Plan the day", {"sky": forecast.with_input("tomorrow")})
         await farmer.rate(team, team.results["sky"] == "rain")
         winners.append(team.workers["sky"])
-    print(f"first hired the {winners[0]}, and now hires the {winners[-1]}")
+
+    usual = "expert" if winners.count("expert") > 5 else "boaster"
+    print(f"first hired the {winners[0]}, and then mostly the {usual}")

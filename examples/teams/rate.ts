@@ -20,6 +20,8 @@ export const farmer = defineAgent({
       await self.rate(team, team.results.sky === 'rain');
       winners.push(team.workers.sky);
     }
-    self.log(`first hired the ${winners[0]}, and now hires the ${winners.at(-1)}`);
+
+    const usual = winners.filter((name) => name === 'expert').length > 5 ? 'expert' : 'boaster';
+    self.log(`first hired the ${winners[0]}, and then mostly the ${usual}`);
   },
 });
