@@ -105,7 +105,9 @@ async def test_no_value_arrives_changed(mesh: Mesh, way: str) -> None:
         assert describe(await send(sent)) == describe(wanted)
 
     for other in OTHERS * 3:
-        sent, wanted = nest(rng, other, other)
+        # A queue turns keys into text, with a warning, as docs/reference/python.md says.
+        has_text_keys = way == "queue" and isinstance(other, dict)
+        sent, wanted = nest(rng, other, {str(key): one for key, one in other.items()} if has_text_keys else other)
         try:
             assert describe(await send(sent)) == describe(wanted)
         except AmpError as error:
