@@ -136,20 +136,6 @@ test("citing another agent's call neither answers, cancels nor joins it", async 
   expect(await baking).toBe('cake');
 });
 
-// This waits for the node's memory to grow, so it must precede the tests whose memory is released late.
-test('a burst of large calls does not disconnect a worker that reads', async () => {
-  const size = defineSkill(skillOf('size'));
-  const agent = await thin('sizer', { skills: [skillOf('size')] }, { size: (text) => `${text.length}` });
-  agent.socket.pause();
-  const before = await liveMiB();
-  const calls = Array.from({ length: 15 }, (_, at) => sender.call(size, `${at % 10}`.repeat(900_000)));
-
-  // That is more than the buffer at which a slow reader is disconnected.
-  await until(async () => (await liveMiB()) > before + 5);
-  agent.socket.resume();
-  expect(new Set(await Promise.all(calls))).toEqual(new Set(['900000']));
-});
-
 test('a worker that stops reading makes its node hold a bounded amount, and its callers are refused', async () => {
   const hoard = defineSkill(skillOf('hoard'));
   const agent = await thin('deaf', { skills: [skillOf('hoard')] });
@@ -185,6 +171,19 @@ test('a requester that stops reading is disconnected', async () => {
   }
   expect(count).toBeLessThan(300);
   agent.socket.terminate();
+});
+
+test('a burst of large calls does not disconnect a worker that reads', async () => {
+  const size = defineSkill(skillOf('size'));
+  const agent = await thin('sizer', { skills: [skillOf('size')] }, { size: (text) => `${text.length}` });
+  agent.socket.pause();
+  const before = await liveMiB();
+  const calls = Array.from({ length: 15 }, (_, at) => sender.call(size, `${at % 10}`.repeat(900_000)));
+
+  // That is more than the buffer at which a slow reader is disconnected.
+  await until(async () => (await liveMiB()) > before + 5);
+  agent.socket.resume();
+  expect(new Set(await Promise.all(calls))).toEqual(new Set(['900000']));
 });
 
 test.each([false, true])(

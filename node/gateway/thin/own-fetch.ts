@@ -26,7 +26,8 @@ export function openOwnFetch(server: Server, upgrade: IncomingMessage): OwnFetch
   let isClosed = false;
 
   async function open() {
-    const undici = await import('undici');
+    // The bundled command has only the default export of this CommonJS module.
+    const { default: undici } = await import('undici');
     // This server never listens. The real one might expect TLS.
     const inner = createServer((request, response) => server.emit('request', request, response));
 
