@@ -66,21 +66,24 @@ beforeAll(async () => {
 });
 
 test('with equal bids the better record wins, and the lead changes when the record does', async () => {
+  let contestCount = 0;
   /** On a busy machine a bid may be late: that is no contest, and the next one gets more time. */
   async function findWinner(bidMs = 100): Promise<Did> {
     let bidCount = 0;
+    // Health is kept for each kind of work. With one kind, a busy machine would make the coder count as slow.
+    const skill = `change code ${++contestCount}`;
     const end = await callForProposals(asker, {
       ...{
         to: [coder, shell],
         content: 'Change code',
-        skills: ['change code'],
+        skills: [skill],
         bidMs,
         leaseMs: 20_000,
         endMs: 60_000,
       },
       onEvent(event) {
         if (event.kind === 'bid') bidCount += 1;
-        if (event.kind === 'ignored' && event.reason === 'late-bid') bidCount -= 1;
+        if (event.kind === 'ignored' && event.type === 'bid-received') bidCount -= 1;
       },
     });
     return bidCount === 2 && end.kind === 'result' ? end.winner : findWinner(bidMs * 4);
