@@ -117,6 +117,14 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
   };
   await mesh.start({ voteFault });
   const [, ...honest] = await startConnected(mesh, 3);
+  // Without this, the others could decide before the faulty node has voted.
+  for (const { transport } of honest) {
+    const { send } = transport;
+    transport.send = (node, bytes) => {
+      if (flooded.size === honest.length || !Buffer.from(bytes).includes('"machine":"consensus"'))
+        send(node, bytes);
+    };
+  }
   const team = await attachFour();
   const [{ id: space }] = await meetInSpace(...team);
   const decision = space;

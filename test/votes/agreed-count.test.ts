@@ -178,3 +178,17 @@ test('a decision elsewhere is believed from more members than may be faulty', ()
   });
   expect(beliefs).toEqual([false, false, false, false, true]);
 });
+
+test('each message that is dropped before its instance opens is counted', () => {
+  const countIgnored = vi.fn();
+  const service = new ConsensusService(partial({ ...new VoteNodes().core(0), countIgnored }));
+  const deliver = (instance: string) => service.onPacket(dids[1]!, { instance, message: {} });
+
+  // An instance buffers 155 messages, and a node buffers 32 instances.
+  for (let at = 0; at < 200; at += 1) deliver('first');
+  for (let at = 0; at < 31; at += 1) deliver(`other-${at}`);
+  expect(countIgnored).toHaveBeenCalledTimes(45);
+
+  deliver('last');
+  expect(countIgnored.mock.calls).toEqual(Array(200).fill(['consensus', 'unknown-instance']));
+});
