@@ -98,6 +98,7 @@ export interface StoreCall {
 /** Turns calls to the store into effects, and remembers how the latest one ended. */
 export class StoreCaller {
   readonly #addEffect: (effect: StoreCall) => void;
+  #failureCount = 0;
   /** Why the store cannot be used at present. */
   problem: string | undefined;
   status: StoreStatus | undefined;
@@ -108,8 +109,11 @@ export class StoreCaller {
 
   /** `done` runs inside a later step of the state machine. It gets `undefined` if the call failed. */
   call<Result>(run: (store: WorkStore) => Promise<Result>, done: (result?: Result) => void): void {
+    const failuresBefore = this.#failureCount;
     const finish = (problem: string | undefined, result?: Result) => () => {
-      this.problem = problem;
+      if (problem !== undefined) this.#failureCount += 1;
+      // A success shows that a problem is over only if its call began after the failure.
+      if (problem !== undefined || failuresBefore === this.#failureCount) this.problem = problem;
       done(result);
     };
     this.#addEffect({
