@@ -4,6 +4,7 @@ import asyncio
 import math
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any
 from unittest.mock import AsyncMock, Mock
@@ -82,6 +83,15 @@ async def test_an_offer_gets_the_oldest_calls(pool: Pool, offer: dict[str, int],
     pool.queue([CALL] * 20)
     await asyncio.sleep(2)
     assert pool.moved == dict.fromkeys(range(moved_count), "idle")
+
+
+@with_fake_clock
+async def test_a_new_replica_gets_no_batch_of_short_calls(pool: Pool) -> None:
+    pool.init = replace(pool.init, describe=lambda: PlaceCounts(0, 0, wait_ms=1000, usual_ms=10))
+    pool.offer = {"count": 1, "usualMs": 0}
+    pool.queue([CALL] * 20)
+    await asyncio.sleep(2)
+    assert list(pool.moved) == [0]
 
 
 @pytest.mark.parametrize(("queued_there", "moved"), [(0, [0, 1, 2, 3]), (3, [3]), (4, [])])

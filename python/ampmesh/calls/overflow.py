@@ -212,14 +212,15 @@ class Overflow:
             # It passes on all work that has no more work ahead of it at the other replica.
             chosen = list(islice(fitting, offer.queued_count, None))
         else:
-            chosen = list(islice(fitting, self._count_batch(offer, places.usual_ms)))
+            chosen = list(islice(fitting, self._count_batch(offer)))
 
         for queued in chosen:
             self._queue.pop(queued, None)
             queued.move(replica.did)
         return len(chosen)
 
-    def _count_batch(self, offer: _Offer, own_usual_ms: float) -> int:
+    def _count_batch(self, offer: _Offer) -> int:
+        """A replica that has not yet ended any work gets no batch, because it may be broken."""
         fair_share = len(self._queue) / (len(self._replicas) + 1)
-        quick_count = offer.count * BATCH_MS / (offer.usual_ms or own_usual_ms or math.inf)
+        quick_count = offer.count * BATCH_MS / (offer.usual_ms or math.inf)
         return max(offer.count, math.floor(min(fair_share, quick_count)))

@@ -80,7 +80,7 @@ test.each([
   ['an even slower replica gets nothing', {}, { usualMs: 9_001 }, []],
   ['short work moves in batches of half a second', { queued: 20 }, { usualMs: 125 }, [0, 1, 2, 3]],
   ['a batch is at most a fair share', { queued: 7, replicas: 2 }, { usualMs: 1 }, [0, 1]],
-  ['a new replica is assumed to be equally slow', { queued: 20 }, {}, [0]],
+  ['a new replica gets no batch', { queued: 20 }, {}, [0]],
   ['an idle successor gets the whole queue', { queued: 3, isRetiring: true }, {}, [0, 1, 2]],
   [
     'a busy successor gets the work that loses no position',

@@ -10,7 +10,7 @@ import {
   type Self,
   serveTasks,
 } from '../../../client.ts';
-import { hour, play, report, type Scene } from '../scene.ts';
+import { hour, play, range, report, type Scene } from '../scene.ts';
 
 const oneNode = { nodes: 1 };
 const worker = (scene: Scene, name: string) =>
@@ -49,6 +49,19 @@ test('a broken replica fails a single call of a backlog', () =>
   play(oneNode, async (scene, mesh) => {
     await occupy(scene);
     const ends = Promise.allSettled([...'12345'].map((input) => mesh.user.call(report, input, hour)));
+    await mesh.sleep(2_000);
+    const skills = [report.handle(() => Promise.reject(new Error('broken')))];
+    await mesh.start(defineAgent({ name: 'broken', skills }));
+
+    expect((await ends).filter(({ status }) => status === 'rejected')).toHaveLength(1);
+  }));
+
+test('a broken replica fails a single call, even if the calls have been short so far', () =>
+  play(oneNode, async (scene, mesh) => {
+    await mesh.start(worker(scene, 'busy'));
+    await mesh.user.call(report, '10', hour);
+    const inputs = ['20000', ...range(40, () => '10')];
+    const ends = Promise.allSettled(inputs.map((input) => mesh.user.call(report, input, hour)));
     await mesh.sleep(2_000);
     const skills = [report.handle(() => Promise.reject(new Error('broken')))];
     await mesh.start(defineAgent({ name: 'broken', skills }));
