@@ -124,7 +124,7 @@ test.runIf(hasChromium)('the web UI shows how the answer was reached, and takes 
     await region('The answer').getByText(end).waitFor();
   }
   await page.goto(await linkOf(shop.mesh.nodes[0]!));
-  await page.getByLabel('Your question').waitFor();
+  await page.locator('textarea:focus').waitFor();
   await page.keyboard.type(`${question}\n`);
   await page.getByText('How was this answered?').click();
   expect(await page.getByRole('dialog').textContent()).toMatch(

@@ -89,6 +89,7 @@ describe.runIf(hasChromium)('the chat', () => {
 
   test('is the first page, and by keyboard alone answers, opens a citation, follows up and deletes', async () => {
     await page.getByText('3 shared folders').waitFor();
+    await page.locator('textarea:focus').waitFor();
     expect(await page.getByRole('navigation').getByRole('link').allInnerTexts()).toEqual([
       'New chat',
       'Explore',

@@ -17,7 +17,8 @@ async function openExplore() {
   page.setDefaultTimeout(90_000);
   const faults = watchFaults(page, fleet.laptop.httpUrl);
   await page.goto(await linkOf(fleet.laptop));
-  await page.getByRole('link', { name: 'Explore' }).waitFor();
+  // The first page takes the focus, and would get a key that is meant for a link.
+  await page.locator('textarea:focus').waitFor();
 
   return {
     ...fleet,

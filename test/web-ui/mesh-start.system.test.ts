@@ -1,5 +1,6 @@
 /** The web UI of a mesh that has only agents, in real Chromium. */
 import { readFileSync } from 'node:fs';
+import type { Route } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { scouts } from '../../examples/agents/survey.ts';
 import { connectAgent, createAgentKey, defineAgent, defineSkill, startAgents } from '../../index.ts';
@@ -65,3 +66,28 @@ test.skipIf(!hasChromium)('it opens on the timeline, where a vote offers its cer
   await page.getByRole('heading', { name: 'What do you want to know?' }).waitFor();
   expect(faults).toEqual([]);
 });
+
+test.skipIf(!hasChromium)(
+  'a link that is followed while the first page is being chosen stays open',
+  async () => {
+    const mesh = nodesInProcess({ openIntegrations });
+    onTestFinished(() => mesh.stop());
+    const node = await mesh.start();
+    const browser = await launchBrowser();
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(90_000);
+
+    const asked = Promise.withResolvers<Route>();
+    await page.route('**/page/start', (route) => asked.resolve(route));
+    await page.goto(await linkOf(node));
+    const route = await asked.promise;
+    // This changes the address without an event, as in the moment after a click.
+    await page.evaluate(() => history.pushState(null, '', '#/jobs'));
+    await route.continue();
+
+    // The page polls each second, so it has read the answer after two more requests.
+    for (let count = 0; count < 2; count++) await page.waitForRequest('**/page/now');
+    expect(new URL(page.url()).hash).toBe('#/jobs');
+  },
+);

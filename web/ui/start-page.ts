@@ -1,13 +1,19 @@
 /** An address that names no page leads to the one that the node chooses. */
-import { useEffect } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { StartPage } from '../../server/web-api/browser/api-types.ts';
 import { usePolled } from './parts/node-calls.ts';
 import { loading } from './parts/tags.ts';
 
+const readPath = () => location.hash.split('?')[0];
+
 export function StartView() {
+  const [openedPath] = useState(readPath);
   const { value, error } = usePolled<StartPage>('page/start', 60_000);
   // The chat reports a failure of the node better than an empty page does.
   const page = error === undefined ? value?.page : 'chat';
-  useEffect(() => void (page && location.replace(`#/${page}`)), [page]);
+  useEffect(() => {
+    // The address changes before this view is removed, and a link that the user has followed comes first.
+    if (page && readPath() === openedPath) location.replace(`#/${page}`);
+  }, [page]);
   return loading(undefined);
 }
