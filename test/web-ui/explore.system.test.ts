@@ -1,13 +1,31 @@
 /** An incident in real Chromium, from a spike to its commit. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
 import { isGate, tier } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
+
+/** A view moves the focus only after it has been painted, and would take a key that is meant for another element. */
+async function waitForFocus(page: Page): Promise<void> {
+  for (let frame = 0; frame < 2; frame++)
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))));
+}
+
+async function pressOn(target: Locator, key = 'Enter'): Promise<void> {
+  await target.waitFor();
+  await waitForFocus(target.page());
+  await target.press(key);
+  await waitForFocus(target.page());
+}
+
+async function closeDialog(page: Page): Promise<void> {
+  await page.keyboard.press('Escape');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+}
 
 async function openExplore() {
   const fleet = await startRealFleet();
@@ -26,7 +44,7 @@ async function openExplore() {
     page,
     faults,
     press: (role: 'link' | 'button', name: string | RegExp) =>
-      page.getByRole(role, { name, exact: true }).first().press('Enter'),
+      pressOn(page.getByRole(role, { name, exact: true }).first()),
     see: (text: string | RegExp) => page.getByText(text).first().waitFor(),
     async inspect(name: string, colorScheme: 'light' | 'dark' = 'light') {
       await expect.poll(() => page.getByText('Loading…').count()).toBe(0);
@@ -118,17 +136,18 @@ test.skipIf(!hasChromium || isGate)(
     expect(arrivals.mock.calls.map(([, bytes]) => Buffer.from(bytes)).join()).not.toContain('acct-771204');
     await other.close();
 
-    await page.keyboard.press('Escape');
+    await closeDialog(page);
     await search(page, 'How do I roll back a release?');
     await press('button', /runbook.md/);
-    await page.keyboard.press('Escape');
+    await closeDialog(page);
 
     await press('link', 'New chat');
-    await page.getByTitle('Any time').press('Enter');
+    await page.locator('textarea:focus').waitFor();
+    await pressOn(page.getByTitle('Any time'));
     await inspect('chat-picker');
     await press('button', 'Last 6 hours');
-    await page.getByTitle('All machines').press('Enter');
-    await page.getByRole('checkbox', { name: 'web3' }).press('Space');
+    await pressOn(page.getByTitle('All machines'));
+    await pressOn(page.getByRole('checkbox', { name: 'web3' }), 'Space');
     await page.keyboard.press('Enter');
     await page.getByLabel('Your question', { exact: true }).fill('What happened to req-350007?');
     await page.keyboard.press('Enter');
@@ -137,7 +156,7 @@ test.skipIf(!hasChromium || isGate)(
     await inspect('chat');
     await press('link', 'Open in Explore');
     await page.getByRole('dialog').locator('.own').waitFor();
-    await page.keyboard.press('Escape');
+    await closeDialog(page);
 
     await mesh.nodes[3]!.stop();
     await press('link', 'Shared');
@@ -169,15 +188,15 @@ test.skipIf(!hasChromium)(
     await search(page, 'no total');
     await press('link', /ERROR no total/);
     await press('link', /^Look up .*basket.js:2/);
-    await page.locator('a.record[href*="file=basket.js"]').first().press('Enter');
+    await pressOn(page.locator('a.record[href*="file=basket.js"]').first());
     await page.locator('.own .token-keyword').waitFor();
     // One line of code takes one row.
     expect((await page.locator('.numbered .own').boundingBox())!.height).toBeLessThan(30);
     await inspect('code');
     await press('link', 'Find the commit of this line');
-    await page.getByRole('list', { name: 'Last change to basket.js:2' }).getByRole('link').press('Enter');
+    await pressOn(page.getByRole('list', { name: 'Last change to basket.js:2' }).getByRole('link'));
     await page.locator('.numbered .added').last().waitFor();
-    await page.keyboard.press('Escape');
+    await closeDialog(page);
 
     await press('link', 'SQL');
     await press('link', 'Lines per hour and machine');
