@@ -9,7 +9,7 @@ import { isGate, tier } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
-/** A view moves the focus only after it has been painted, and would take a key that is meant for another element. */
+/** Views move the focus after they are painted. A key that is pressed sooner can reach the wrong element. */
 async function waitForFocus(page: Page): Promise<void> {
   for (let frame = 0; frame < 2; frame++)
     await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))));
@@ -35,7 +35,7 @@ async function openExplore() {
   page.setDefaultTimeout(90_000);
   const faults = watchFaults(page, fleet.laptop.httpUrl);
   await page.goto(await linkOf(fleet.laptop));
-  // The first page takes the focus, and would get a key that is meant for a link.
+  // The chat opens first and focuses its text box. A key that is pressed sooner can land in that box.
   await page.locator('textarea:focus').waitFor();
 
   return {

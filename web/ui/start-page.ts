@@ -12,7 +12,7 @@ export function StartView() {
   // The chat reports a failure of the node better than an empty page does.
   const page = error === undefined ? value?.page : 'chat';
   useEffect(() => {
-    // The address changes before this view is removed, and a link that the user has followed comes first.
+    // If the user has just clicked a link, this view is still shown for a moment. Do not redirect then.
     if (page && readPath() === openedPath) location.replace(`#/${page}`);
   }, [page]);
   return loading(undefined);
