@@ -1,12 +1,11 @@
 /** Presents an invitation to an operator node, before the invited node first starts. */
-import { preSharedKey } from '@libp2p/pnet';
 import { tcp } from '@libp2p/tcp';
 import { webSockets } from '@libp2p/websockets';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import { AmpError } from '../../protocol/errors.ts';
 import { type InvitationReply, type InvitationRequest, presentInvitation } from './invitation-protocol.ts';
-import { swarmKeyText } from './libp2p-node.ts';
+import { protectWithSwarmKey } from './libp2p-patches/swarm-cipher.ts';
 import { withoutName } from './peers/addresses.ts';
 
 const dialMs = 20_000;
@@ -102,7 +101,7 @@ async function present(
     transports: [tcp(), webSockets()],
     connectionEncrypters: [presentInvitation(request, (reply) => isEnough(reply) && replied.resolve(reply))],
     connectionManager: { addressDialTimeout: dialMs },
-    ...(swarmKey !== undefined && { connectionProtector: preSharedKey({ psk: swarmKeyText(swarmKey) }) }),
+    ...(swarmKey !== undefined && { connectionProtector: protectWithSwarmKey(swarmKey) }),
   });
   const done = new AbortController();
   const signal = AbortSignal.any([done.signal, AbortSignal.timeout(limitMs)]);
