@@ -7,7 +7,14 @@ import { countBadMessages } from '../../node/gateway/bad-messages.ts';
 import { openSocketPair } from '../../node/gateway/thin/socket-pair.ts';
 
 function openPair() {
-  const init = { url: '', backlogBytes: () => 100, onPause: vi.fn(), onRefused: vi.fn(), onError: vi.fn() };
+  const init = {
+    url: '',
+    backlogBytes: () => 100,
+    onPause: vi.fn(),
+    onRefused: vi.fn(),
+    onError: vi.fn(),
+    mayDeliver: vi.fn(() => true),
+  };
   const pair = openSocketPair(init);
   const atSession: unknown[] = [];
   const atLibrary: unknown[] = [];
@@ -102,4 +109,18 @@ test.for([
   now.mockReturnValue(50_000 + laterMs);
   countBad();
   expect(codes).toEqual(expected);
+});
+
+test('while the agent is frozen, its library gets only pongs, and later the rest in order', async () => {
+  const { session, mayDeliver, release, atLibrary } = openPair();
+  const pong = JSON.stringify({ type: 'pong', nonce: 'n' });
+  mayDeliver.mockReturnValue(false);
+  for (const text of ['first', pong, 'second']) session.send(text);
+  await nextTurn();
+  expect(atLibrary).toEqual([pong]);
+
+  mayDeliver.mockReturnValue(true);
+  release();
+  await nextTurn();
+  expect(atLibrary).toEqual([pong, 'first', 'second']);
 });

@@ -20,6 +20,7 @@ function connect(handshakeToken?: string) {
     send: (text: string) => errors.push(JSON.parse(text).code),
     close: vi.fn(),
     terminate: vi.fn(),
+    ping: vi.fn(),
     pause: vi.fn(),
     resume: vi.fn(),
   });
