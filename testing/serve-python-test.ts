@@ -32,6 +32,8 @@ export async function servePythonTest(words: readonly string[]): Promise<void> {
       case 'heal':
         for (const end of cutEndings.splice(0)) end();
         return world.gossip.heal();
+      case 'set_clock':
+        return world.setClock(action.node, action.aheadMs, () => steps.network.crashed(action.node));
       case 'slow_disk':
         return machines.slowDisk(action.node, action.commitMs);
       default:

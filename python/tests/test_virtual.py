@@ -235,3 +235,18 @@ async def test_no_task_of_the_library_outlives_its_agent(mesh: Mesh) -> None:
 def test_live_agents_import_no_patches() -> None:
     code = "import sys, ampmesh.__main__, ampmesh.study, ampmesh.testing; assert 'ampmesh.virtual' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+async def test_a_clock_is_set_for_one_machine(mesh: Mesh) -> None:
+    read: Skill[Any, Any] = Skill("read", "Reads the clock")
+    clock = Agent("clock")
+
+    @clock.skill(read)
+    async def read_clock(_: str) -> str:
+        return f"{time.time()} {await asyncio.to_thread(time.time)}"
+
+    await mesh.start_on(1, clock)
+    for seconds in (20, -20, 0):
+        await mesh.set_clock(1, seconds)
+        times = (await mesh.user.call(read, "")).split()
+        assert [round(float(one) - time.time()) for one in times] == [seconds, seconds]

@@ -4,6 +4,8 @@
  * @example
  * world.machines.freeze(2);
  */
+
+export { MachineClocks } from './machine-clocks.ts';
 export { MachineFaults, noMachine } from './machine-faults.ts';
 export {
   checkMachineFaults,

@@ -24,6 +24,7 @@ export type TestFault =
   | { fault: 'cut'; groups: [number[], number[]]; isOneWay: boolean }
   | { fault: 'split'; groups: number[][] }
   | { fault: 'heal' }
+  | { fault: 'set_clock'; node: number; aheadMs: number }
   | { fault: 'slow_disk'; node: number; commitMs: number };
 
 export type TestAction =

@@ -57,3 +57,18 @@ test('a slow disk delays what its node acknowledges', () =>
     await mesh.user.graph.claim('The pump leaks');
     expect(Date.now() - startedAt).toBeGreaterThanOrEqual(700);
   }));
+
+test('a clock is set for the node and agents of one machine, and their timers keep their pace', () =>
+  testMesh({ nodes: 2 }, async (mesh) => {
+    const ticks: number[] = [];
+    await mesh.startOn(1, defineTicker(ticks));
+
+    for (const aheadMs of [20_000, -20_000, 0]) {
+      ticks.length = 0;
+      await mesh.setClock(1, aheadMs);
+      expect(ticks.at(-1)! - ticks.at(-2)!).toBe(1_000);
+      expect(Math.abs(ticks.at(-1)! - aheadMs - Date.now())).toBeLessThanOrEqual(1_000);
+      expect(await mesh.user.call(echo, 'hello')).toBe('hello');
+    }
+    expect(() => mesh.setClock(1, Number.NaN)).toThrow(/whole milliseconds/);
+  }));

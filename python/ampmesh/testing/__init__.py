@@ -11,6 +11,7 @@ import gc
 import inspect
 import json
 import logging
+import math
 import os
 import shlex
 import subprocess
@@ -131,6 +132,15 @@ class Mesh:
     async def heal(self) -> None:
         """End every `cut` and `split`."""
         await self._change("heal")
+
+    async def set_clock(self, node: int, seconds: float) -> None:
+        """Put the clock of a machine's node and agents ahead of the true time, or behind it. 0 corrects it.
+
+        A node restarts when its clock is set back. The test and `user` keep the true time.
+        """
+        if not math.isfinite(seconds):
+            raise misuse("`set_clock` takes a node, and a number of seconds.")
+        await self._change("set_clock", node=self._checked(node), aheadMs=round(1000 * seconds))
 
     async def slow_disk(self, node: int, seconds: float) -> None:
         """Make each write block the node for `seconds`. 0 ends the fault."""

@@ -17,7 +17,7 @@ from ..virtual.agents import forget_life, start_processes
 from ..virtual.interrupt import interrupting_hangs
 from ..virtual.network import list_nodes
 from ..virtual.patches import simulating
-from ..virtual.world import NO_MACHINE, Process, World
+from ..virtual.world import NO_MACHINE, Process, World, running_process
 from . import Mesh
 
 # As in testing/test-mesh.ts: the time in which news of an agent or a node reaches the other nodes, and a test's limit.
@@ -67,6 +67,9 @@ class VirtualMesh(Mesh):
         settled = asyncio.ensure_future(asyncio.sleep(SETTLE_SECONDS))
         if fault in ("freeze", "thaw"):
             self._set_frozen(node, fault == "freeze")
+        elif fault == "set_clock":
+            self._world.clocks_ahead_ms[node] = fields["aheadMs"]
+            self._world.show_clock(running_process.get())
         elif fault == "crash":
             await self._end_agents(node)
         elif fault == "restart":

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from .world import OUTSIDE, Turn, World, find_world, running_process
 
@@ -39,6 +39,12 @@ class ReadyQueue(deque[asyncio.Handle]):
         else:
             super().append(handle)
             self._wake()
+
+    def popleft(self) -> asyncio.Handle:
+        handle: Any = super().popleft()
+        if world := find_world():
+            world.show_clock(handle._context.get(running_process, OUTSIDE))
+        return cast(asyncio.Handle, handle)
 
 
 class Loop(asyncio.BaseEventLoop):

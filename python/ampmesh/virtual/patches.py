@@ -83,8 +83,8 @@ def watch_environment(on_read: Callable[[str], None]) -> None:
 def _patch_clocks(patches: Patches, world: World) -> None:
     traveller = patches.enter_context(time_machine.travel(0, tick=False))
 
-    def set_clock() -> None:
-        traveller.shift(timedelta(microseconds=round(1000 * world.now_ms) - time.time_ns() // 1000))
+    def set_clock(now_ms: float) -> None:
+        traveller.shift(timedelta(microseconds=round(1000 * now_ms) - time.time_ns() // 1000))
 
     def read_uptime(world: World) -> float:
         return UPTIME_SECONDS + round(world.now_ms - world.start_ms, 3) / 1000
@@ -95,7 +95,7 @@ def _patch_clocks(patches: Patches, world: World) -> None:
         world.wait(Turn(), seconds)
 
     world.on_time = set_clock
-    set_clock()
+    set_clock(world.now_ms)
 
     patches.divert(time, "sleep", sleep)
     for name in ("monotonic", "perf_counter"):
@@ -133,6 +133,7 @@ def _patch_threads(patches: Patches) -> None:
 
         def run_on_own_machine() -> Any:
             running_process.set(process)
+            world.show_clock(process)
             return work(*given, **named)
 
         return submit_really(pool, run_on_own_machine)

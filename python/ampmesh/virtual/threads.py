@@ -58,6 +58,7 @@ def start_thread(world: World, thread: threading.Thread, start_really: Callable[
         try:
             first.gate.acquire()
             running_process.set(process)
+            world.show_clock(process)
             work()
         except BaseException as error:
             if not isinstance(error, SystemExit | asyncio.CancelledError):

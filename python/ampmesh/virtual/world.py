@@ -62,7 +62,9 @@ class World:
         self.chance = random.Random(f"bytes {terms['seed']}")
         self.fail = on_failure
         """Fails the run, whatever the user's code catches."""
-        self.on_time: Callable[[], None] = lambda: None
+        self.clocks_ahead_ms: dict[int, int] = {}
+        """By machine, for those whose clock a test has set."""
+        self.on_time: Callable[[float], None] = lambda _: None
         self.on_lost: Callable[[], None] = lambda: None
         self.receivers: dict[int, Callable[..., object]] = {}
         self.event_count = 0
@@ -81,6 +83,11 @@ class World:
     def act(self, type: str, **fields: Any) -> None:
         """Queues an action of sim/python/actions.ts."""
         self._actions.append({"type": type, "machine": running_process.get().machine, **fields})
+
+    def show_clock(self, process: Process) -> None:
+        """All machines share one wall clock, which must show the time of the code that runs next."""
+        if self.clocks_ahead_ms:
+            self.on_time(self.now_ms + self.clocks_ahead_ms.get(process.machine, 0))
 
     def listen(self, receive: Callable[..., object]) -> int:
         id = next(self._ids)
@@ -127,6 +134,7 @@ class World:
             # The next thread can cancel this one at once. Even then, it must not unwind before its turn.
             if own is not None:
                 own.gate.acquire()
+                self.show_clock(running_process.get())
 
     def flush(self) -> None:
         line = json.dumps(self._actions).encode()
@@ -177,7 +185,7 @@ class World:
 
         self.now_ms, id, *given = json.loads(line)
         self.event_count += 1
-        self.on_time()
+        self.on_time(self.now_ms)
         # A cancelled request has no receiver.
         if id in self.receivers:
             self.receivers[id](*given)
