@@ -9,6 +9,8 @@ so relative imports end in \`.ts\`, and enums are not allowed. The package's dec
   self: 'self',
   formCoalition: 'formCoalition',
   readOnly: 'readOnly: true',
+  sharing:
+    'Set `boundSelf: true` on each agent. Use the `self` that a handler is given, and do not keep it for other handlers.',
 };
 
 const python = {
@@ -19,10 +21,12 @@ methods. The docstrings of \`Agent\` document each of them.`,
   self: 'agent',
   formCoalition: 'form_coalition',
   readOnly: 'read_only=True',
+  sharing: 'Code that a shared queue, task or thread runs for a handler belongs within `with task.scope():`.',
 };
 
 export function writeAssistantNotes(language: Language): string {
-  const { layout, test, self, formCoalition, readOnly } = language === 'python' ? python : typescript;
+  const { layout, test, self, formCoalition, readOnly, sharing } =
+    language === 'python' ? python : typescript;
 
   return `# Notes for coding assistants
 
@@ -52,6 +56,7 @@ ${layout}
 - A call runs at most once. Mark a skill without side effects with \`${readOnly}\`, so that a failed call can be repeated elsewhere.
 - Variables are lost in a crash. To keep data, give the skill a \`state\`, and call it with a \`key\`.
 - The handler of such a call may run again. Put each side effect in \`${self}.step\`, which records its result.
+- ${sharing}
 - Every member of the mesh can read a deployed project. Pass secrets with \`ampmesh deploy --env NAME\`.
 - Do not edit \`vendor/\`, which holds the client library.
 `;
