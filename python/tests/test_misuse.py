@@ -9,7 +9,7 @@ from fakes import make_connection, raises_code, with_fake_clock
 from ampmesh import Skill
 from ampmesh.define.auction.coalition import form_coalition
 from ampmesh.graph.graph import Graph
-from ampmesh.protocol.environment import has_own_graph
+from ampmesh.protocol.environment import has_own_graph, warn_of_unused_own_graph
 from ampmesh.protocol.wire import Message
 
 
@@ -59,3 +59,15 @@ def test_only_a_named_environment_can_have_its_own_graph(monkeypatch: pytest.Mon
     for wrong in [("default", "own"), ("staging", "mine")]:
         with raises_code("AMP-1502"):
             read(*wrong)
+
+
+@pytest.mark.parametrize(
+    ("graph", "features", "count"), [("", ["unused-own-graph"], 1), ("common", ["unused-own-graph"], 0), ("", [], 0)]
+)
+def test_an_agent_that_names_no_graph_is_warned_of_a_stored_own_one(
+    graph: str, features: list[str], count: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setenv("AMPMESH_ENVIRONMENT", "staging")
+    monkeypatch.setenv("AMPMESH_GRAPH", graph)
+    warn_of_unused_own_graph("stray~staging", features)
+    assert len(caplog.records) == count

@@ -131,7 +131,10 @@ export class VirtualSession {
         hosted,
         resume,
         seq,
-        features: this.#init.features,
+        features: this.#init.features && [
+          ...this.#init.features,
+          ...peer.agents.listJoinFeatures(agent, this.#join.features),
+        ],
       }),
     );
     const { capabilities, threshold, features } = this.#join;

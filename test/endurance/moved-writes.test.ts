@@ -156,6 +156,16 @@ describe('overwritten writes', () => {
   });
 });
 
+test.for([
+  ['forked', 24 * 3_600_000 - 1, 'fault'],
+  ['forked', 24 * 3_600_000, 'note'],
+  ['overwritten', 0, 'note'],
+] as const)('a %s write that is %i ms old is a %s', ([state, ageMs, level]) => {
+  expect(describeDropped([{ space: commons, author, key: 'e/1', at: 0, state }], ageMs)).toMatchObject([
+    { level },
+  ]);
+});
+
 test.for(['forked', 'overwritten'] as const)('`doctor` reports a %s write for seven days', (state) => {
   const writes = [{ space: commons, author, key: 'c/counter/n', at: 1_000, state, value: 2 }];
   const endMs = 1_000 + 7 * 24 * 3_600_000;

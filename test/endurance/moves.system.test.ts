@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { connectSpace, createAgentKey, defineAgent, openMemory } from '../../client.ts';
 import { writerBucket } from '../../crdt/replica/index.ts';
+import { erasureBucket } from '../../crdt/texts/index.ts';
 import { describeDropped } from '../../node/maintenance/graph-problems.ts';
 import { forkedFrameBucket } from '../../node/runtime/graph/moves/dropped-writes.ts';
 import { type AgingMesh, type AgingMeshInit, playMesh, sleep, thisRelease } from './aging-mesh.ts';
@@ -174,6 +175,40 @@ test('a fork sets frames aside and lists their claims, the writer carries on, an
     },
     { isOnDisk: true },
   ));
+
+test.for(['lost', 'new'] as const)(
+  'an erasure in the %s branch of a fork reaches every node, also a later one',
+  (branch) =>
+    play(
+      async (mesh) => {
+        const { graph } = await mesh.connect('writer', 0, { kind: 'hosted' });
+        const secret = await graph.claim('Secret');
+        await graph.claim('Kept');
+        mesh.space(0).writers.closeAll();
+        await sleep(1_000);
+
+        const markers = mesh.rows(0, writerBucket).map((row) => ({ ...row, bucket: writerBucket }));
+        const snapshot = [...mesh.backUp(0), ...markers];
+        await graph.claim('Before');
+        if (branch === 'lost') await graph.erase(secret);
+        await sleep(3_000);
+
+        mesh.split([0], [1, 2]);
+        mesh.restore(0, snapshot);
+        await sleep(2_000);
+        await graph.claim('After');
+        if (branch === 'new') await graph.erase(secret);
+        mesh.heal();
+        await sleep(30_000);
+        mesh.boot(3);
+        await sleep(30_000);
+
+        expect([0, 1, 2, 3].map((node) => mesh.standing(node))).toEqual(Array(4).fill(['Kept']));
+        for (const node of [0, 1, 2, 3]) expect(mesh.rows(node, erasureBucket)).toHaveLength(1);
+      },
+      { isOnDisk: true },
+    ),
+);
 
 test('a writer begins a new epoch after a jump of the clock, and not after a quiet time', () =>
   playMesh({ nodes: 1 }, async (mesh) => {

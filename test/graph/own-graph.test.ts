@@ -144,3 +144,31 @@ test('a draft erases its own claim, and cannot reach one of production', () =>
     await expect(memory.attest(kept, 'dispute')).rejects.toMatchObject({ code: 'AMP-1706' });
     expect([(await copy.graph.query()).length, (await live.graph.query()).length]).toEqual([0, 1]);
   }));
+
+test('an agent that names no graph is warned if its environment has had an own one', () =>
+  testMesh({ nodes: 2 }, async (mesh) => {
+    const writer = await start(mesh, 0, staging, { name: 'writer' });
+    await writer.graph.set('tank', 'level', 'draft');
+    await writer.stop();
+    await mesh.sleep(3_000);
+
+    async function isWarned(init: StartAgentsInit): Promise<boolean> {
+      const warnings: string[] = [];
+      const agent = await start(
+        mesh,
+        1,
+        { ...init, onWarning: (text) => warnings.push(text) },
+        { name: 'stray' },
+      );
+      await agent.stop();
+      return warnings.some((text) => text.includes('own graph'));
+    }
+    expect(await isWarned({ environment: 'staging' })).toBe(true);
+    for (const init of [
+      staging,
+      { ...staging, graph: 'common' },
+      { environment: 'other' },
+      production,
+    ] as const)
+      expect(await isWarned(init)).toBe(false);
+  }));

@@ -37,7 +37,9 @@ function readEdit({ author, key, value }: EntryChange) {
   if (key.startsWith('e/'))
     return type === 'hypothesis' || type === 'fact' ? { entity: `${author}/${key.slice(2)}` } : undefined;
 
-  const isAttestation = typeof target === 'string';
+  // An author that supports its own claim has repeated its report.
+  const isAttestation =
+    typeof target === 'string' && !(stance === 'support' && target.startsWith(`${author}/`));
   return isAttestation && (stance === 'support' || stance === 'dispute')
     ? { entity: target, stance }
     : undefined;

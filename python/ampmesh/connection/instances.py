@@ -4,6 +4,7 @@ import hashlib
 import math
 import random
 import time
+from collections.abc import Iterable
 from weakref import WeakKeyDictionary
 
 from ..protocol.wire import Message
@@ -76,12 +77,18 @@ async def _list_named(connection: Connection, did: str) -> list[Message]:
 
 async def is_own_turn(connection: Connection, event: str) -> bool:
     """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
-    [own] = await _list_named(connection, connection.did)
-    if "identity" not in own:
-        return True
+    dids = [one["did"] for one in list_serving(await read_instances(connection))]
+    return choose_instance(event, dids) in (connection.did, None)
 
-    dids: list[str] = [one["did"] for one in list_serving(await _list_named(connection, own["identity"]))]
-    return connection.did == min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest())
+
+def choose_instance(event: str, dids: Iterable[str]) -> str | None:
+    return min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest(), default=None)
+
+
+async def read_instances(connection: Connection) -> list[Message]:
+    """The agent's instances, also those that are offline. An agent without a lasting identity has none."""
+    [own] = await _list_named(connection, connection.did)
+    return await _list_named(connection, own["identity"]) if "identity" in own else []
 
 
 async def is_own_claim(connection: Connection, known: Message) -> bool:

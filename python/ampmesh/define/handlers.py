@@ -227,11 +227,14 @@ class Handlers:
     async def _follow_beliefs(
         self, connection: Connection, predicate: str, function: Callable[[BeliefChange], Any]
     ) -> None:
-        async def deliver(change: BeliefChange) -> None:
-            event = f"{predicate} {change.subject}"
-            await asyncio.wait([self._react(connection, "on_belief", event, function, lambda: change)])
+        async def handle(change: BeliefChange) -> None:
+            async with connection.workload.hold():
+                await run_reaction(function, change)
 
-        await BeliefWatch(connection, predicate, deliver).start()
+        async def deliver(change: BeliefChange) -> None:
+            await asyncio.wait([connection.spawn(handle(change))])
+
+        await BeliefWatch(connection, predicate, deliver, "on_belief" in self._run_once).start()
 
     async def _run_hook(self, name: str) -> None:
         if function := self._handlers.get(name):

@@ -1,6 +1,7 @@
 """Lets an agent's writes outlast its move. `client/graph/own-entries.ts` does the same, and gives the reasons."""
 
 import asyncio
+from collections import OrderedDict
 from weakref import WeakValueDictionary
 
 # Older entries have had time to replicate.
@@ -13,6 +14,8 @@ class OwnEntries:
         """Counts the agent's connections."""
         self.locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         """For the entries that are being replaced."""
+        self.repeats: OrderedDict[str, float] = OrderedDict()
+        """By claim, when its report was repeated within the last minute. The oldest comes first."""
         self.has_warned = False
         # The text and its connection. The least recently written comes first.
         self._entries: dict[str, tuple[str, int]] = {}

@@ -3,7 +3,7 @@
 import os
 import re
 
-from .wire import AmpError
+from .wire import AmpError, log
 
 FORMS = {"agent": ("~", 64), "skill": ("~", 58), "state": ("--", 48)}
 OWN_GRAPH_FEATURE = "own-graph"
@@ -26,6 +26,17 @@ def has_own_graph() -> bool:
     if given == "own" and not read_environment():
         raise AmpError("AMP-1502", "Only a named environment can have its own graph. Set AMPMESH_ENVIRONMENT too.")
     return given == "own"
+
+
+def warn_of_unused_own_graph(name: str, features: list[str]) -> None:
+    """For an agent that has named no graph, if its node stores an own one of its environment."""
+    if "unused-own-graph" in features and not os.environ.get("AMPMESH_GRAPH"):
+        log.warning(
+            "The environment %s has an own graph, but %s uses the common one, which production reads. "
+            'Set AMPMESH_GRAPH to "own", or to "common" if you mean that.',
+            read_environment(),
+            name,
+        )
 
 
 def is_own_environment(agent_name: str) -> bool:

@@ -17,7 +17,8 @@ import type { MemorySpace } from '../memory-space.ts';
 import type { StoredTexts } from './stored-texts.ts';
 
 const domain = 'amp/1/erasure';
-const keyPrefix = 'z/';
+/** The keys of erasures in the log of the commons begin with it. */
+export const erasurePrefix = 'z/';
 /** Texts that expire in one commit. */
 const expiredAtOnce = 256;
 /** A timer may stand still while its machine sleeps. */
@@ -49,7 +50,7 @@ export function erasureEdit(
   entity: string,
   isByOperator: boolean,
 ): Edit {
-  const key = keyPrefix + toHex(keys.hash(utf8(`${space}/${entity}`)).subarray(0, 16));
+  const key = erasurePrefix + toHex(keys.hash(utf8(`${space}/${entity}`)).subarray(0, 16));
   if (!isByOperator) return { key, value: { space, entity } };
 
   const { sig } = signObject(keys, self, domain, { mesh, space, entity });
@@ -67,9 +68,9 @@ export class Erasures {
   }
 
   /** Applies the erasures among changes of the commons. */
-  apply(changes: readonly EntryChange[]): void {
+  apply(changes: readonly Pick<EntryChange, 'author' | 'key' | 'value'>[]): void {
     for (const { author, key, value } of changes) {
-      const erasure = key.startsWith(keyPrefix) ? erasureSchema.safeParse(value).data : undefined;
+      const erasure = key.startsWith(erasurePrefix) ? erasureSchema.safeParse(value).data : undefined;
       if (erasure === undefined || this.#parts.storedTexts.isErased(erasure.space as SpaceId, erasure.entity))
         continue;
 
