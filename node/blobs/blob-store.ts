@@ -67,6 +67,13 @@ export interface BlobStore {
 
 export const sha256Pattern = /^[0-9a-f]{64}$/;
 
+/** Returns its argument. @throws AmpError AMP-1333 */
+export function checkSha256(sha256: string): string {
+  if (!sha256Pattern.test(sha256))
+    throw new AmpError('AMP-1333', `"${sha256.slice(0, 80)}" is not a SHA-256 in lower-case hexadecimal.`);
+  return sha256;
+}
+
 /** Number of interrupted uploads whose hash state is cached, so that resuming need not reread the file. */
 const hashesKeptMax = 64;
 /** An upload rechecks the free disk space after this many bytes. */
@@ -83,11 +90,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     (sum, name) => sum + statSync(join(init.folder, name)).size,
     0,
   );
-  const pathOf = (sha256: string): string => {
-    if (!sha256Pattern.test(sha256))
-      throw new AmpError('AMP-1333', `"${sha256.slice(0, 80)}" is not a SHA-256 in lower-case hexadecimal.`);
-    return join(init.folder, sha256);
-  };
+  const pathOf = (sha256: string): string => join(init.folder, checkSha256(sha256));
   const partialOf = (sha256: string): string => `${pathOf(sha256)}.partial`;
   /** The files that uploads are currently writing. */
   const writing = new Set<string>();

@@ -5,11 +5,23 @@
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
+import type { ValueStore, ValueUpload } from '../blobs/value-store.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 import type { QuotaWatch } from './quota-watch.ts';
 
-/** Returns the blob store's `write` with the quota of this token applied. */
-export type BlobShares = (access: Access, address: string) => Pick<BlobStore, 'write'>;
+/** Returns the `write` of the blob store and of the value store, with the quota of this token applied. */
+export type BlobShares = (
+  access: Access,
+  address: string,
+) => Pick<BlobStore, 'write'> & {
+  writeValue(
+    upload: Omit<ValueUpload, 'holder' | 'offset'>,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void>;
+};
+
+/** The name under which a token's files and values are counted. */
+export const holderOf = (access: Access): string => access.hash ?? access.name;
 
 /** Records which token stored which blob. Keys are `<token> <SHA-256>`, and values are the row format version. */
 const bucket = 'blob-senders';
@@ -34,10 +46,12 @@ export function forgetDeletedBlobs({
 
 export function createBlobShares({
   blobs,
+  values,
   store,
   quotas,
 }: {
   readonly blobs: BlobStore;
+  readonly values: ValueStore;
   readonly store: Store;
   readonly quotas: QuotaWatch;
 }): BlobShares {
@@ -61,7 +75,7 @@ export function createBlobShares({
   ): Promise<number> {
     if (hasRight(access, 'operate') || blobs.size(sha256) !== undefined)
       return blobs.write(sha256, offset, bytes, bytesMax);
-    const holder = access.hash ?? access.name;
+    const holder = holderOf(access);
     const share = shares.get(holder) ?? { kept: countKept(holder), coming: 0, countedAtMs: Date.now() };
     shares.set(holder, share);
     let taken = 0;
@@ -83,8 +97,7 @@ export function createBlobShares({
     }
     async function* counted(): AsyncGenerator<Uint8Array> {
       charge(offset);
-      for await (const chunk of bytes) {
-        await quotas.lanes.turnOf(access);
+      for await (const chunk of takeTurns(access, bytes)) {
         charge(chunk.length);
         yield chunk;
       }
@@ -99,12 +112,25 @@ export function createBlobShares({
     }
   }
 
-  return (access, address) => ({
-    write: (...upload) =>
-      write(access, ...upload).catch((error: unknown) => {
-        if (error instanceof AmpError && error.code === 'AMP-1331')
-          quotas.report('files', { address }, access);
-        throw error;
-      }),
-  });
+  async function* takeTurns(access: Access, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      await quotas.lanes.turnOf(access);
+      yield chunk;
+    }
+  }
+
+  return (access, address) => {
+    function report(error: unknown): never {
+      if (error instanceof AmpError && error.code === 'AMP-1331') quotas.report('files', { address }, access);
+      throw error;
+    }
+
+    return {
+      write: (...upload) => write(access, ...upload).catch(report),
+      writeValue: (upload, chunks) =>
+        values
+          .write({ ...upload, offset: 0, holder: holderOf(access) }, takeTurns(access, chunks))
+          .catch(report),
+    };
+  };
 }

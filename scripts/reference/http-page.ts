@@ -31,7 +31,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
     'Download a file. If the node does not have the file, it fetches the file from other nodes.',
   'PUT /blobs/:sha256/audiences':
     'Limit an uploaded file to those who are within all of these audiences, as in `[["ops"]]`. Uploading it again lifts the limit.',
-  'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an interrupted upload at byte N.',
+  'PUT /blobs/:sha256':
+    'Upload a file. `?offset=N` resumes an interrupted upload at byte N. With `?value=MS`, it is the [value of a call](calls.md#large-values) whose deadline is in MS milliseconds.',
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',

@@ -26,7 +26,7 @@ async function call(replicas: (isRetry: boolean) => readonly Replica[], replies:
     },
   };
 
-  const link = { hasCalls: () => true } as CallLink;
+  const link = { hasCalls: () => true, values: { until: () => ({}) } } as unknown as CallLink;
   const failover = createFailover(link, outgoing as unknown as OutgoingCalls, new AbortController().signal);
   const request = { skill: 'saw', value: '', timeoutMs: 3_600_000, isIdempotent: true };
   await failover.call(request, { replicas, moveScope: 'any' });
