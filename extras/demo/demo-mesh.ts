@@ -129,7 +129,9 @@ function startNodeProcess(
   const name = init.names?.[number - 1] ?? `n${number}`;
   const command = init.programOf?.(number);
   const place = { name, data: join(init.folder, name), mesh: init.mesh, bootstrap };
-  return spawnNode({ ...place, isShared: true, ...(command && { command }) }).catch(failAsTimeout);
+  return spawnNode({ ...place, swarmKey: '', isShared: true, ...(command && { command }) }).catch(
+    failAsTimeout,
+  );
 }
 
 /** A demo whose process does not start ends with the exit code of a timeout. */

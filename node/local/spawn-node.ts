@@ -14,6 +14,8 @@ export interface SpawnNodeInit {
   readonly mesh: string;
   readonly bootstrap?: readonly string[];
   readonly port?: number;
+  /** Empty for an open mesh. @default {@link localSwarmKey}, unless the flags have a key or a link */
+  readonly swarmKey?: string;
   /** More flags of `ampmesh node`. */
   readonly flags?: readonly string[];
   /** The command to run. @default this clone's own */
@@ -48,6 +50,9 @@ export interface NodeProcess {
 
 export { commandFlags };
 
+/** No secret. It makes the meshes of tests and benchmarks closed, like those of `ampmesh up`. */
+export const localSwarmKey = 'ab'.repeat(32);
+
 /** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
 export const startTimeoutMs = 300_000;
 
@@ -72,6 +77,8 @@ export async function killSpawnedNodes(): Promise<void> {
 /** Starts `ampmesh node` and waits until it is ready. It listens on loopback unless the flags set an address. */
 export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   const isToldWhere = init.flags?.some((flag) => flag === '--listen' || flag === '--join');
+  const isToldKey = init.flags?.some((flag) => flag === '--swarm-key' || flag === '--join');
+  const { swarmKey = isToldKey ? '' : localSwarmKey } = init;
   const child = spawn(
     process.execPath,
     [
@@ -84,6 +91,7 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
       ...(init.bootstrap === undefined || init.bootstrap.length === 0
         ? []
         : ['--bootstrap', init.bootstrap.join(',')]),
+      ...(swarmKey === '' ? [] : ['--swarm-key', swarmKey]),
       ...(init.flags ?? []),
     ],
     {

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../node/local/spawn-node.ts';
+import { localSwarmKey, type NodeProcess } from '../../node/local/spawn-node.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { spawnNode } from '../harness/command.ts';
 
@@ -32,7 +32,7 @@ test('a node that joins by a link is reached on every address, its agents on loo
   const mesh = folder.slice(-6);
   const first = await spawnNode({ name: 'first', data: join(folder, 'first'), mesh });
   nodes.push(first);
-  const link = writeJoinLink({ mesh, bootstrap: first.addresses });
+  const link = writeJoinLink({ mesh, bootstrap: first.addresses, swarmKey: localSwarmKey });
   const second = await spawnNode({
     name: 'second',
     data: join(folder, 'second'),

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { idOfInvitation } from '../../node/adapters/invitation-protocol.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { openNodeKey } from '../../node/local/node-key.ts';
+import { localSwarmKey } from '../../node/local/spawn-node.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { acceptInvitation } from '../../server/accept-invitation.ts';
 import type { JoinFacts } from '../../server/join-link.ts';
@@ -46,6 +47,7 @@ async function startMesh() {
         id,
         mesh: mesh.mesh,
         bootstrap: nodes[0]!.transport.addresses(),
+        swarmKey: localSwarmKey,
         invitation: secret,
         fallbacks,
       };

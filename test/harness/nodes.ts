@@ -1,4 +1,4 @@
-/** Real nodes on loopback with agents on their sockets: in the test's own process, or as processes that can be killed. */
+/** A closed mesh of real nodes on loopback, with agents on their sockets: in the test's own process, or as processes that can be killed. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import {
   connectAgent,
   createAgentKey,
 } from '../../client.ts';
-import type { NodeProcess, SpawnNodeInit } from '../../node/local/spawn-node.ts';
+import { localSwarmKey, type NodeProcess, type SpawnNodeInit } from '../../node/local/spawn-node.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { spawnNode } from './command.ts';
@@ -82,7 +82,7 @@ const onLoopback: Omit<NodeInit, keyof Place> = {
   announce: [],
   mdns: false,
   relay: false,
-  swarmKey: '',
+  swarmKey: localSwarmKey,
   hosts: [],
   origins: [],
   blobBytesMax: 2 ** 20,

@@ -154,7 +154,7 @@ async function measureNode(graph: Graph, roundCount: number): Promise<Figures> {
   let figures: Figures = {};
 
   for (let at = 1; at <= roundCount; at++) {
-    const node = await spawnNode({ name: 'bench', data: graph.data, mesh });
+    const node = await spawnNode({ name: 'bench', data: graph.data, mesh, swarmKey: '' });
     await ask(node, { what: 'graph', limit: 1 });
     startsMs.push(readCpuMs([node.pid]));
     startsMb.push(node.residentBytes() / mb);

@@ -8,6 +8,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { localSwarmKey } from '../../../node/local/spawn-node.ts';
 import { readCpuMs } from '../../bench/report.ts';
 
 interface Ready {
@@ -32,7 +33,7 @@ const pids = [process.pid];
 
 function startNode(name: string): Promise<Ready> {
   const flags = ['--name', name, '--data', join(folder, name), '--port', '0', '--embedder', 'builtin'];
-  flags.push('--listen', '/ip4/127.0.0.1/tcp/0');
+  flags.push('--listen', '/ip4/127.0.0.1/tcp/0', '--swarm-key', localSwarmKey);
   if (addresses.length > 0) flags.push('--bootstrap', addresses.join());
 
   const child = spawn(process.execPath, [join(root, 'cli/ampmesh.js'), 'node', ...flags]);
