@@ -1,9 +1,10 @@
 """A clock and a connection for tests of single classes, which need no node."""
 
 import asyncio
+import math
 import time
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import closing, contextmanager
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from contextlib import asynccontextmanager, closing, contextmanager
 from functools import wraps
 from typing import Any
 from unittest.mock import AsyncMock, Mock, patch
@@ -11,7 +12,11 @@ from unittest.mock import AsyncMock, Mock, patch
 import pytest
 
 from ampmesh import AmpError
+from ampmesh.calls.limiter import Limiter
+from ampmesh.calls.place import Place
+from ampmesh.calls.place_claim import Claim
 from ampmesh.define.running import Workload
+from ampmesh.define.scope import Scope, living
 from ampmesh.graph.own_entries import OwnEntries
 
 SECONDS_MAX = 10_000
@@ -73,6 +78,16 @@ def make_connection(*features: str) -> Mock:
     connection.subscribe = AsyncMock()
     connection.reporter.send = AsyncMock(return_value="open")
     return connection
+
+
+@asynccontextmanager
+async def handling_on(
+    limiter: Limiter, skill: str | None = None, ends_at: float = math.inf, queue_max: float = math.inf
+) -> AsyncIterator[None]:
+    """Runs the block as a handler that holds a place. Its caller is `reader`."""
+    await limiter.reserve(claim := Claim(skill=skill, origins=("reader",)), ends_at, queue_max)
+    with Place(limiter, claim) as place, living(Scope(ends_at, place=place)):
+        yield
 
 
 class StoredRecords:

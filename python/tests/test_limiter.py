@@ -10,13 +10,12 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from fakes import with_fake_clock
+from fakes import handling_on, with_fake_clock
 
-from ampmesh.calls.limiter import Limiter, PlaceCounts, Refusal, freeing_place
+from ampmesh.calls.limiter import Limiter, PlaceCounts, Refusal
 from ampmesh.calls.outgoing import Request
 from ampmesh.calls.place_claim import Claim
-from ampmesh.define.lending import freeing_place_for, lending_place
-from ampmesh.define.scope import Scope
+from ampmesh.define.lending import freeing_place, freeing_place_for, lending_to_listeners, lending_to_reader
 
 
 async def work(
@@ -25,7 +24,7 @@ async def work(
     """Returns the seconds that it has waited for a place, or the kind of its refusal."""
     arrived_at = time.monotonic()
     try:
-        async with limiter.run(Scope(arrived_at + timeout, claim=Claim(skill=skill)), queue_max=3), around():
+        async with handling_on(limiter, skill, arrived_at + timeout, 3), around():
             waited = time.monotonic() - arrived_at
             await asyncio.sleep(seconds)
     except Refusal as refusal:
@@ -86,29 +85,30 @@ async def test_cancelled_work_never_shortens_the_usual_duration() -> None:
     [
         pytest.param(nullcontext, [0, 10, 11], id="held"),
         pytest.param(freeing_place, [0, 0, 1], id="freed"),
-        pytest.param(lending_place, [0, 10, 0], id="lent"),
-        pytest.param(partial(lending_place, only_if_shared=True), [0, 10, 11], id="not shared"),
+        pytest.param(partial(lending_to_reader, "reader"), [0, 10, 0], id="lent to their caller"),
+        pytest.param(partial(lending_to_reader, "another"), [0, 10, 5], id="lent to a reader that stands still"),
+        pytest.param(lending_to_listeners, [0, 10, 11], id="lent to another trace"),
     ],
 )
 @with_fake_clock
 async def test_a_lent_place_is_free_only_for_other_skills(around: Callable[[], Any], waits: list[int]) -> None:
-    limiter = Limiter(1)
+    limiter = Limiter(1, is_shared=True)
     lender = work(limiter, "own", 10, around=around)
     assert await asyncio.gather(lender, work(limiter, "own", 1), work(limiter, "other", 1)) == waits
 
 
 @with_fake_clock
 async def test_a_handler_lends_one_place_until_it_ends_however_many_branches_wait() -> None:
-    limiter = Limiter(3)
+    limiter = Limiter(3, is_shared=True)
 
     async def wait() -> None:
-        async with lending_place():
+        async with lending_to_reader("reader"):
             await asyncio.sleep(10)
 
-    async with limiter.run(Scope(math.inf, claim=Claim(skill="own"))):
+    async with handling_on(limiter, "own"):
         branches = asyncio.gather(wait(), wait())
         await asyncio.sleep(1)
-        assert [limiter.describe_for(one).free_count for one in ("own", "other")] == [2, 3]
+        assert limiter.describe_for("own").free_count == 2
 
     assert limiter.describe_for("own").free_count == 3
     await branches
@@ -122,9 +122,10 @@ async def test_the_reader_of_a_stream_holds_its_place_only_while_it_has_an_item(
     async def read(_: object) -> None:
         assert limiter.is_full
 
-    async with limiter.run(Scope(math.inf)):
+    async with handling_on(limiter):
         async with freeing_place_for(Request("scan", "", 10, {}, on_item=read)) as request:
             for page in range(2):
+                await asyncio.sleep(0.01)
                 assert not limiter.is_full
                 await request.on_item(page)
         assert limiter.is_full

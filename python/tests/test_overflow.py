@@ -10,14 +10,12 @@ from typing import Any
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-from fakes import make_connection, with_fake_clock
+from fakes import handling_on, make_connection, with_fake_clock
 
 from ampmesh import AmpError
 from ampmesh.calls.limiter import Limiter, PlaceCounts, Refusal
 from ampmesh.calls.outgoing import Request
 from ampmesh.calls.overflow import MovableWork, Overflow, OverflowInit
-from ampmesh.calls.place_claim import Claim
-from ampmesh.define.scope import Scope
 from ampmesh.define.skill_overflow import SkillOverflow
 from ampmesh.work.tracking import WorkTracker
 
@@ -171,7 +169,7 @@ async def test_work_that_a_stop_might_cut_off_moves_if_a_replica_answers(
     limiter = Limiter(1)
     overflow = SkillOverflow(Mock(connection=make_connection()), pool.init, limiter, "report")
     overflow.stops_at = 10 + left
-    async with limiter.run(Scope(math.inf, claim=Claim(skill="report"))):
+    async with handling_on(limiter, "report"):
         waiting = asyncio.ensure_future(overflow.await_place(CALL, math.inf, 10))
         await asyncio.sleep(10)
 

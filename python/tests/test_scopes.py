@@ -1,7 +1,6 @@
 """A handler's side of an account. docs/reference/scopes.md has the rules."""
 
 import asyncio
-import math
 import time
 from contextlib import nullcontext
 from dataclasses import replace
@@ -11,7 +10,7 @@ import pytest
 from fakes import make_connection, raises_code, with_fake_clock
 
 from ampmesh import AmpError
-from ampmesh.define.scope import Scope, read_scope, running_scope
+from ampmesh.define.scope import Scope, in_scope, living, read_scope
 from ampmesh.protocol.trace_context import AccountAddress, outlive_account, read_account, write_account
 from ampmesh.thinking.reports import Reporter
 from ampmesh.thinking.thinking import Thought
@@ -39,13 +38,13 @@ def test_a_call_that_outlives_an_account_keeps_all_terms_but_its_limit() -> None
 @pytest.mark.parametrize(("has_failed", "account"), [(True, ACCOUNT), (False, None)])
 @with_fake_clock
 async def test_only_a_failure_keeps_background_work_on_the_account(has_failed: bool, account: object) -> None:
-    scope = Scope(10, tracestate=write_account(ACCOUNT), has_failed=has_failed)
-    running_scope.set(scope)
-    scope.end()
+    with living(scope := Scope(10, tracestate=write_account(ACCOUNT))):
+        scope.life.has_failed = has_failed
 
-    rest = read_scope()
+    with in_scope(scope):
+        rest = read_scope()
     assert read_account(rest and rest.tracestate) == account
-    assert rest is None or (rest.ends_at == math.inf and rest.is_unbounded)
+    assert rest is None or rest.ends_at is None
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ampmesh.calls.limiter import Limiter
+from ampmesh.calls.place_claim import Claim
 from ampmesh.work.tasks import Task, Tasks
 
 
@@ -34,8 +35,8 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             confirmed.append(message["id"])
             ended.set()
 
-        async def stay(*_: object) -> None:
-            """Reserves no place, so the limiter takes one when the task runs."""
+        async def stay(*_: object) -> Claim:
+            return Claim()
 
         connection: Any = SimpleNamespace(
             send=send,
@@ -43,7 +44,7 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             spawn=asyncio.create_task,
             loop=asyncio.get_running_loop(),
             node=SimpleNamespace(keep=None),
-            workload=SimpleNamespace(hold=nullcontext),
+            workload=SimpleNamespace(hold=nullcontext, scopes={}),
         )
         overflow: Any = SimpleNamespace(await_place=stay)
         tasks = Tasks(connection, work, Limiter(1), overflow, lambda _: False)

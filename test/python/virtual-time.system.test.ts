@@ -22,13 +22,21 @@ const placesInGate = [
   'test_parts_with_equal_inputs_share_their_bids',
 ];
 
-async function runPytest(target: string): Promise<void> {
+const sharedWorkInGate = [
+  'test_behind_a_shared_task_each_request_has_its_own_budget_and_bill',
+  'test_steps_behind_a_shared_task_are_recorded_for_their_own_key',
+  'test_handlers_that_call_while_they_hold_a_lock_finish[40]',
+  'test_one_place_guards_a_balance_around_a_broadcast',
+  'test_a_budget_outlasts_the_replica_that_holds_it[crash]',
+];
+
+async function runPytest(...targets: string[]): Promise<void> {
   const { python } = await openSharedVenv();
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   const words = ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command];
-  const path = fromRoot(`python/tests/${target}`);
+  const paths = targets.map((target) => fromRoot(`python/tests/${target}`));
 
-  const ended = await promisify(execFile)(python, [...words, path], { cwd: makeFolder() }).catch(
+  const ended = await promisify(execFile)(python, [...words, ...paths], { cwd: makeFolder() }).catch(
     (error) => error,
   );
   expect(ended.code, ended.stdout).toBeUndefined();
@@ -40,3 +48,11 @@ test.each(['auction', 'beliefs', 'checks', 'claims', 'endurance', 'handler_ends'
 );
 
 test.runIf(isGate).each(placesInGate)('pytest passes %s', (name) => runPytest(`test_places.py::${name}`));
+
+test('pytest passes test_shared_work.py', { timeout: 600_000 }, () =>
+  runPytest(
+    ...(isGate ? sharedWorkInGate.map((name) => `::${name}`) : ['']).map(
+      (end) => `test_shared_work.py${end}`,
+    ),
+  ),
+);

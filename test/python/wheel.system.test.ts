@@ -21,6 +21,7 @@ const withOwnMesh = [
   'places',
   'runs',
   'scripts',
+  'shared_work',
   'state',
   'thinking',
   'topic_gaps',

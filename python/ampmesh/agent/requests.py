@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Literal, overload
 
 from ..apps.asking import Budget
 from ..apps.board import Board
-from ..calls.limiter import freeing_place
 from ..connection.liveness import Liveness, holding_deadline, watch_liveness
 from ..connection.node import Node, home
 from ..decisions.hold_vote import VOTE_SECONDS, Vote, hold_vote
@@ -20,7 +19,7 @@ from ..define.calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, Call
 from ..define.directory import AgentRef, Peer, find_by_meaning, resolve
 from ..define.journal.inner_records import open_inner_records
 from ..define.journal.recording import recorded
-from ..define.lending import lending_place
+from ..define.lending import freeing_place, lending_to_listeners
 from ..define.llm.llm import Llm
 from ..define.llm.meter import Bill, Meter, check_budget
 from ..define.llm.reply_form import to_reply_form
@@ -100,7 +99,7 @@ class AgentRequests(AgentBase):
     @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 s, or more for thinkers."""
-        async with lending_place(), self._find_caller().accounts.open() as account:
+        async with lending_to_listeners(), self._find_caller().accounts.open() as account:
             return await collect_offers(self._connection, account, text, wait)
 
     async def form_coalition(

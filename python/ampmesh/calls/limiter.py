@@ -3,18 +3,17 @@
 import asyncio
 import math
 import time
-from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import Protocol
 
-from ..define.scope import Scope, read_scope, running_scope, waiting_in_scope
 from ..protocol.auction.assign_parts import UNKNOWN_TASK_MS
-from ..protocol.wire import Message, now_ms
+from ..protocol.wire import Message, log, now_ms
 from .place_claim import Claim
+from .stall_watch import StallWatch
 
 # The weight of the latest duration in the moving averages.
 LATEST_WEIGHT = 0.2
@@ -42,6 +41,18 @@ class PlaceCounts:
     usual_ms: float
 
 
+@dataclass(eq=False)
+class Loan:
+    """A place that is free only for the borrower's calls of other skills."""
+
+    skill: str | None
+    borrower: str | None
+    """A caller, or the id of a trace. Without one, the place is lent to all callers."""
+
+    def admits(self, skill: str | None, origins: tuple[str | None, ...]) -> bool:
+        return skill != self.skill and (self.borrower is None or self.borrower in origins)
+
+
 class PlaceWatcher(Protocol):
     def note_start(self) -> None: ...
     def note_free(self) -> None: ...
@@ -65,8 +76,13 @@ class _Durations:
 class Limiter:
     """A concurrency limit, a bounded queue, and the refusal of work that would end too late."""
 
-    def __init__(self, concurrency: int, is_shared: bool = False) -> None:
+    def __init__(self, concurrency: int, is_shared: bool = False, is_chosen: bool = True) -> None:
         self.concurrency = concurrency
+        self.is_chosen = is_chosen
+        """The program has given the limit, so it may rely on it."""
+        self.stalls = StallWatch(lambda: bool(self._resuming) and not is_chosen, self._resume_newest)
+        self.loans: dict[object, list[Loan]] = {}
+        """By the place that is lent."""
         self.is_shared = is_shared
         """Several skills may use its places."""
         self.watchers: list[PlaceWatcher] = []
@@ -82,24 +98,46 @@ class Limiter:
         self._holders: dict[Claim, float] = {}
         self._usual = _Durations()
         self._usual_by_skill: defaultdict[str | None, _Durations] = defaultdict(_Durations)
-        # By skill: the places that its handlers have lent to other skills.
-        self._lent_counts: Counter[str | None] = Counter()
+        self._has_warned = False
         self._used_at = 0
 
     @property
     def is_full(self) -> bool:
         return len(self._holders) >= self.concurrency
 
-    def is_full_for(self, skill: str | None) -> bool:
-        """A place that a skill has lent is free only for other skills."""
-        return len(self._holders) + self._lent_counts[skill] >= self.concurrency
+    def is_full_for(self, skill: str | None, origins: tuple[str | None, ...] = ()) -> bool:
+        return len(self._holders) + self._count_barred(skill, origins) >= self.concurrency
+
+    def _count_barred(self, skill: str | None, origins: tuple[str | None, ...]) -> int:
+        """The lent places that such work may not borrow."""
+        return sum(not any(one.admits(skill, origins) for one in own) for own in self.loans.values())
 
     def usual_seconds_of(self, skill: str | None) -> float:
         """It is 0 until work of the skill has ended."""
         return self._usual_by_skill[skill].took
 
     def _has_room(self, claim: Claim) -> bool:
-        return not (self.is_full if claim.is_lender else self.is_full_for(claim.skill))
+        return not (self.is_full if claim.is_lender else self.is_full_for(claim.skill, claim.origins))
+
+    async def resume(self, claim: Claim) -> None:
+        """Takes a place for a handler that has waited for other work. It goes before the queue."""
+        if self.stalls.has_stalled and len(self._holders) + self._count_barred(claim.skill, ()) <= self.concurrency:
+            self._holders[claim] = time.monotonic()
+        else:
+            await self.acquire(claim, is_resuming=True)
+
+    def _resume_newest(self) -> None:
+        """The handler that has returned last is the most likely one to hold the lock."""
+        turn, claim = next(reversed(self._resuming.items()))
+        self._grant(turn, claim)
+        if not self._has_warned:
+            self._has_warned = True
+            log.warning(
+                "A handler of %s continues beside %d others, because those stand still and may wait for a lock that "
+                "it holds. For a strict limit, set `concurrency`.",
+                claim.skill or "this agent",
+                self.concurrency,
+            )
 
     async def acquire(self, claim: Claim, is_resuming: bool = False) -> None:
         if self._has_room(claim):
@@ -109,6 +147,8 @@ class Limiter:
         turn = asyncio.get_running_loop().create_future()
         (self._resuming if is_resuming else self._queue)[turn] = claim
         self._count(claim, 1)
+        if is_resuming:
+            self.stalls.notice(has_moved=False)
         if claim.on_queued is not None:
             self._on_left[turn] = claim.on_queued(partial(self._refuse, turn))
 
@@ -133,9 +173,11 @@ class Limiter:
     def release(self, claim: Claim) -> None:
         """Does nothing if the claim has no place."""
         self._holders.pop(claim, None)
-        self._admit()
+        self.admit()
+        self.stalls.notice(has_moved=True)
 
-    def _admit(self) -> None:
+    def admit(self) -> None:
+        """Gives free places to the work that waits."""
         while not self.is_full:
             waiting = chain(self._resuming.items(), self._queue.items())
             turn, claim = next((one for one in waiting if self._has_room(one[1])), (None, None))
@@ -144,25 +186,13 @@ class Limiter:
                     watcher.note_free()
                 return
 
-            self._dequeue(turn)
-            if not turn.done():
-                self._holders[claim] = time.monotonic()
-                turn.set_result(None)
+            self._grant(turn, claim)
 
-    @contextmanager
-    def lending(self, scope: "Scope") -> Iterator[None]:
-        """Keeps the handler's place from its own skill, while the handler has freed it."""
-        self._set_lends(scope, scope.lends + 1)
-        try:
-            yield
-        finally:
-            self._set_lends(scope, max(0, scope.lends - 1))
-            self._admit()
-
-    def _set_lends(self, scope: "Scope", count: int) -> None:
-        # A handler has one place to lend, however many of its branches wait.
-        self._lent_counts[scope.claim.skill] += (count > 0) - (scope.lends > 0)
-        scope.lends = count
+    def _grant(self, turn: asyncio.Future[None], claim: Claim) -> None:
+        self._dequeue(turn)
+        if not turn.done():
+            self._holders[claim] = time.monotonic()
+            turn.set_result(None)
 
     def _count(self, claim: Claim, sign: int) -> None:
         if claim.time_ms is None:
@@ -177,7 +207,7 @@ class Limiter:
 
     def describe_for(self, skill: str | None) -> PlaceCounts:
         capacity = self.describe()
-        free_count = max(0, capacity["freeCount"] - self._lent_counts[skill])
+        free_count = max(0, capacity["freeCount"] - self._count_barred(skill, ()))
         return PlaceCounts(free_count, len(self._queue), capacity["waitMs"], 1000 * self.usual_seconds_of(skill))
 
     def describe(self) -> Message:
@@ -203,7 +233,7 @@ class Limiter:
         While others wait behind it, the work starts only if it has `margin` times the usual time left.
         """
         arrived_at = time.monotonic()
-        waits = self.is_full_for(claim.skill) and queue_max < math.inf
+        waits = not self._has_room(claim) and queue_max < math.inf
         usual = self._usual_by_skill[claim.skill]
 
         def check_time(wait: float, share: float, factor: float = 1) -> None:
@@ -219,67 +249,15 @@ class Limiter:
         await self.acquire(claim)
         check_time(time.monotonic() - arrived_at, SHARE_AT_ITS_TURN, margin if self._queue else 1)
 
-    @asynccontextmanager
-    async def run(self, scope: "Scope", queue_max: float = math.inf, held: Claim | None = None) -> AsyncIterator[None]:
-        """Holds a place, or takes over the one of `held`, and makes `scope` the running call."""
-        if held is None:
-            await self.reserve(scope.claim, scope.ends_at, queue_max)
-        else:
-            held.is_used = True
-            scope.claim = held
+    def note_start(self, claim: Claim) -> None:
+        claim.is_used = True
         self._used_at = now_ms()
         for watcher in self.watchers:
             watcher.note_start()
-        scope.limiter, scope.held_since = self, (started_at := time.monotonic())
-        token = running_scope.set(scope)
-        try:
-            yield
-        except asyncio.CancelledError:
-            scope.is_cancelled = True
-            raise
-        except Exception:
-            scope.has_failed = True
-            raise
-        finally:
-            self._set_lends(scope, 0)
-            scope.release()
-            for usual in (self._usual, self._usual_by_skill[scope.claim.skill]):
-                usual.record(scope.held, time.monotonic() - started_at, scope.is_cancelled)
-            self._admit()
-            scope.end()
-            running_scope.reset(token)
 
-
-@contextmanager
-def waiting(on_wait: Callable[[int], object] | None) -> Iterator[None]:
-    if on_wait is not None:
-        on_wait(1)
-    try:
-        yield
-    finally:
-        if on_wait is not None:
-            on_wait(-1)
-
-
-@asynccontextmanager
-async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
-    """Gives the handler's place to others while it waits, so that a call back to this agent cannot deadlock."""
-    if (scope := read_scope()) is None or scope.limiter is None:
-        with waiting_in_scope():
-            yield
-        return
-    scope.waits += 1
-    scope.release()
-    try:
-        with waiting_in_scope(), waiting(scope.on_wait):
-            yield
-    finally:
-        scope.waits -= 1
-        if resumes and scope.waits == 0 and not scope.is_over:
-            claim = Claim(skill=scope.claim.skill, is_lender=scope.lends > 0)
-            await scope.limiter.acquire(claim, True)
-            if scope.waits > 0 or scope.is_over or scope.held_since is not None:
-                scope.limiter.release(claim)
-            else:
-                scope.claim = claim
-                scope.held_since = time.monotonic()
+    def note_end(self, claim: Claim, held: float, took: float, is_cut_short: bool) -> None:
+        for usual in (self._usual, self._usual_by_skill[claim.skill]):
+            usual.record(held, took, is_cut_short)
+        self.admit()
+        if not self._holders and not self._queue:
+            self.stalls.has_stalled = False

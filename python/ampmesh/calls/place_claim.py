@@ -19,6 +19,8 @@ class Claim:
     is_used: bool = False
     skill: str | None = None
     """Skills that share their places keep their own durations."""
+    origins: tuple[str | None, ...] = ()
+    """Its caller, and the id of its trace. Either may have borrowed a place."""
     on_queued: Callable[[Callable[["Refusal"], None]], Callable[[], None]] | None = None
     """If it has to wait, this gets a function that refuses it. Its result is called when it leaves the queue."""
     is_lender: bool = False

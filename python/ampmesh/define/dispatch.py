@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..calls.incoming import Emit, Reported, SetQueued, describe_error
-from ..calls.limiter import Refusal, freeing_place
+from ..calls.limiter import Refusal
 from ..calls.values import to_json
 from ..connection.connection import Connection
 from ..protocol.auction.forms import BID_SKILL, TURN_SKILL
@@ -14,6 +14,7 @@ from ..thinking.accounts import Accounts
 from ..thinking.reports import THINKING_SKILL
 from ..work.tasks import Task
 from .auction.bidding import Bidding
+from .lending import freeing_place
 from .mail import from_content, to_content
 from .models import drop_nulls, json_schema
 from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool

@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import math
 import re
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
@@ -255,5 +254,5 @@ class Handlers:
 
 async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
-    with handling(Scope(math.inf, is_reaction=True, is_unbounded=True)):
+    with handling(Scope(is_reaction=True)):
         await call(function, event)

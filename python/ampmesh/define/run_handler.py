@@ -12,7 +12,7 @@ from ..calls.outgoing import OutgoingCalls, start_span
 from ..connection.connection import Connection
 from ..protocol.trace_context import AccountAddress, read_account, read_trace_context, write_account
 from ..thinking.reports import REPORT_SECONDS, TOTAL_MS, report_unknown
-from .scope import Scope, running_scope
+from .scope import Scope, living
 
 Value = TypeVar("Value")
 
@@ -31,16 +31,9 @@ class Unwanted(Exception):
 @contextmanager
 def handling(scope: Scope) -> Iterator[None]:
     """Makes `scope` the scope of a handler that holds no place."""
-    scope.traceparent = read_trace_context(scope.traceparent, None)[0] or start_span(None)[0]
-    token = running_scope.set(scope)
-    try:
+    traceparent = read_trace_context(scope.traceparent, None)[0] or start_span(None)[0]
+    with living(replace(scope, traceparent=traceparent)):
         yield
-    except Exception:
-        scope.has_failed = True
-        raise
-    finally:
-        scope.end()
-        running_scope.reset(token)
 
 
 class Reply(Generic[Value]):
@@ -53,21 +46,18 @@ class Reply(Generic[Value]):
 
     def __init__(self, connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> None:
         self._connection = connection
-        self._context = scope
+        self._life = scope.life
         self._account = read_account(scope.tracestate)
         self._costs: set[object] = set()
 
-        scope.ends_at = math.inf
-        scope.is_unbounded = True
-        scope.on_cost = self._note_cost
-        self.task = asyncio.ensure_future(self._run(run))
+        self.task = asyncio.ensure_future(self._run(replace(scope, ends_at=None, on_cost=self._note_cost), run))
 
     def drop(self, has_requester_left: bool = False) -> None:
         """Call it when the requester no longer waits."""
-        if self._context.is_unwanted:
+        if self._life.is_unwanted:
             return
 
-        self._context.is_unwanted = True
+        self._life.is_unwanted = True
         # Its error concerns nobody now.
         self.task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
         if has_requester_left or self._costs:
@@ -75,13 +65,13 @@ class Reply(Generic[Value]):
         elif not self.task.done():
             self._connection.spawn(self._linger()).add_done_callback(lambda _: self._cancel())
 
-    async def _run(self, run: Callable[[], Awaitable[Value]]) -> Value:
-        connection, scope = self._connection, self._context
+    async def _run(self, scope: Scope, run: Callable[[], Awaitable[Value]]) -> Value:
+        connection = self._connection
         stop_relay = None
         if self._account is not None:
             stop_relay = connection.reporter.relays.add(self._account, self._note_cost)
             relay = replace(self._account, requester=connection.did, heir=None)
-            scope.tracestate = write_account(relay, scope.tracestate)
+            scope = replace(scope, tracestate=write_account(relay, scope.tracestate))
 
         try:
             with handling(scope):
@@ -95,13 +85,13 @@ class Reply(Generic[Value]):
     def _note_cost(self, wait: object, is_open: bool) -> bool:
         """Returns whether the reply is cancelled. Any thread can call it."""
         (self._costs.add if is_open else self._costs.discard)(wait)
-        if is_open and self._context.is_unwanted:
+        if is_open and self._life.is_unwanted:
             self._cancel()
-        return self._context.is_cancelled
+        return self._life.is_cancelled
 
     def _cancel(self) -> None:
-        if not self.task.done() and not self._context.is_cancelled:
-            self._context.is_cancelled = True
+        if not self.task.done() and not self._life.is_cancelled:
+            self._life.is_cancelled = True
             self._connection.loop.call_soon_threadsafe(self.task.cancel)
 
     async def _linger(self) -> None:
@@ -135,7 +125,7 @@ async def while_wanted(
     if is_old and account is not None and not await _is_still_wanted(connection, account):
         raise Unwanted
 
-    seconds = scope.ends_at - time.monotonic()
+    seconds = math.inf if scope.ends_at is None else scope.ends_at - time.monotonic()
     reply = Reply(connection, scope, run)
     watching = connection.spawn(_until_closed(connection, account))
     watching.add_done_callback(lambda ended: None if ended.cancelled() else reply.drop(ended.result() == "lost"))
@@ -153,7 +143,7 @@ async def while_wanted(
         if timer is not None:
             timer.cancel()
 
-    if reply.task.cancelled() or (scope.is_unwanted and reply.task.exception()):
+    if reply.task.cancelled() or (scope.life.is_unwanted and reply.task.exception()):
         raise Unwanted
     return reply.task.result()
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
 from ..work.tracking import WorkTracker
+from .scope import Scope
 
 
 class Workload(WorkTracker):
@@ -20,6 +21,8 @@ class Workload(WorkTracker):
     def __init__(self) -> None:
         super().__init__()
         self.draining = asyncio.Event()
+        self.scopes: dict[Scope, None] = {}
+        """Those of the handlers that run for a call or a task."""
         self._count = 0
         self._idle = asyncio.Event()
         self._idle.set()

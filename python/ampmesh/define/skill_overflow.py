@@ -34,9 +34,11 @@ class SkillOverflow:
         self.vacancies = self._overflow.vacancies
         limiter.watchers.append(self.vacancies)
 
-    async def await_place(self, work: MovableWork | None, ends_at: float, queue_max: float) -> Claim:
+    async def await_place(
+        self, work: MovableWork | None, ends_at: float, queue_max: float, origins: tuple[str | None, ...] = ()
+    ) -> Claim:
         """Raises `Refusal` if the work has moved, or would end too late. Without `work`, it stays."""
-        claim = Claim(skill=self._skill, on_queued=None if work is None else partial(self._add, work))
+        claim = Claim(skill=self._skill, origins=origins, on_queued=None if work is None else partial(self._add, work))
         await self._limiter.reserve(claim, ends_at, queue_max)
 
         # Work that the stop might cut off does not begin, if another replica stays.

@@ -258,7 +258,7 @@ class Bidder:
             return Terms(float(bid.confidence), math.ceil(1000 * bid.seconds) or None, price)
         except Exception as error:
             if scope := read_scope():
-                scope.has_failed = True
+                scope.life.has_failed = True
             used_up = error if isinstance(error, AmpError) and error.code == "AMP-2102" else None
             if not (used_up and used_up.facts.get("isOfCoalition")):
                 log.exception("does not bid", extra={"agent": self._name})

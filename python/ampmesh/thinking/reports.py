@@ -54,6 +54,8 @@ class Reporter:
         self.replies: dict[Callable[[], object], str] = {}
         """By the function that ends the wait for a running reply: its account."""
         self.relays = Relays()
+        self.lost: dict[str, None] = {}
+        """The accounts that this agent has awaited in vain."""
         self._outgoing = outgoing
         self._connection = outgoing.connection
         self._answer_own = answer_own
@@ -72,7 +74,7 @@ class Reporter:
             return delivery
 
         # Without a budget, work that outlives its requester waits for it only once.
-        if account.id not in self._unreachable:
+        if account.id not in self._unreachable or (account.is_awaited and report["step"] == "ask"):
             return await deliver_and_note()
         self._connection.spawn(deliver_and_note())
         return "unreachable"
@@ -143,8 +145,8 @@ def heir_of(listed: Message) -> str:
 async def report_unknown(connection: Connection, scope: Scope | None = None) -> None:
     """Lists the running handler's agent as one whose spending is unknown. Any thread can call it."""
     scope = scope or read_scope()
-    if scope is not None and not scope.is_usage_unknown:
-        scope.is_usage_unknown = True
+    if scope is not None and not scope.life.is_usage_unknown:
+        scope.life.is_usage_unknown = True
         await report_lost(connection, scope.tracestate, connection.name)
 
 

@@ -4,20 +4,22 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from ..calls.limiter import freeing_place
 from ..calls.outgoing import OutgoingCalls
 from ..define.keyed.texts import warn_once
+from ..define.lending import freeing_place, holding_place
 from ..define.scope import read_scope, waiting_in_scope
 from ..protocol.trace_context import AccountAddress
-from ..protocol.wire import AmpError, Message, new_id
+from ..protocol.wire import AmpError, Message, new_id, remember
 from .reports import REPORT_SECONDS, TOTAL_MS
 
 KINDS = ("calls", "tokens", "cost")
 USED_UP_REASON = "The coalition's budget is used up"
 # No event tells that a budget can be asked again.
 RETRY_SECONDS = 2
+# The time in which a durable run continues on another replica after a crash.
+MOVE_SECONDS = 20
 
 
 @dataclass
@@ -39,7 +41,24 @@ class Thought:
 
         state = {"thought": self._id, "name": self.outgoing.connection.name, "spent": dict(self._spent)}
         flags = {"isUnknown": self.is_unknown, "isLimited": self.account.is_limited, "isCalling": self._is_calling}
-        return await self.outgoing.connection.reporter.send(self.account, {**state, **flags, "step": step})
+        account = replace(self.account, is_awaited=self._is_awaited)
+        return await self.outgoing.connection.reporter.send(account, {**state, **flags, "step": step})
+
+    @property
+    def _is_awaited(self) -> bool:
+        account = self.account
+        return account is not None and account.is_awaited and account.id not in self.outgoing.connection.reporter.lost
+
+    async def _await_move(self, account: AccountAddress) -> str:
+        """Work that outlives its account waits for it once."""
+        ends_at = time.monotonic() + MOVE_SECONDS
+        while self._is_awaited and time.monotonic() < ends_at:
+            await asyncio.sleep(RETRY_SECONDS)
+            if (state := await self.report("ask")) != "unreachable":
+                return state
+
+        remember(self.outgoing.connection.reporter.lost, account.id, None)
+        return "unreachable"
 
     async def admit(self) -> None:
         """Call it before each LLM call. Raises AMP-2102 if the requester's budget is used up, or cannot be asked."""
@@ -48,7 +67,10 @@ class Thought:
 
         unanswered = ("wait", "unreachable") if self.account.is_limited else ("wait",)
         ends_at = time.monotonic() + TOTAL_MS / 1000
-        if (state := await self.report("ask")) in unanswered:
+        if (state := await self.report("ask")) == "unreachable" and self._is_awaited:
+            async with freeing_place():
+                state = await self._await_move(self.account)
+        if state in unanswered:
             # The parts of a crashed requester must not hold the places that its next attempt needs.
             async with freeing_place():
                 while state in unanswered and time.monotonic() < ends_at:
@@ -92,7 +114,7 @@ async def thinking(outgoing: OutgoingCalls, account: AccountAddress | None) -> A
 
     reporting = spawn(report_regularly())
     try:
-        with waiting_in_scope(is_costly=True):
+        with waiting_in_scope(is_costly=True), holding_place():
             yield thought
     except asyncio.CancelledError:
         thought.is_unknown = True

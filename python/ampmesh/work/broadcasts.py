@@ -1,7 +1,6 @@
 """Lets a broadcast end once every agent has offered or declined, as in client/work/collect-offers.ts."""
 
 import asyncio
-import math
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -76,8 +75,8 @@ async def decline(connection: Connection, asked: Message) -> None:
 
 def open_scope(asked: Message) -> Scope:
     """A requester before 0.10.0 names no account and no deadline."""
-    scope = Scope(math.inf, asked.get("trace"), sender=asked["from"])
-    if isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
-        scope.ends_at = time.monotonic() + wait_ms / 1000
-        scope.tracestate = write_account(to_account_address(asked["from"], asked["id"]))
-    return scope
+    if not isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
+        return Scope(None, asked.get("trace"), sender=asked["from"])
+
+    tracestate = write_account(to_account_address(asked["from"], asked["id"]))
+    return Scope(time.monotonic() + wait_ms / 1000, asked.get("trace"), tracestate, asked["from"])

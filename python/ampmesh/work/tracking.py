@@ -37,21 +37,32 @@ class WorkTracker:
         name: str,
         deadline_at: float | None = None,
         judge: Callable[[Exception], tuple[Outcome, str]] = lambda error: ("failed", code_of(error)),
-    ) -> Iterator[None]:
-        """Counts the work of a `with` block. `judge` returns how an error counts, and its code."""
+    ) -> Iterator[Callable[[Exception], None]]:
+        """Counts the work of a `with` block. `judge` returns how an error counts, and its code.
+
+        The block gets a function that counts an error at once, before it has left the block.
+        """
+        is_counted = False
+
+        def count_error(error: Exception) -> None:
+            nonlocal is_counted
+            if not is_counted:
+                is_counted = True
+                self._record(name, *judge(error), str(error))
+
         key = object()
         self._tallies[name].started_at[key] = now_ms()
         self.on_change()
 
         try:
-            yield
+            yield count_error
             self._record(name, "done")
         except asyncio.CancelledError:
             if now_ms() + DEADLINE_SLACK_MS >= (deadline_at or math.inf):
                 self._record(name, "failed", "AMP-1505", "it missed its deadline")
             raise
         except Exception as error:
-            self._record(name, *judge(error), str(error))
+            count_error(error)
             raise
         finally:
             del self._tallies[name].started_at[key]

@@ -10,6 +10,7 @@ from ...calls.limiter import Limiter, Refusal
 from ...calls.place_claim import Claim
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
+from ...protocol.trace_context import read_trace_id
 from ...protocol.wire import Message, activity
 from ..run_handler import run_reply
 from ..scope import Scope
@@ -57,9 +58,9 @@ class Bidding:
         skill, handler = await self._admit(frame, request)
         limiter = handler.limiter
         bid = read_terms(request["terms"])
-        claim = Claim(read_number(request, "share", 0, 1), bid.time_ms, skill=skill.id)
+        claim = Claim(read_number(request, "share", 0, 1), bid.time_ms, skill=skill.id, origins=_list_origins(frame))
         hold_seconds = read_number(request, "holdMs", 0, HOLD_MS_MAX) / 1000
-        must_wait = limiter.is_full_for(skill.id)
+        must_wait = limiter.is_full_for(skill.id, claim.origins)
         idle_ms = limiter.describe()["idleMs"]
         coalition, bid_at = self._latest_bids.get(skill.id, ("", 0))
         is_untouched = coalition == frame.get("part", {}).get("coalition") and idle_ms > 1000 * (
@@ -99,7 +100,7 @@ class Bidding:
         limiter = handler.limiter
         ends_at = time.monotonic() + frame["timeoutMs"] / 1000
         reserve = limiter.reserve(claim, ends_at, handler.options.get("queue", QUEUE_DEFAULT), TICKET_MARGIN)
-        if not limiter.is_full_for(claim.skill):
+        if not limiter.is_full_for(claim.skill, claim.origins):
             await reserve
             return True
 
@@ -133,7 +134,7 @@ class Bidding:
             claim, used = held
             used.set_result(None)
             return claim
-        if limiter.is_full_for(frame["skill"]):
+        if limiter.is_full_for(frame["skill"], _list_origins(frame)):
             raise Refusal("overloaded", "its place was no longer held")
         return None
 
@@ -153,15 +154,13 @@ class Bidding:
     async def _make_bids(self, skill: Capability, frame: Message, request: Message) -> list[Terms | None]:
         """One bid for each input, or one for all parts."""
         inputs = request.get("inputs", [None])[:PARTS_MAX]
-        scope = Scope(
-            time.monotonic() + frame["timeoutMs"] / 1000, frame.get("trace"), tracestate=frame.get("tracestate")
-        )
-        scope.sender = frame["from"]
+        ends_at = time.monotonic() + frame["timeoutMs"] / 1000
+        scope = Scope(ends_at, frame.get("trace"), frame.get("tracestate"), frame["from"])
 
         async def bid() -> list[Terms | None]:
             bids: list[Terms | None] = []
             for at in range(0, len(inputs), CONCURRENT_BIDS_MAX):
-                if scope.is_unwanted:
+                if scope.life.is_unwanted:
                     break
                 some = inputs[at : at + CONCURRENT_BIDS_MAX]
                 bids += await asyncio.gather(
@@ -170,6 +169,10 @@ class Bidding:
             return bids
 
         return await run_reply(self._connection, scope, bid)
+
+
+def _list_origins(frame: Message) -> tuple[str | None, ...]:
+    return frame["from"], read_trace_id(frame.get("trace"))
 
 
 def _key_of(frame: Message, skill: str, ticket: str) -> tuple[object, ...]:

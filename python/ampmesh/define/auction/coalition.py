@@ -11,7 +11,6 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from ...apps.asking import Budget
-from ...calls.limiter import freeing_place
 from ...calls.outgoing import start_span
 from ...calls.values import encode
 from ...connection.connection import Connection
@@ -30,6 +29,7 @@ from ..journal.inner_records import open_inner_records
 from ..journal.recording import recorded
 from ..keyed.keyed import KeyOptions, check_key
 from ..keyed.texts import warn_once
+from ..lending import freeing_place
 from ..llm.meter import check_budget
 from ..rate_work import open_receipt
 from ..scope import read_scope

@@ -17,10 +17,10 @@ from ...protocol.auction.machine import OpenPart
 from ...protocol.wire import AmpError
 from ...thinking.accounts import Accounts
 from ..directory import Replica, list_agents, list_known_replicas
-from ..journal.journal import running_journal, running_step
 from ..keyed.keyed import KeyedCall, KeyOptions
 from ..keyed.texts import derive_id, without_none
 from ..rate_work import find_author
+from ..scope import Scope, in_scope
 from .links import Auction
 from .part_records import KeyedAward, PartRecords
 
@@ -104,11 +104,8 @@ class KeyedParts:
         return asyncio.shield(result)
 
     async def _open_call(self, part: OpenPart, award: KeyedAward) -> KeyedCall:
-        """It needs a task of its own. The call belongs to the requester's journal, but is none of its steps."""
+        """The call belongs to the requester's journal, but is none of its steps."""
         auction = self._auction
-        running_journal.set(self._records.journal)
-        running_step.set(None)
-
         tracestate = await self._accounts.lasting_tracestate(auction.account)
         head = {**auction.head, "tracestate": tracestate, "checked": True}
         request = Request(part.skill.name, part.input, auction.limit_seconds(may_think=True), head, auction.traceparent)
@@ -119,7 +116,8 @@ class KeyedParts:
             keeps_account=True,
             held=self._held,
         )
-        return KeyedCall(auction.connection, part.skill, request, options)
+        with in_scope(Scope(journal=self._records.journal)):
+            return KeyedCall(auction.connection, part.skill, request, options)
 
     async def _is_open(self, part: OpenPart, award: KeyedAward) -> bool:
         return await (await self._open_call(part, award)).is_open()

@@ -90,10 +90,13 @@ class IdleWatch:
         is_idle = bool(waits) and all(waits) and journal.writer.is_durable
         terms = {**_join_waits(waits), "pausesDeadline": is_idle and journal.may_wait}
         is_for_tool = not self.expects_replay and any(one.get("isForTool") for one in waits)
-        holds = self._can_hold and (is_for_tool or (is_idle and self._has_timeout(parents)))
+        is_needed = any(one.get("holdsCaller") for one in waits)
+        holds = self._can_hold and (is_needed or is_for_tool or (is_idle and self._has_timeout(parents)))
 
         if is_idle and not holds:
-            journal.suspend(terms)
+            # Another replica takes the account over at once.
+            moves = is_needed and journal.connection.workload.draining.is_set()
+            journal.suspend({**terms, "delayMs": 0} if moves else terms)
         elif holds or self.has_held.done():
             self._hold(terms, is_idle)
 

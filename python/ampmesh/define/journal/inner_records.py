@@ -3,8 +3,8 @@
 from typing import Any
 
 from ..keyed.texts import derive_id, to_text
-from .journal import Journal, Step, running_step
-from .recording import recording_journal
+from ..scope import Scope, peek_scope
+from .journal import Journal, Step
 from .step_records import start_of_inner_ids
 
 # The id of a record has at most 36 characters.
@@ -34,6 +34,6 @@ class InnerRecords:
 
 def open_inner_records(journal: Journal | None = None) -> InnerRecords | None:
     """Those of the step that records the running method of the agent. Outside a durable run there are none."""
-    journal = journal or recording_journal.get()
-    step = running_step.get()
-    return InnerRecords(journal, step) if journal and step else None
+    scope = peek_scope() or Scope()
+    journal = journal or scope.within
+    return InnerRecords(journal, scope.step) if journal and scope.step else None

@@ -3,12 +3,13 @@
 import asyncio
 import contextvars
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...protocol.wire import Message, now_ms
 from ...queue.queues import Attempt
 from ..keyed.texts import derive_id, from_text, to_text, warn_once
+from ..scope import Scope, in_scope, peek_scope
 from .idle import IdleWatch
 from .step_errors import Classes, describe_failure, rebuild_error
 from .step_order import StepOrder
@@ -74,14 +75,15 @@ class JournalInit:
 
 Act = Callable[[Step], Awaitable[Any]]
 
-running_journal: contextvars.ContextVar["Journal | None"] = contextvars.ContextVar("running_journal", default=None)
-running_step: contextvars.ContextVar[Step | None] = contextvars.ContextVar("running_step", default=None)
-
 
 def read_journal() -> "Journal | None":
     """Background work that outlives a finished handler is not recorded."""
-    journal = running_journal.get()
+    journal = scope.journal if (scope := peek_scope()) else None
     return None if journal is None or journal.is_finished else journal
+
+
+def read_step() -> Step | None:
+    return scope.step if (scope := peek_scope()) else None
 
 
 class Journal:
@@ -121,14 +123,13 @@ class Journal:
 
     def start(self, work: Awaitable[Any]) -> asyncio.Future[Any]:
         """Runs `work` as a task whose steps belong to this journal."""
-        token = running_journal.set(self)
-        task = asyncio.ensure_future(work)
-        running_journal.reset(token)
-        return task
+        with in_scope(Scope(journal=self)):
+            return asyncio.ensure_future(work)
 
     def is_outside(self, context: contextvars.Context, parents: set[Step | None]) -> bool:
         """Whether `context` is that of the handler's own code, in one of these steps or in none."""
-        return context.get(running_journal) is self and context.get(running_step) in parents
+        scope = context.copy().run(peek_scope)
+        return scope is not None and scope.journal is self and scope.step in parents
 
     async def run(self, request: StepRequest, act: Act) -> Any:
         """Returns or raises what was recorded for this step. Otherwise runs it, and records its outcome."""
@@ -136,12 +137,11 @@ class Journal:
         step = self._open(request)
         self.idle.running[step] = None
         self.idle.notice()
-        token = running_step.set(step)
 
         try:
-            return await (self._perform(step, act) if step.text is None else self._replay(step, step.text))
+            with in_scope(replace(peek_scope() or Scope(), step=step)):
+                return await (self._perform(step, act) if step.text is None else self._replay(step, step.text))
         finally:
-            running_step.reset(token)
             self.order_in(step.parent).drop(step.order)
             step.ended.set()
             del self.idle.running[step]
@@ -208,7 +208,7 @@ class Journal:
             order.close()
 
     def _open(self, request: StepRequest) -> Step:
-        parent = running_step.get()
+        parent = read_step()
         scope = parent.id if parent else self.init.root
         id, match = self.init.recorded.identify(scope or self.attempt.id, request.name, request.input)
         known = self.init.recorded.notes.get(id, {})

@@ -1,7 +1,6 @@
 """Declares how a call with a key records the methods of an agent. A test fails for a method without a declaration."""
 
 import asyncio
-import contextvars
 import dataclasses
 import functools
 import importlib
@@ -13,8 +12,9 @@ from typing import Any, TypeVar, cast
 
 from ...calls.values import FileData, show
 from ...connection.node import Node
+from ..scope import Scope, in_scope, peek_scope
 from ..typed import Part, Topic
-from .journal import Journal, Step, StepRequest, read_journal, running_journal
+from .journal import Step, StepRequest, read_journal
 
 Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
@@ -47,9 +47,6 @@ STORED_MODULES = {
     "ampmesh.decisions.votes": "ampmesh.votes",
 }
 
-recording_journal: contextvars.ContextVar[Journal | None] = contextvars.ContextVar("recording_journal", default=None)
-"""The journal that records the running method of the agent."""
-
 
 def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Method], Method]:
     """Records an `async` method as one step, which its arguments identify. It may return data and our dataclasses.
@@ -70,13 +67,8 @@ def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Met
 
             async def act(step: Step) -> Any:
                 # The calls that the method makes are no steps of their own.
-                token = running_journal.set(None)
-                recording = recording_journal.set(journal)
-                try:
+                with in_scope(dataclasses.replace(peek_scope() or Scope(), journal=None, within=journal)):
                     result = await method(*given, **named)
-                finally:
-                    running_journal.reset(token)
-                    recording_journal.reset(recording)
                 step.note["summary"] = "" if result is None else summarize(result)
                 return _pack(result)
 

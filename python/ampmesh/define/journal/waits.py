@@ -4,11 +4,11 @@ import asyncio
 import math
 from typing import Any
 
-from ...calls.limiter import freeing_place
 from ...connection.connection import Connection
 from ...decisions.approvals import ask_person
 from ...protocol.wire import Message, now_ms
 from ..keyed.texts import derive_id
+from ..lending import freeing_place
 from ..typed import misuse
 from .idle import DELAY_MS_MAX
 from .journal import Journal, Step, StepRequest

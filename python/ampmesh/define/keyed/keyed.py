@@ -12,7 +12,7 @@ from ...connection.connection import Connection
 from ...protocol.wire import AmpError, Message, new_id
 from ...queue.queues import TRANSIENT, WAIT_MS, Queue
 from ..journal.idle import DELAY_MS_MAX
-from ..journal.journal import read_journal, running_step
+from ..journal.journal import read_journal, read_step
 from ..typed import Skill, misuse
 from .live import NEEDS_RELEASE, LiveReader, notify
 from .texts import derive_id, from_text, is_unsupported, queue_of_state, to_text, warn_once, without_none
@@ -36,6 +36,8 @@ class KeyOptions:
     """For a part: the only agent, or identity, that may take it."""
     keeps_account: bool = False
     """The call waits for its account, instead of outliving it."""
+    holds_caller: bool = False
+    """The calling handler must stay in memory, because the call asks its account."""
     may_wait: bool = False
     """The deadline is a default, and pauses while the call is suspended."""
     held: tuple[str, ...] = ()
@@ -76,7 +78,7 @@ class KeyedCall:
         self._options = options
         self._queue = Queue(connection, queue_of_state(skill.state.name))
         self._journal = read_journal()
-        self._step = running_step.get() if self._journal and self._journal.writer.is_durable else None
+        self._step = read_step() if self._journal and self._journal.writer.is_durable else None
         self._is_stored = False
 
         self._is_lasting = bool(options.idempotency_key or self._step)
@@ -104,7 +106,11 @@ class KeyedCall:
         except (AmpError, asyncio.TimeoutError, asyncio.CancelledError) as error:
             is_restart = isinstance(error, AmpError) and error.facts.get("kind") == "stream-restarted"
             continues = is_restart or (self._journal is not None and self._journal.will_resume)
-            if not continues and (self._may_cancel or isinstance(error, asyncio.CancelledError)):
+            if (
+                not continues
+                and not self._is_left_to_keepers
+                and (self._may_cancel or isinstance(error, asyncio.CancelledError))
+            ):
                 self._connection.spawn(self._cancel(adding))
             raise self._explain(error) from None
         finally:
@@ -119,6 +125,12 @@ class KeyedCall:
 
         await self._reader.finish(reply["value"])
         return {"name": reply["name"], "value": None}
+
+    @property
+    def _is_left_to_keepers(self) -> bool:
+        """After a stop, only the keepers know whether another run waits for the same call."""
+        is_stopped = self._journal is not None and self._journal.attempt.refused == "stopped"
+        return bool(is_stopped and self._options.idempotency_key and self._step and self._step.wait)
 
     async def is_open(self) -> bool:
         """Whether the keepers confirm that the call with this idempotency key has not ended."""
@@ -216,7 +228,8 @@ class KeyedCall:
     def _suspend_caller(self, is_for_tool: bool = False) -> None:
         """A handler whose call is suspended needs no worker either."""
         if self._journal and self._step:
-            self._journal.wait(self._step, call={"queue": self._queue.name, "id": self._id}, isForTool=is_for_tool)
+            call = {"queue": self._queue.name, "id": self._id}
+            self._journal.wait(self._step, call=call, isForTool=is_for_tool, holdsCaller=self._options.holds_caller)
 
     async def _read_status(self) -> Message:
         """It is empty if the keepers do not say."""

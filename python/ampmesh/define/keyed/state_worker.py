@@ -10,7 +10,8 @@ from functools import partial
 from typing import Any
 
 from ...calls.incoming import Reported, describe_error
-from ...calls.limiter import Refusal, waiting
+from ...calls.limiter import Refusal
+from ...calls.place import waiting
 from ...connection.connection import Connection
 from ...connection.heartbeats import sending_heartbeats
 from ...connection.keys import read_state_key

@@ -1,0 +1,64 @@
+"""`task.scope()`: lets a task or a thread that several requests share work for one of them."""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from ..protocol.wire import AmpError
+from .scope import Scope, in_scope, peek_scope
+
+
+@contextmanager
+def enter_scope(scope: Scope) -> Iterator[None]:
+    """The request's cancellation ends the block with an error, so that a shared task survives it."""
+    ambient = peek_scope()
+    # Inside one of the handler's own steps, that step still applies.
+    own = ambient if ambient is not None and ambient.life is scope.life else scope
+    interrupt = _Interrupt(find_current_task())
+
+    scope.life.on_cancel.append(interrupt.request)
+    try:
+        with in_scope(own):
+            yield
+    except asyncio.CancelledError:
+        if not scope.life.is_cancelled or interrupt.is_cancelled_by_others:
+            raise
+        raise AmpError("AMP-1407", "The request of this work was cancelled.", {"kind": "cancelled"}) from None
+    finally:
+        scope.life.on_cancel.remove(interrupt.request)
+        interrupt.end()
+
+
+def find_current_task() -> "asyncio.Task[object] | None":
+    try:
+        return asyncio.current_task()
+    except RuntimeError:
+        # The thread has no event loop.
+        return None
+
+
+class _Interrupt:
+    """Cancels the present `await` of a task, as `asyncio.timeout` does."""
+
+    def __init__(self, task: "asyncio.Task[object] | None") -> None:
+        self._task = task
+        self._has_cancelled = False
+
+    @property
+    def is_cancelled_by_others(self) -> bool:
+        # Python 3.10 does not count cancellations.
+        return bool(getattr(self._task, "cancelling", int)() > self._has_cancelled)
+
+    def request(self) -> None:
+        """Any thread can call it."""
+        if self._task is not None:
+            self._task.get_loop().call_soon_threadsafe(self._cancel)
+
+    def end(self) -> None:
+        if self._has_cancelled:
+            getattr(self._task, "uncancel", int)()
+        self._task = None
+
+    def _cancel(self) -> None:
+        if self._task is not None:
+            self._has_cancelled = self._task.cancel()
