@@ -2,6 +2,7 @@
 import type { Spending } from '../../protocol/budget/spending.ts';
 import type { Usage } from '../../protocol/models/thinking.ts';
 import type { WorkReceipt } from './receipts.ts';
+import type { RequestOptions } from './request/types.ts';
 
 /** A part for the agents that fit a description best. A plain text is both the description and the input. */
 export type DescribedPart =
@@ -30,7 +31,7 @@ export interface RefusedResult {
   readonly error?: { readonly name: string; readonly message: string };
 }
 
-export interface CoalitionOptions<Parts, Self> {
+export interface CoalitionOptions<Parts, Self> extends RequestOptions {
   readonly goal: string;
   readonly parts: Parts;
   /** No further LLM call starts once `usage` has reached it. */

@@ -47,6 +47,8 @@ export const queueLimits = {
   undoMs: 3_600_000,
   /** How long a call that has failed or waited is kept, unless its queue sets `keepMs`. Workflow runs last as long. */
   historyMs: 7 * 86_400_000,
+  /** A user's answer to a stored question, as JSON. With its escapes, it fits a request. */
+  answerLengthMax: 16_000,
   /** The approvals, and the other calls, that one call waits for at once. */
   waitsMax: 100,
   delayMsMax: 366 * 86_400_000,
@@ -247,7 +249,16 @@ export const queueRequests = {
     fencing: f.count.optional(),
     from: f.count.optional(),
     waited: f.count.optional(),
+    /** Waits instead until the stored questions to this listener are not the `known` ones. */
+    questions: z.strictObject({ listener: word, known: z.array(word).max(queueLimits.waitsMax) }).optional(),
     waitMs,
+  }),
+  /** Answers a stored question below the call `id` with JSON text. Without `value`, it declines. */
+  answer: z.strictObject({
+    id: word,
+    listener: word,
+    question: word,
+    value: z.string().max(queueLimits.answerLengthMax).optional(),
   }),
   /** A call and its steps. Without `id`, the calls that wait and those that have ended lately. */
   history: z.strictObject({ id: word.optional(), after: word.optional() }),

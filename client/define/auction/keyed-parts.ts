@@ -2,6 +2,7 @@
  * Runs the parts with a key. The auction only chooses the winner. The keepers then hold the call, and move it among that
  * winner's replicas. If none is left, a further auction looks for another agent, which starts afresh.
  */
+import { writeOrigin } from '../../../protocol/calls/index.ts';
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { makeId, sleep } from '../../connection/index.ts';
 import type { Caller } from '../call-skills.ts';
@@ -91,12 +92,17 @@ export class KeyedParts {
     return result.promise;
   }
 
-  async #call(part: OpenPart, award: KeyedAward, { head, limitAt }: AuctionTerms, signal: AbortSignal) {
+  async #call(
+    part: OpenPart,
+    award: KeyedAward,
+    { head, origin, limitAt }: AuctionTerms,
+    signal: AbortSignal,
+  ) {
     const { within, held, account } = this.#init;
     const { skill, input: value } = part;
     const request = {
       ...head,
-      tracestate: await account.lastingTracestate(),
+      tracestate: writeOrigin(origin, this.#caller.agent.did, await account.lastingTracestate()),
       skill: skill.name,
       value,
       checked: true,

@@ -15,7 +15,7 @@ import { failureOf } from '../../calls/index.ts';
 import { type Delivered, makeId, waitFor } from '../../connection/index.ts';
 import { fromContent, toContent } from '../call-by-mail.ts';
 import type { SkillReplica } from '../directory.ts';
-import type { Auction } from './auction.ts';
+import { type Auction, headOf } from './auction.ts';
 import type { OpenPart } from './open-part.ts';
 import { unlimitedMs } from './part-work.ts';
 
@@ -182,8 +182,8 @@ export class MailSeat {
   }
 
   #send(outgoing: OutgoingWork): string {
-    const { agent, id: space, head } = this.#auction;
-    const { credential, traceparent: trace, tracestate } = head;
+    const { agent, id: space } = this.#auction;
+    const { credential, traceparent: trace, tracestate } = headOf(this.#auction, { fencing: 1 });
     const draft = writeWork(outgoing);
     const facts = JSON.parse(JSON.stringify({ checked: true, credential, trace, tracestate }));
     const id = makeId();

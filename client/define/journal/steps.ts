@@ -5,6 +5,7 @@ import { parseFrame } from '../../calls/index.ts';
 import { toText } from '../keyed/texts.ts';
 import { fail } from '../options.ts';
 import { pullItems, StreamLeft } from '../pull-items.ts';
+import { describeHead, relayResponse } from '../relay-response.ts';
 import { hasAmbientScope, runInScope, type Scope } from '../scope.ts';
 import type { StepInit, StepWork } from '../types.ts';
 import type { Journal } from './journal.ts';
@@ -131,10 +132,11 @@ export async function recordItems<Item>(
 const isLeft = (error: unknown) => error instanceof StreamLeft || Object(error).name === 'AbortError';
 
 /** A form's parts stand for its body, because their boundary is random. JSON stands for itself in any order of keys. */
-async function describeRequest(
+export async function describeRequest(
   request: Request,
+  url = request.url,
 ): Promise<Pick<StepRequest<never>, 'input' | 'canonicalInput'>> {
-  const { method, url, headers } = request;
+  const { method, headers } = request;
   const type = headers.get('content-type') ?? '';
   if (type.startsWith('multipart/form-data')) {
     const [form] = await Promise.allSettled([request.clone().formData()]);
@@ -157,58 +159,19 @@ export async function fetchAsStep(scope: KeyedScope, ...given: Parameters<typeof
   // A path or a query may hold a token.
   const note = { kind: 'fetch', name: `${request.method} ${new URL(request.url).origin}` };
   const described = { name: 'fetch', note, ...(await describeRequest(request)) };
-  const head = Promise.withResolvers<ResponseInit>();
-  const left = new AbortController();
-  let sink!: ReadableStreamDefaultController<Uint8Array>;
-  let failure: { readonly error: unknown } | undefined;
-  const body = new ReadableStream<Uint8Array>(
-    {
-      start(controller) {
-        sink = controller;
-      },
-      pull: failIfDrained,
-      async cancel(reason) {
-        left.abort(reason);
-        await Promise.allSettled([recorded]);
-      },
-    },
-    { highWaterMark: 0 },
-  );
-
-  /** An error discards queued chunks. LLM clients abort a stream after its last event, so a record often ends with one. */
-  function failIfDrained(): void {
-    if (failure !== undefined && sink.desiredSize === 0) sink.error(failure.error);
-  }
-
-  function onPart(part: ResponseInit | Uint8Array): void {
-    if (!ArrayBuffer.isView(part)) head.resolve(part);
-    else if (!left.signal.aborted) sink.enqueue(part);
-  }
 
   // The body is read even if the handler ignores it, because only a whole response is recorded.
-  const recorded = recordItems(scope, described, onPart, async (step, { add }) => {
-    if (!request.headers.has('idempotency-key')) request.headers.set('idempotency-key', step.id);
-    const response = await fetch(request, {
-      signal: AbortSignal.any([request.signal, scope.signal, left.signal]),
-    });
-    const headers = [...response.headers].filter(([name]) => name !== 'set-cookie');
+  return relayResponse((onPart, left) =>
+    recordItems(scope, described, onPart, async (step, { add }) => {
+      if (!request.headers.has('idempotency-key')) request.headers.set('idempotency-key', step.id);
+      const response = await fetch(request, {
+        signal: AbortSignal.any([request.signal, scope.signal, left]),
+      });
 
-    await add({ status: response.status, statusText: response.statusText, headers });
-    for await (const chunk of response.body ?? []) await add(chunk);
-  });
-  recorded.then(
-    () => left.signal.aborted || sink.close(),
-    (error: unknown) => {
-      head.reject(error);
-      failure = { error };
-      failIfDrained();
-    },
+      await add(describeHead(response));
+      for await (const chunk of response.body ?? []) await add(chunk);
+    }),
   );
-
-  const init = await head.promise;
-  const isStream = /event-stream|ndjson/.test(new Headers(init.headers).get('content-type') ?? '');
-  if (!isStream) await recorded;
-  return new Response([204, 205, 304].includes(init.status!) ? null : body, init);
 }
 
 /** Steps inside a step get ids of their own, since they do not run again once the outer one is recorded. */

@@ -1,4 +1,5 @@
 /** What the rest of a node learns about calls with a key. */
+import { questionMark } from '../../../protocol/calls/index.ts';
 import type { EndedKeyedCall } from '../../../protocol/queue/index.ts';
 import type { AskedApproval, QueueRequest } from '../../../protocol/queue/requests.ts';
 import type { ReportAnswer } from '../../../protocol/queue/task-record.ts';
@@ -23,6 +24,7 @@ export function observeAnswer(events: KeyedEvents, request: QueueRequest, { item
     if (!Array.isArray(asked) || !('approvals' in task)) continue;
 
     for (const approval of task.approvals ?? [])
-      if (asked.includes(approval.id)) events.onApproval?.(approval);
+      if (asked.includes(approval.id) && approval.opinions?.[questionMark] === undefined)
+        events.onApproval?.(approval);
   }
 }

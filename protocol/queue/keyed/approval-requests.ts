@@ -6,6 +6,7 @@ import { AnswerPage, type QueueAnswer, type QueueCall } from '../queue-call.ts';
 import type { QueueWith } from '../requests.ts';
 import type { CallApproval, TaskWait } from '../task-record.ts';
 import type { KeyedQueue } from './keyed-queue.ts';
+import { isUserQuestion } from './stored-questions.ts';
 
 export function listApprovals(
   books: readonly KeyedQueue[],
@@ -49,6 +50,7 @@ function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: num
     for (const task of book.blocked) {
       const wait = task.wait!;
       for (const { timeoutMs = Infinity, options = [], ...asked } of wait.approvals) {
+        if (isUserQuestion(asked)) continue;
         if (!mayDecide(call, wait) && !isNamed(call, asked.opinions)) continue;
 
         const why = `the key "${task.key}" of ${book.name} waits`;

@@ -3,8 +3,8 @@
  * the leader's memory. A worker sends them again to a new leader, and the committed result has them all.
  */
 import { AnswerPage, type QueueCall } from '../queue-call.ts';
-import type { QueueWith } from '../requests.ts';
-import type { CallFollowed, TaskRecord } from '../task-record.ts';
+import { type QueueWith, queueLimits } from '../requests.ts';
+import type { CallFollowed, StoredQuestion, TaskRecord } from '../task-record.ts';
 
 interface Stream {
   readonly fencing: number;
@@ -17,6 +17,8 @@ interface Follower extends QueueWith<'follow'> {
   readonly untilMs: number;
 }
 
+type ListQuestions = (root: TaskRecord, listener: string) => readonly StoredQuestion[];
+
 /** The characters of all streams. Beyond that, the oldest stream is dropped. */
 const lengthMax = 32 * 1024 * 1024;
 const chunkOverhead = 32;
@@ -26,10 +28,12 @@ export class LiveStreams {
   readonly #streams = new Map<TaskRecord, Stream>();
   readonly #followers = new Map<TaskRecord, Map<string, Follower>>();
   readonly #answer: (call: QueueCall, followed: CallFollowed) => void;
+  readonly #listQuestions: ListQuestions;
   #length = 0;
 
-  constructor(answer: (call: QueueCall, followed: CallFollowed) => void) {
+  constructor(answer: (call: QueueCall, followed: CallFollowed) => void, listQuestions: ListQuestions) {
     this.#answer = answer;
+    this.#listQuestions = listQuestions;
   }
 
   /** Returns the number of chunks that the stream has, after which the worker continues. */
@@ -64,8 +68,7 @@ export class LiveStreams {
 
     for (const [id, follower] of followers ?? []) {
       const followed = this.#describe(task, follower);
-      const hasNews = followed.chunks.length > 0 || (followed.wait?.fencing ?? 0) > (follower.waited ?? 0);
-      if (!hasNews && !followed.hasEnded && atMs < follower.untilMs) continue;
+      if (!hasNews(followed, follower) && !followed.hasEnded && atMs < follower.untilMs) continue;
 
       followers!.delete(id);
       this.#answer(follower.call, followed);
@@ -94,6 +97,7 @@ export class LiveStreams {
       fencing,
       chunks: page.items as string[],
       hasEnded: task.endedAt !== undefined,
+      questions: follower.questions && this.#pageQuestions(task, follower.questions.listener),
       hasWaited: task.wait !== undefined || task.after !== undefined,
       wait: isWaiting
         ? { fencing: task.wait!.serial ?? task.fencing, approvals, keepsWorker, problem: task.wait!.problem }
@@ -101,8 +105,24 @@ export class LiveStreams {
     };
   }
 
+  /** Further questions follow once these are answered. */
+  #pageQuestions(task: TaskRecord, listener: string): readonly StoredQuestion[] {
+    const page = new AnswerPage();
+    for (const question of this.#listQuestions(task, listener).slice(0, queueLimits.waitsMax))
+      if (!page.isFull) page.add(question);
+    return page.items as StoredQuestion[];
+  }
+
   #drop(task: TaskRecord): void {
     this.#length -= this.#streams.get(task)?.length ?? 0;
     this.#streams.delete(task);
   }
+}
+
+function hasNews({ chunks, wait, questions = [] }: CallFollowed, follower: Follower): boolean {
+  if (follower.questions === undefined)
+    return chunks.length > 0 || (wait?.fencing ?? 0) > (follower.waited ?? 0);
+
+  const { known } = follower.questions;
+  return questions.length !== known.length || questions.some(({ id }) => !known.includes(id));
 }

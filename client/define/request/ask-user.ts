@@ -1,0 +1,127 @@
+/** `self.askUser`: asks the nearest caller that takes questions. */
+import * as z from 'zod';
+import { type ListenerAddress, questionMark } from '../../../protocol/calls/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Agent } from '../../connection/index.ts';
+import { askUp } from '../../request/index.ts';
+import type { Journal } from '../journal/journal.ts';
+import { askDurably } from '../journal/waits.ts';
+import { deriveId } from '../keyed/texts.ts';
+import { llmShape } from '../llm/open-llm.ts';
+import { checkOptions, milliseconds } from '../options.ts';
+import { parse, toJsonSchema } from '../schema.ts';
+import { type HandlerRequest, readScope, type Scope, signalIn, waitIn } from '../scope.ts';
+import { type RequestReader, readRequest } from './read-request.ts';
+import type { AskUserInit } from './types.ts';
+
+interface Asker extends RequestReader {
+  readonly agent: Agent;
+  /** Aborted when the agent stops. */
+  readonly signal: AbortSignal;
+}
+
+interface Asked {
+  readonly text: string;
+  readonly schema: Record<string, unknown> | undefined;
+  readonly refusal: string | undefined;
+}
+
+export const askUserShape = {
+  question: z.string().min(1).max(8_000),
+  schema: llmShape.schema,
+  timeoutMs: milliseconds.optional(),
+};
+
+const triesMax = 3;
+const anyText = z.string();
+
+export async function askUser(asker: Asker, text: string, init: AskUserInit = {}): Promise<unknown> {
+  checkOptions('askUser', { question: text, ...init }, askUserShape);
+  const { schema = anyText, timeoutMs } = init;
+
+  const scope = readScope(asker.scope);
+  const request = readRequest(asker);
+  const { listener, lostAt } = request?.origin ?? {};
+  if (scope === undefined || request === undefined || !listener?.takesQuestions) {
+    const why = lostAt
+      ? `${lostAt} is older than 0.12.0, and passes no question on`
+      : 'no caller has `onQuestion`';
+    asker.hint(`\`askUser\` of ${asker.agent.name} returns \`undefined\`, because ${why}.`);
+    return undefined;
+  }
+
+  const terms = { asker, scope, request, listener, timeoutMs };
+  let refusal: string | undefined;
+  for (let count = 1; ; count++) {
+    const answer = await askOnce(terms, { text, schema: toJsonSchema(schema), refusal });
+    if (answer === undefined) return undefined;
+
+    try {
+      return await parse('The answer', schema, answer);
+    } catch (error) {
+      if (count === triesMax || !(error instanceof AmpError)) throw error;
+      refusal = error.what;
+    }
+  }
+}
+
+interface AskTerms {
+  readonly asker: Asker;
+  readonly scope: Scope;
+  readonly request: HandlerRequest;
+  readonly listener: ListenerAddress;
+  readonly timeoutMs: number | undefined;
+}
+
+async function askOnce(terms: AskTerms, asked: Asked): Promise<unknown> {
+  const { journal, step: parent } = terms.scope;
+  if (journal === undefined) return askLive(terms, identify(terms.request, asked), asked);
+  if (terms.listener.readsStored && journal.writer.isDurable) return askStored(terms, journal, asked);
+
+  const request = { parent, name: 'question', input: asked, note: { kind: 'approval', name: asked.text } };
+  const recorded = await journal.run(request, async (step) => ({
+    answer: await askLive(terms, step.id, asked),
+  }));
+  return recorded.answer;
+}
+
+async function askLive({ asker, scope, listener, timeoutMs }: AskTerms, id: string, asked: Asked) {
+  const { agent } = asker;
+  const late = new AbortController();
+  const timer = timeoutMs && setTimeout(() => late.abort(), timeoutMs);
+  const signal = signalIn(scope, asker.signal, late.signal);
+
+  try {
+    return await waitIn(scope, 'person', () =>
+      askUp(agent, listener, { id, from: agent.name, ...asked }, signal),
+    );
+  } catch (error) {
+    if (late.signal.aborted && error === late.signal.reason) return undefined;
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The keepers hold the question as an approval with a mark, and the run is suspended. */
+async function askStored({ scope, listener, timeoutMs }: AskTerms, journal: Journal, asked: Asked) {
+  const { text: question, ...form } = asked;
+  const opinions = { [questionMark]: JSON.stringify({ listener: listener.id, ...form }) };
+
+  journal.idle.release();
+  const { verdict, reason } = await askDurably(
+    journal,
+    scope.step,
+    { question, opinions, timeoutMs },
+    { scope },
+  );
+  return verdict === 'approve' && reason !== undefined ? (JSON.parse(reason) ?? undefined) : undefined;
+}
+
+/** Another attempt at the same part gets the same answers. Equal questions of other work do not. */
+function identify({ asker }: HandlerRequest, asked: Asked): string {
+  const content = JSON.stringify(asked);
+  const count = (asker.counts.get(content) ?? 0) + 1;
+  asker.counts.set(content, count);
+  return deriveId(asker.id, content, count);
+}

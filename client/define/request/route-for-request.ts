@@ -1,0 +1,101 @@
+/** Sends a call with its user and its listener. A default timeout waits while a question below it is open. */
+import { type Origin, toRunId, writeOrigin } from '../../../protocol/calls/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { type CallRequest, startSpan } from '../../calls/index.ts';
+import { type Agent, makeId } from '../../connection/index.ts';
+import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
+import { deriveId } from '../keyed/texts.ts';
+import { type Scope, signalIn } from '../scope.ts';
+import { addUser, openListener, takesQuestions } from './open-listener.ts';
+import { canReadStored, followStoredQuestions } from './stored-questions.ts';
+
+type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
+
+export interface RequestRouteInit {
+  readonly agent: Agent;
+  readonly hint: (line: string) => void;
+  readonly scope: Scope | undefined;
+  readonly inherited: Origin | undefined;
+  /** The name of the called skill's state. */
+  readonly state: string | undefined;
+  /** The usual timeout. The worker gets an hour instead, and this one begins again with each question. */
+  readonly quietMs: number;
+}
+
+export function routeForRequest(route: Route, init: RequestRouteInit): Route {
+  const { agent, hint, scope, state } = init;
+
+  function send(origin: Origin | undefined, request: CallRequest, options: CallOptions): Promise<CallOutput> {
+    const call = toRunId(options.within?.step.id ?? makeId());
+    const own = origin && { ...origin, listener: origin.listener && { ...origin.listener, call } };
+    const { traceparent = startSpan(undefined).trace } = request;
+    const tracestate = writeOrigin(own, agent.did, request.tracestate);
+    return route({ ...request, traceparent, tracestate }, { ...options, origin });
+  }
+
+  async function sendListening(origin: Origin | undefined, request: CallRequest, options: CallOptions) {
+    const { key, idempotencyKey, within, onQuestion, sharedKey } = options;
+    const ownId =
+      idempotencyKey && deriveId(request.skill, origin?.pass?.user ?? '', key ?? '', idempotencyKey);
+    const lastingId = key === undefined ? undefined : ownId || within?.step.id;
+    const stored = options.readsStored &&
+      state &&
+      onQuestion && { agent, hint, state, sharedKey, onQuestion };
+    const readsStored = stored ? await canReadStored(stored) : false;
+
+    const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && key === undefined;
+    const clock = hasClock ? startClock(request.skill, init.quietMs) : undefined;
+    const ended = new AbortController();
+    const onAsking = () => clock?.restart();
+    const own = await openListener(options, { agent, hint, scope, origin, lastingId, readsStored, onAsking });
+
+    function onAccepted(id: string): void {
+      options.onAccepted?.(id);
+      if (stored && readsStored)
+        followStoredQuestions(stored, id, own.origin.listener.id, ended.signal).catch((error) =>
+          ended.abort(error),
+        );
+    }
+
+    try {
+      const signal = signalIn(undefined, clock?.signal ?? ended.signal, request.signal);
+      return await send(own.origin, { ...request, signal }, { ...options, onAccepted });
+    } finally {
+      clock?.stop();
+      ended.abort(callEnded);
+      own.close();
+    }
+  }
+
+  return async (request, options) => {
+    const named = await addUser(agent, init.inherited, options.user);
+    // Nobody waits for a submitted call.
+    const origin = options.isSubmitted ? named && { ...named, listener: undefined } : named;
+
+    // Questions pass through each caller that a crash would end, so that they end with it.
+    const survivesCrash = options.key !== undefined && options.within?.journal.writer.isDurable === true;
+    const isRelaying = origin?.listener?.takesQuestions === true && !survivesCrash;
+    const isListening = isRelaying || (options.onEvent ?? options.onQuestion) !== undefined;
+    return (isListening ? sendListening : send)(origin, request, options);
+  };
+}
+
+/** An abort without a reason would build an exception for each call. */
+const callEnded = new Error('The call has ended.');
+
+function startClock(skill: string, quietMs: number) {
+  const late = new AbortController();
+  const what = `${skill} neither finished nor asked a question within ${quietMs} ms.`;
+  const facts = { outcome: 'unknown', kind: 'deadline' };
+  const expire = () => late.abort(new AmpError('AMP-1505', what, facts, undefined, 'Raise `timeoutMs`.'));
+  let timer = setTimeout(expire, quietMs);
+
+  return {
+    signal: late.signal,
+    restart(): void {
+      clearTimeout(timer);
+      timer = setTimeout(expire, quietMs);
+    },
+    stop: () => clearTimeout(timer),
+  };
+}
