@@ -2,6 +2,7 @@
  * Implements a monotonic `Clock` on the system time. It follows forward jumps of the wall clock, such as after sleep or
  * a correction. If the wall clock is set back significantly, it stays ahead and calls `onAhead`.
  */
+import { uptime } from 'node:os';
 import type { Clock } from '../../protocol/ports.ts';
 
 /** The longest delay `setTimeout` takes without firing at once (2^31 - 1 ms); longer ones are chained. */
@@ -11,12 +12,17 @@ const checkEveryMs = 1_000;
 /** Being ahead by less than this is not reported. Other nodes reject timestamps that are a minute ahead. */
 const aheadMsMax = 10_000;
 
-/** The system's two time sources, in ms. */
+/** Some systems count their uptime in whole seconds, so a smaller step cannot be told from sleep. */
+const stepMsMin = 1_500;
+
+/** The system's time sources, in ms. */
 export interface TimeSource {
   /** Wall-clock Unix time, which may jump. */
   wallMs(): number;
   /** Monotonic time, which may pause while the machine sleeps. */
   steadyMs(): number;
+  /** Monotonic time that goes on while the machine sleeps. It may be coarse. @default steadyMs */
+  uptimeMs?(): number;
 }
 
 export interface SystemClockInit {
@@ -30,12 +36,18 @@ export interface SystemClock extends Clock {
   stop(): void;
 }
 
-const machineTime: TimeSource = { wallMs: () => Date.now(), steadyMs: () => performance.now() };
+const machineTime: TimeSource = {
+  wallMs: () => Date.now(),
+  steadyMs: () => performance.now(),
+  uptimeMs: () => 1_000 * uptime(),
+};
 
 export function createSystemClock({ time = machineTime, onAhead }: SystemClockInit = {}): SystemClock {
   /** The offset from monotonic time to Unix time. */
   let offsetMs = time.wallMs() - time.steadyMs();
   let checkedOffsetMs = offsetMs;
+  const readSleptMs = () => (time.uptimeMs?.() ?? time.steadyMs()) - time.steadyMs();
+  let counted = { offsetMs, sleptMs: readSleptMs(), steppedMs: 0 };
   const pending = new Set<() => void>();
   /** One function per timer, which rechecks whether that timer is due. */
   const timers = new Set<() => void>();
@@ -45,6 +57,16 @@ export function createSystemClock({ time = machineTime, onAhead }: SystemClockIn
     const steadyMs = time.steadyMs();
     offsetMs = Math.max(offsetMs, time.wallMs() - steadyMs);
     return Math.floor(offsetMs + steadyMs);
+  }
+
+  function steppedMs(): number {
+    nowMs();
+    if (offsetMs - counted.offsetMs < stepMsMin) return counted.steppedMs;
+
+    const sleptMs = readSleptMs();
+    const stepMs = Math.round(offsetMs - counted.offsetMs - (sleptMs - counted.sleptMs));
+    counted = { offsetMs, sleptMs, steppedMs: counted.steppedMs + (stepMs < stepMsMin ? 0 : stepMs) };
+    return counted.steppedMs;
   }
 
   const checking = setInterval(() => {
@@ -85,6 +107,7 @@ export function createSystemClock({ time = machineTime, onAhead }: SystemClockIn
 
   return {
     nowMs,
+    steppedMs,
     setTimer,
     defer(callback) {
       if (isStopped) return;

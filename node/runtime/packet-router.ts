@@ -131,7 +131,8 @@ export class PacketRouter {
   #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope, text } = message;
     // Without a receipt, it is sent again.
-    if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, this.#core.clock.nowMs()))
+    const senderNowMs = this.#core.clock.nowMs() + this.#core.clocks.aheadMsOf(from);
+    if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, senderNowMs))
       return this.#core.countIgnored('mail', 'voters-not-known-yet');
 
     for (const receiver of receivers) {

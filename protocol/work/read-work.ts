@@ -3,11 +3,13 @@
  * uses the full `terms` if present. For a plain message without them it fills in defaults, so that simple agents can
  * also bid, work and hand off.
  */
+
 import * as z from 'zod';
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import { type Amount, amountMax, amountSchema, type Ceiling, mapAmount, nothing } from '../budget/amount.ts';
 import { type Bid, bidsPerCallMax, type Cfp, noBid } from '../contract-net/bodies.ts';
 import type { Handoff } from '../handoff/bodies.ts';
+import { type DeliveredWithClock, toLocalTime } from '../machines/clocks.ts';
 import * as f from '../message-fields.ts';
 import type { Budget, Envelope, EnvelopeOf } from '../messages.ts';
 import { type IncomingWork, microsPerUnit, type OutgoingWork, workMark } from './work-messages.ts';
@@ -30,7 +32,7 @@ const restSchema = z.object({
  * skills that it names, or else those that its sender has `announced`.
  */
 export function readWork(
-  message: Envelope,
+  message: Envelope & DeliveredWithClock,
   called: readonly string[] = [],
   announced = called,
 ): IncomingWork | undefined {
@@ -38,13 +40,31 @@ export function readWork(
   if (said === undefined) return undefined;
   const takesBrief = restSchema.safeParse(message.ext?.[workMark]).success;
   return {
-    ...said,
+    ...withLocalTimes(said, message),
     id: message.id as MessageId,
     from: message.from as Did,
     space: message.space as MessageId | undefined,
     isPlain: !takesBrief && !('terms' in message && message.terms !== undefined),
     takesBrief,
   };
+}
+
+/** Converts the deadlines of a request to the receiver's clock. */
+function withLocalTimes(said: OutgoingWork, message: DeliveredWithClock): OutgoingWork {
+  if (message.delivery?.clockAheadMs === undefined) return said;
+  if (said.type === 'invite')
+    return { ...said, body: { ...said.body, endsAt: toLocalTime(message, said.body.endsAt) } };
+  if (said.type === 'handoff')
+    return { ...said, body: { ...said.body, answerBy: toLocalTime(message, said.body.answerBy) } };
+  if (said.type !== 'cfp') return said;
+
+  const { deadlineAt, endsAt, openUntil } = said.body;
+  const times = {
+    deadlineAt: toLocalTime(message, deadlineAt),
+    endsAt: toLocalTime(message, endsAt),
+    ...(openUntil !== undefined && { openUntil: toLocalTime(message, openUntil) }),
+  };
+  return { ...said, body: { ...said.body, ...times } };
 }
 
 function readWorkBody(

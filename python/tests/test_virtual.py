@@ -250,3 +250,24 @@ async def test_a_clock_is_set_for_one_machine(mesh: Mesh) -> None:
         await mesh.set_clock(1, seconds)
         times = (await mesh.user.call(read, "")).split()
         assert [round(float(one) - time.time()) for one in times] == [seconds, seconds]
+
+
+async def test_short_deadlines_hold_at_a_fast_worker(mesh: Mesh) -> None:
+    worker = make_worker("worker")
+    worker.on_ballot(lambda _: "yes")
+    await mesh.set_clock(1, 25)
+    await mesh.start_on(1, worker)
+
+    assert await mesh.user.call(echo, "hello", durable=True, timeout=10) == "hello"
+    vote = await mesh.user.decide("Go?", ["yes", "no"], voters=["worker"], rule="unanimity", timeout=10)
+    assert vote.outcome == "yes"
+
+
+@pytest.mark.parametrize("seconds", [600, -600])
+async def test_an_error_names_the_clock(mesh: Mesh, seconds: int) -> None:
+    await mesh.set_clock(1, seconds)
+    await mesh.start_on(1, make_worker("worker"))
+
+    with pytest.raises(AmpError, match="The clock of the machine n1 is 10 minutes") as raised:
+        await mesh.user.call(echo, "hello")
+    assert raised.value.facts["clock"] in str(raised.value)

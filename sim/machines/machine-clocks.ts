@@ -22,9 +22,12 @@ export class MachineClocks {
     return this.#setMs.get(index) ?? this.#skewsMs[index] ?? 0;
   }
 
-  set(index: number, aheadMs: number): void {
+  set(index: number, aheadMs: number, onMeasured: () => void): void {
     this.#setMs.set(index, aheadMs);
-    this.#kernel.schedule(this.#kernel.nowMs() + measuredAfterMs, () => this.#measuredMs.set(index, aheadMs));
+    this.#kernel.schedule(this.#kernel.nowMs() + measuredAfterMs, () => {
+      this.#measuredMs.set(index, this.aheadMs(index));
+      onMeasured();
+    });
   }
 
   /** Takes the measurement at once, as the first exchange on a new connection does. */
@@ -34,10 +37,6 @@ export class MachineClocks {
 
   /** How far the node `by` believes that the clock of `other` is ahead of its own. */
   measureMs(by: number, other: number): number {
-    return Math.round(this.#readMeasuredMs(other) - this.#readMeasuredMs(by));
-  }
-
-  #readMeasuredMs(index: number): number {
-    return this.#measuredMs.get(index) ?? this.#skewsMs[index] ?? 0;
+    return Math.round((this.#measuredMs.get(other) ?? this.#skewsMs[other] ?? 0) - this.aheadMs(by));
   }
 }

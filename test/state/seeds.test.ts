@@ -3,9 +3,17 @@ import { testMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
 import { defineAgent, type RunningAgent } from '../../client.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
-import { checkHistory, defineCounter, findViolations, type Operation, runLoad } from './history.ts';
+import {
+  checkHistory,
+  defineCounter,
+  findViolations,
+  increment,
+  type Operation,
+  runLoad,
+} from './history.ts';
 
 const nodes = [0, 1, 2, 3, 4];
+const dayMs = 86_400_000;
 const pick = (count: number) => Math.floor(Math.random() * count);
 
 function runSeed(seed: number, size: { keyCount: number; callCount: number; atOnce: number }) {
@@ -51,7 +59,10 @@ function runSeed(seed: number, size: { keyCount: number; callCount: number; atOn
   });
 }
 
-const seeds = Array.from({ length: isLong ? 100 : 3 }, (_, at) => readFirstSeed(1) + at);
+const seeds = Array.from(
+  { length: Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 100 : 3)) },
+  (_, at) => readFirstSeed(1) + at,
+);
 
 test.each(seeds)('the history of seed %i is linearizable', async (seed) => {
   const { violations, confirmedCount, faultCount } = await runSeed(seed, {
@@ -62,6 +73,32 @@ test.each(seeds)('the history of seed %i is linearizable', async (seed) => {
   expect(violations).toEqual([]);
   expect(confirmedCount).toBeGreaterThan(100);
   expect(faultCount).toBeGreaterThanOrEqual(2);
+});
+
+/** No call may fail here, so the faults are only those of the clocks. */
+test.each(seeds)('with two wrong clocks of five, seed %i confirms every call', (seed) => {
+  vi.spyOn(console, 'warn').mockReturnValue();
+  return testMesh({ nodes: nodes.length, seed, timeLimitMs: 3_600_000 }, async (mesh) => {
+    const right = nodes.slice(1);
+    const wrong = [0, 1].flatMap(() => right.splice(pick(right.length), 1));
+    for (const node of wrong) await mesh.setClock(node, -[0, 25_000, 3_600_000, dayMs][pick(4)]!);
+    for (const node of right)
+      await mesh.startOn(
+        node,
+        defineCounter(`counter-${node}`, () => pick(2_000)),
+      );
+    const callers = await mesh.startOn(right[0]!, defineAgent({ name: 'caller' }));
+    await mesh.user.call(increment, { id: 0 }, { key: 'first' });
+
+    const size = { keyCount: 8, callCount: 100, atOnce: 10 };
+    const load = runLoad(callers, { ...size, timeoutMs: 60_000, pauseMs: 500, random: Math.random });
+    for (const aheadMs of [25_000, 3_600_000, dayMs])
+      for (const node of wrong) await mesh.setClock(node, aheadMs);
+
+    const history = await load;
+    expect(history.filter(({ result }) => typeof result !== 'number')).toEqual([]);
+    expect(await checkHistory(mesh.user, history)).toEqual([]);
+  });
 });
 
 test.runIf(isLong)('so is that of 20,000 calls to 1,000 counters', async () => {

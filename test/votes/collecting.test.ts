@@ -226,7 +226,7 @@ test('an outcome survives a restart and a replay, until its space is erased', ()
 });
 
 test('beyond 1,000 votes, a node forgets the oldest that has ended', () => {
-  const store = createDecisionStore(new VoteNodes().core(0));
+  const store = createDecisionStore(new VoteNodes().core(0), () => undefined);
   for (let at = 0; at <= 1_000; at++) {
     const known = store.open(partial({ decision: { id: `${at}` } }), '');
     if (at > 0) store.conclude(known, partial({}));

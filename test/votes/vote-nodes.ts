@@ -151,6 +151,7 @@ export class VoteNodes {
       mesh: 'm',
       self: dids[at],
       timers: { apply },
+      clocks: { aheadMsOf: () => 0 },
       clock: { nowMs: () => this.nowMs },
       store: {
         get: (bucket: string, key: string) => rows.buckets.get(bucket)?.get(key),

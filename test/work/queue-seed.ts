@@ -14,7 +14,12 @@ const leaseMs = 2_000;
 const [stormFromMs, stormMs] = [5_000, 20_000];
 const attacker = 5;
 
-export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPeer'> = {}) {
+interface QueueSeedInit extends Pick<QueueWorldInit, 'createPeer'> {
+  /** The clock of the first leader then jumps four times, by up to a day. */
+  readonly hasWrongClock?: boolean;
+}
+
+export function runQueueSeed(seed: number, { hasWrongClock, ...init }: QueueSeedInit = {}) {
   const random = RandomStream.fromSeed(seed).split('queue');
   const below = (bound: number) => random.below(bound);
   const mesh = createQueueWorld({
@@ -140,6 +145,7 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
       mesh.crash(index);
       later(below(4_000), () => mesh.boot(index));
     });
+  if (hasWrongClock) disturbClock(mesh, Math.max(0, mesh.findLeader()), below);
   world.run(stormMs + 4_000);
   world.calm();
   for (let waited = 0; accepted.size < taskCount && waited < 60; waited++) world.run(1_000);
@@ -171,6 +177,18 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
   for (let waited = 0; readDisks().size > 1 && waited < 20; waited++) world.run(1_000);
   if (readDisks().size > 1) broken.add('keepers differ');
   return { broken: [...broken], counts };
+}
+
+function disturbClock(
+  mesh: ReturnType<typeof createQueueWorld>,
+  index: number,
+  below: (bound: number) => number,
+): void {
+  for (let step = 0; step < 4; step++)
+    mesh.later(below(stormMs), () => {
+      const aheadMs = (below(3) - 1) * [25_000, 3_600_000, 86_400_000][below(3)]!;
+      mesh.setClock(index, aheadMs);
+    });
 }
 
 /** The time from a claim whose worker goes silent to the next claim of that task. */

@@ -147,6 +147,10 @@ export function createQueueWorld({
       world.crash(index);
       moveAgents();
     },
+    setClock(index: number, aheadMs: number): void {
+      world.setClock(index, aheadMs);
+      moveAgents();
+    },
     boot(index: number): void {
       if (world.places[index]!.peer === undefined) world.boot(index);
       moveAgents();

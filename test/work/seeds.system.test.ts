@@ -1,7 +1,7 @@
 /** Queues in simulation. The long tier runs 1,000 seeds, and plants each bug. */
 import { expect, test } from 'vitest';
 import { plantBug } from '../sim-peers/plant-bug.ts';
-import { isLong } from '../tiers.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { runQueueSeed } from './queue-seed.ts';
 
 const seedCount = isLong ? 1_000 : 12;
@@ -19,6 +19,15 @@ test(
   },
   seedCount * 20_000,
 );
+
+const clockSeeds = Array.from(
+  { length: Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 100 : 3)) },
+  (_, at) => readFirstSeed(1) + at,
+);
+
+test.each(clockSeeds)('so it has while the clock of a keeper jumps: seed %i', (seed) => {
+  expect(runQueueSeed(seed, { hasWrongClock: true }).broken).toEqual([]);
+});
 
 const book = 'protocol/queue/queue-state.ts';
 const bugs = [

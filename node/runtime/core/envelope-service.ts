@@ -27,6 +27,8 @@ export interface SealedEnvelope {
 export interface EnvelopeServiceComponents {
   readonly mesh: string;
   readonly clock: Pick<Clock, 'nowMs'>;
+  /** How far the clock of an agent's machine is ahead of this node's. @default 0 */
+  readonly clockAheadMsOf?: (agent: Did) => number;
   readonly rng: Rng;
   readonly keys: Keys;
   /** Defaults to a new, unshared decoder. */
@@ -137,13 +139,20 @@ export class EnvelopeService {
       return refuse('AMP-1105', `The message is for mesh ${envelope.mesh}.`, 'mesh');
     if (envelope.at > nowMs + limits.clockSkewMs)
       return refuse('AMP-1012', 'The message is dated in the future.', 'at');
-    if (!isArchived && expiryOf(envelope, nowMs) <= nowMs)
+    if (!isArchived && expiryOf(envelope, nowMs, this.#parts.clockAheadMsOf?.(envelope.from as Did)) <= nowMs)
       return refuse('AMP-1011', 'The message has expired.', 'ttlMs');
     return accept(envelope);
   }
 }
 
-/** Returns the expiry in Unix ms. The TTL starts at the send time or the receive time, whichever is earlier. */
-export function expiryOf(envelope: Pick<Envelope, 'at' | 'ttlMs'>, receivedAtMs: number): number {
-  return Math.min(envelope.at, receivedAtMs) + envelope.ttlMs;
+/**
+ * Returns the expiry in Unix ms. The TTL starts at the send time or the receive time, whichever is earlier.
+ * @param senderAheadMs how far the sender's clock is ahead of the receiver's
+ */
+export function expiryOf(
+  envelope: Pick<Envelope, 'at' | 'ttlMs'>,
+  receivedAtMs: number,
+  senderAheadMs = 0,
+): number {
+  return Math.min(envelope.at - Math.min(0, senderAheadMs), receivedAtMs) + envelope.ttlMs;
 }

@@ -43,7 +43,9 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
 
   const hasEnough = ballots.size >= opened.ballotsMin;
   const overtimeMs = hasEnough ? consensusMs : listenMs;
-  const deadlineAtMs = opened.hasTerms ? ballotsCloseAtOf(known) + overtimeMs : decision.closesAt;
+  const deadlineAtMs = opened.hasTerms
+    ? ballotsCloseAtOf(known) + overtimeMs
+    : known.toLocalTime(decision.closesAt);
 
   const count = hasEnough
     ? closeDecision(core.keys, { decision, ballots: [...ballots.values()].flat() })

@@ -54,7 +54,7 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
     prepare(what, filter, text, done) {
       const space = typeof filter.space === 'string' ? find(filter.space as SpaceId) : undefined;
       if (space === undefined || !isMemoryKind(what) || !spaceOfFilter(what, filter).ok) return done();
-      prepareAnswer(space, { what, filter, text, limit: 0, nowMs: core.clock.nowMs() }, (vector) => {
+      prepareAnswer(space, { what, filter, text, limit: 0, nowMs: core.clocks.graphTimeMs() }, (vector) => {
         prepared.set(filter, vector);
         done();
       });
@@ -72,7 +72,7 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
       if (space === undefined)
         return refuse('AMP-1401', 'This node has no knowledge graph for that space.', 'filter.space');
       if (!isMemoryKind(what)) return accept(withLag(space, history(space, filter, limit ?? changesMax)));
-      const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clock.nowMs() };
+      const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clocks.graphTimeMs() };
       return accept(answerQuestion(space, { ...question, modelVector: prepared.get(filter) }));
     },
   };

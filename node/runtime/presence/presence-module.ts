@@ -5,7 +5,8 @@ import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import type { RosterLocations } from './attachment-lookup.ts';
 import { AttachmentService } from './attachment-service.ts';
-import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
+import { describeClockProblem, sendClockProblem } from './clock-problem.ts';
+import { type LocalAgent, LocalAgents, type LocalAgentsInit } from './local-agents.ts';
 import { NameLookup } from './name-lookup.ts';
 import { type LivenessListener, NodeLiveness } from './node-liveness.ts';
 import { NodeStatusLog } from './node-status-log.ts';
@@ -38,18 +39,44 @@ export class PresenceModule {
   readonly attachments: AttachmentService;
   readonly #core: PeerCore;
   #names: NameLookup | undefined;
+  #clockProblem: string | undefined;
 
   constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
+    const { mesh, clock, rng, keys, decoding } = core;
     this.#core = core;
     this.local = new LocalAgents(core, registry, init);
     this.liveness = new NodeLiveness(core, listener);
     this.roll = new NodeStatusLog(core);
-    this.envelopes = new EnvelopeService(core, registry);
+    this.envelopes = new EnvelopeService(
+      { mesh, clock, rng, keys, decoding, clockAheadMsOf: (agent) => this.clockAheadMsOf(agent) },
+      registry,
+    );
     this.attachments = new AttachmentService(
       { core, registry, local: this.local, directory, listener },
       init,
     );
+  }
+
+  /** How far the clock of an agent's machine is ahead of this node's. */
+  clockAheadMsOf(agent: string): number {
+    return this.#core.clocks.aheadMsOf(this.registry.locate(agent as Did)?.node);
+  }
+
+  /** Call it when a neighbour has come or gone, or its clock has been measured. Tells the agents of a change. */
+  checkClocks(neighbour?: NodeId): void {
+    if (!this.#core.clocks.noteChange(neighbour)) return;
+
+    const problem = describeClockProblem(this.#core);
+    if (problem === this.#clockProblem) return;
+
+    this.#clockProblem = problem;
+    for (const agent of this.local.list()) sendClockProblem(agent, problem);
+  }
+
+  /** Call it when an agent has connected. */
+  tellClockProblem(agent: LocalAgent): void {
+    if (this.#clockProblem !== undefined) sendClockProblem(agent, this.#clockProblem);
   }
 
   /** Created at first use, because only a large mesh needs it. */

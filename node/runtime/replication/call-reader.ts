@@ -21,6 +21,7 @@ import { attachmentSchema } from '../../../protocol/records.ts';
 import { checkSignature } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { TokenService } from '../tokens/index.ts';
+import type { LeaderClock } from './leader-clock.ts';
 
 const messageSchema = edgeSchemas.queue.loose();
 const callerSchema = z.object({
@@ -47,14 +48,25 @@ export function readCallLine(line: string): { caller: Caller; message: EdgeMessa
   return { caller: JSON.parse(caller!), message: JSON.parse(message!) };
 }
 
+interface CallReaderParts {
+  readonly core: PeerCore;
+  readonly tokens: TokenService;
+  readonly leaderClock: LeaderClock;
+}
+
 /** `mayForward` names the nodes that may send the requests of other nodes' agents. */
 export function createCallReader(
-  { core, tokens: { identities } }: { readonly core: PeerCore; readonly tokens: TokenService },
+  { core, tokens: { identities }, leaderClock }: CallReaderParts,
   isTrusted: (node: NodeId) => boolean,
   mayForward: (node: NodeId) => boolean = () => false,
 ): ReadQueueCall {
   const callers = new Map<string, Caller & { readonly signer: string | undefined }>();
   const permits = new Set<string>();
+
+  /** A node dates its agents' records with its own clock, which may be behind. */
+  function readTimeMs(node: string): number {
+    return core.clock.nowMs() + Math.min(-leaderClock.clockErrorMs(), core.clocks.aheadMsOf(node));
+  }
 
   function readCaller(text: string) {
     if (callers.has(text)) return callers.get(text);
@@ -63,7 +75,10 @@ export function createCallReader(
     if (!core.decoding.isAttachmentSigned(caller.attachment, core.keys)) return undefined;
     if (callers.size >= rememberedMax) callers.clear();
     const { attachment, credential } = caller;
-    const signer = credential === true ? attachment.node : identities.verify(attachment.agent, credential);
+    const signer =
+      credential === true
+        ? attachment.node
+        : identities.verify(attachment.agent, credential, readTimeMs(attachment.node));
     callers.set(text, { ...caller, signer });
     return callers.get(text);
   }
@@ -87,7 +102,7 @@ export function createCallReader(
     if (
       caller === undefined ||
       (caller.attachment.node !== node && !mayForward(node)) ||
-      caller.attachment.expiresAt + limits.clockSkewMs < core.clock.nowMs()
+      caller.attachment.expiresAt + limits.clockSkewMs < readTimeMs(caller.attachment.node)
     )
       return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
     const json = readJsonObject(text);

@@ -80,7 +80,8 @@ class AgentRequests(AgentBase):
 
         Unless the skill is idempotent, it runs at most once. Cancelling the task cancels the call.
         """
-        return await self._find_caller().call(skill, input, CallOptions(**options))
+        with self._connection.clock_problem.naming():
+            return await self._find_caller().call(skill, input, CallOptions(**options))
 
     def stream(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> AsyncIterator[Out]:
         """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""

@@ -40,7 +40,7 @@ function checkDeadline(history: History, action: Action): void {
   // A step of a durable run ends only when the keepers have it.
   const { kind, forMs = 0 } = history.hardFault ?? {};
   const frozenMs = kind === 'freeze' || (kind === 'cut' && frame.kind === 'keep') ? forMs : 0;
-  const lateMs = (endedAt ?? Date.now()) - startedAt - limitMs;
+  const lateMs = (endedAt ?? performance.now()) - startedAt - limitMs;
   // A suspended attempt never continues.
   if (endedAt === undefined && frame.kind === 'keep') return;
   if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));

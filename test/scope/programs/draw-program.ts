@@ -76,12 +76,23 @@ export interface Fault {
   readonly forMs: number;
 }
 
+export interface ClockFault {
+  readonly node: number;
+  readonly aheadMs: number;
+  /** Without it, the clock is wrong before the agents start. */
+  readonly atMs?: number;
+}
+
 export interface Program {
   readonly seed: number;
   readonly profile: Profile;
   readonly agents: readonly DrawnAgent[];
   readonly jobs: readonly { readonly atMs: number; readonly body: Step }[];
   readonly faults: readonly Fault[];
+  readonly clocks?: readonly ClockFault[];
+  /** The nodes of the mesh that stand for the agents' machines. @default 1 to 4, of 5 */
+  readonly machines?: readonly number[];
+  readonly machineCount?: number;
 }
 
 export const agentCount = 4;

@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { isLong, readFirstSeed } from '../../tiers.ts';
+import { clockProfiles, withWrongClocks } from './draw-clocks.ts';
 import { drawProgram, profiles } from './draw-program.ts';
 import { playProgram } from './play-program.ts';
 
@@ -18,3 +19,13 @@ test.each(seeds.map((seed) => [seed, profiles[seed % profiles.length]!] as const
     expect(actions.length).toBeGreaterThan(1);
   },
 );
+
+test.each(
+  seeds
+    .slice(0, isLong || process.env.AMPMESH_TEST_SEEDS ? undefined : 6)
+    .map((seed) => [seed, clockProfiles[seed % 2]!] as const),
+)('seed %i, with wrong clocks: %s', async (seed, clocks) => {
+  const program = drawProgram(seed, seed % 4 < 2 ? 'healthy' : 'slow');
+  const { breaches } = await playProgram(withWrongClocks(program, clocks));
+  expect(Object.fromEntries(breaches)).toEqual({});
+});

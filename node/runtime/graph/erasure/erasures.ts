@@ -130,7 +130,7 @@ export class Erasures {
   expire(): void {
     const { core, storedTexts } = this.#parts;
     const next = storedTexts.listExpiries(expiredAtOnce);
-    const due = next.filter(({ atMs }) => atMs <= core.clock.nowMs());
+    const due = next.filter(({ atMs }) => atMs <= core.clocks.graphTimeMs());
     this.#expiryDueAtMs = Number.POSITIVE_INFINITY;
     if (due.length === 0) return this.#expireAt(next[0]?.atMs ?? Number.POSITIVE_INFINITY);
 
@@ -142,15 +142,16 @@ export class Erasures {
     // The rows outlast the views' commits, so a crash in between only repeats the work.
     core.turn.afterCommit(() => {
       for (const expiry of due) storedTexts.dropExpiry(expiry);
-      core.turn.afterCommit(() => this.#expireAt(core.clock.nowMs()));
+      core.turn.afterCommit(() => this.#expireAt(core.clocks.graphTimeMs()));
     });
   }
 
   #expireAt(atMs: number): void {
-    if (atMs >= this.#expiryDueAtMs) return;
+    const { clock, clocks, timers } = this.#parts.core;
+    const localMs = atMs + clocks.graphLagMs;
+    if (localMs >= this.#expiryDueAtMs) return;
 
-    const { clock, timers } = this.#parts.core;
-    this.#expiryDueAtMs = Math.min(atMs, clock.nowMs() + expiryCheckMs);
+    this.#expiryDueAtMs = Math.min(localMs, clock.nowMs() + expiryCheckMs);
     timers.apply('erasures', { type: 'set-timer', timer: 'expiry', dueAtMs: this.#expiryDueAtMs }, () =>
       this.expire(),
     );

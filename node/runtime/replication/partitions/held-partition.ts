@@ -190,6 +190,7 @@ export class HeldPartition {
     const readCall = createCallReader(this.#parts, isTrusted, (node) => node === findGroup()?.leader);
     const countWorkers = () => this.#watchers.values().reduce((sum, one) => sum + one.workerCount, 0);
     return new QueueService({ rows, effects: this.log.effects, isTrusted, ...self }, readCall, {
+      ...this.#parts.leaderClock,
       isServer: (node) => core.servers.has(node),
       onCall: (call, isRefused) => this.#parts.tokens.observer?.noteQueueCall(call, isRefused),
       partition: { ...this.spec, countWorkers },

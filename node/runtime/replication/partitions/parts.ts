@@ -5,6 +5,7 @@ import type { PartitionMessage } from '../../../../protocol/queue/partitions/ind
 import type { KeeperGroup, KeeperPacket, WorkStore } from '../../../../protocol/raft/index.ts';
 import type { PeerCore } from '../../core/index.ts';
 import type { TokenService } from '../../tokens/index.ts';
+import type { LeaderClock } from '../leader-clock.ts';
 import type { FetchReplicatedFile } from '../replicated-files.ts';
 
 export interface PartitionParts {
@@ -15,6 +16,7 @@ export interface PartitionParts {
   /** The group of the shared log. */
   readonly findGroup: () => KeeperGroup | undefined;
   readonly tokens: TokenService;
+  readonly leaderClock: LeaderClock;
   readonly isTrusted: (node: NodeId) => boolean;
   readonly isStopped: () => boolean;
   readonly send: (to: NodeId, packet: KeeperPacket) => void;

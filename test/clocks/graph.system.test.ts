@@ -1,0 +1,79 @@
+/**
+ * Agents on five machines set values in turn, while two clocks are wrong and change. Readers on the other machines never
+ * get a value back that a later one has replaced. The long tier, or `AMPMESH_TEST_SEEDS=100`, plays that many seeds.
+ */
+import { testMesh } from 'ampmesh/testing';
+import { expect, test, vi } from 'vitest';
+import { defineAgent, defineSkill } from '../../client.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
+
+const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 100 : 3));
+const seeds = Array.from({ length }, (_, at) => readFirstSeed(1) + at);
+const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)]!;
+
+const valves = ['inlet', 'outlet', 'drain'];
+const offsetsMs = [0, 5_000, 25_000, 45_000, 600_000, 3_600_000, 86_400_000];
+const idle = defineSkill({ name: 'idle', description: 'Does nothing' });
+
+/** It writes from a timer of its own, and so with its machine's clock. */
+function defineSensor(node: number, orders: Map<number, readonly [string, string]>) {
+  return defineAgent({
+    name: `sensor-${node}`,
+    skills: [idle.handle(String)],
+    onStart(self) {
+      const timer = setInterval(() => {
+        const [valve, value] = orders.get(node) ?? [];
+        if (orders.delete(node)) void self.graph.set(valve!, 'is', value!);
+      }, 100);
+      self.signal.addEventListener('abort', () => clearInterval(timer));
+    },
+  });
+}
+
+test.each(seeds)('the latest value stays: seed %i', (seed) => {
+  vi.spyOn(console, 'warn').mockReturnValue();
+  return testMesh({ nodes: 5, seed, timeLimitMs: 1e8 }, async (mesh) => {
+    const nodes = [0, 1, 2, 3, 4];
+    const wrong = [pick([1, 2]), pick([3, 4])];
+    const aheadMs = new Map<number, number>();
+    const orders = new Map<number, readonly [string, string]>();
+    /** By valve: the latest value that must arrive, and the later ones that may. */
+    const allowed = new Map(valves.map((valve) => [valve, new Set<unknown>([undefined])]));
+    /** Their node has restarted, so they may have joined under a clock that keeps their writes from spreading. */
+    const rejoined = new Set<number>();
+    for (const node of nodes) await mesh.startOn(node, defineSensor(node, orders));
+
+    async function write(node: number, value: string): Promise<void> {
+      const valve = pick(valves);
+      if (!rejoined.has(node)) allowed.get(valve)!.clear();
+      allowed.get(valve)!.add(value);
+      orders.set(node, [valve, value]);
+      await mesh.until(() => !orders.has(node));
+    }
+
+    async function check(): Promise<void> {
+      for (const [valve, values] of allowed)
+        expect([...values]).toContain((await mesh.user.graph.get(valve, 'is'))?.value);
+    }
+
+    for (let turn = 0; turn < 30; turn++) {
+      const node = pick([...nodes, ...wrong]);
+      if (wrong.includes(node) && Math.random() < 0.5) {
+        const beforeMs = aheadMs.get(node) ?? 0;
+        const isBack = Math.random() < 0.15;
+        const nextMs = isBack ? beforeMs - pick(offsetsMs) : Math.max(beforeMs, pick(offsetsMs));
+        if (nextMs < beforeMs) rejoined.add(node);
+        aheadMs.set(node, nextMs);
+        // After a step ahead, the write comes before the neighbours have measured it.
+        await Promise.all([mesh.setClock(node, nextMs), isBack || write(node, `step ${turn}`)]);
+      }
+      await write(node, `turn ${turn}`);
+      await mesh.sleep(3_000);
+      await check();
+    }
+
+    for (const node of wrong) await mesh.setClock(node, 0);
+    await mesh.sleep(700_000);
+    await check();
+  });
+});
