@@ -21,6 +21,7 @@ export class RunReporter {
   readonly #broken = new Set<string>();
   #sending: Promise<void> | undefined;
   #hurry: (() => void) | undefined;
+  #flushCount = 0;
   #isClosed = false;
   #partial: { readonly message: string; readonly text: string } | undefined;
 
@@ -54,7 +55,7 @@ export class RunReporter {
     if (text !== shown) this.add({ type: 'text', message, delta: text.slice(shown.length) });
   }
 
-  /** Without `end`, another attempt continues the run. Resolves when the listener has all steps, or after a second. */
+  /** Without `end`, another attempt continues the run. */
   async close(end?: { readonly error?: string }): Promise<void> {
     if (end !== undefined) {
       this.#endPartial(end.error !== undefined);
@@ -62,8 +63,17 @@ export class RunReporter {
     }
 
     this.#isClosed = true;
+    await this.flush();
+  }
+
+  /** Resolves when the listener has all steps, or after a second. */
+  async flush(): Promise<void> {
+    if (this.#sending === undefined) return;
+
+    this.#flushCount++;
     this.#hurry?.();
-    if (this.#sending !== undefined) await within(this.#sending, flushMs);
+    await within(this.#sending, flushMs);
+    this.#flushCount--;
   }
 
   #endPartial(isVoid: boolean): void {
@@ -91,7 +101,7 @@ export class RunReporter {
         this.#isClosed = true;
         break;
       }
-      if (!this.#isClosed) await this.#gather();
+      if (this.#flushCount === 0) await this.#gather();
     }
     this.#sending = undefined;
   }

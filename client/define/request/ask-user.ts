@@ -85,7 +85,10 @@ async function askOnce(terms: AskTerms, asked: Asked): Promise<unknown> {
   return recorded.answer;
 }
 
-async function askLive({ asker, scope, listener, timeoutMs }: AskTerms, id: string, asked: Asked) {
+async function askLive({ asker, scope, request, listener, timeoutMs }: AskTerms, id: string, asked: Asked) {
+  // The user reads what leads up to the question first.
+  await request.reporter?.flush();
+
   const { agent } = asker;
   const late = new AbortController();
   const timer = timeoutMs && setTimeout(() => late.abort(), timeoutMs);
