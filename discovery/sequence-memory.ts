@@ -36,6 +36,9 @@ export interface HeldSequences {
   sequenceOf(key: string): HeldSequence | undefined;
 }
 
+/** The rest is for the records that arrive until the next purge. */
+const keptShare = 0.9;
+
 const holdsNone: HeldSequences = { size: 0, sequenceOf: () => undefined };
 
 export class SequenceMemory {
@@ -98,11 +101,11 @@ export class SequenceMemory {
     return this.#entries.has(key) ? [this.#drop(key)] : [];
   }
 
-  /** Drop entries that protect against nothing any more. */
+  /** Drops the entries that protect against nothing any more, and the oldest if the others would keep new records out. */
   purge(nowMs: number): readonly Persist[] {
     const gone: Persist[] = [];
     for (const [key, entry] of this.#entries) {
-      if (entry.forgetAtMs > nowMs) continue;
+      if (entry.forgetAtMs > nowMs && this.size <= keptShare * this.#entriesMax) continue;
       gone.push(this.#drop(key));
     }
     return gone;

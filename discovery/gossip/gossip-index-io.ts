@@ -42,6 +42,12 @@ export interface BeaconNotes {
   readonly isRollCall?: boolean;
 }
 
+/** The absent agents of a node. `values` may leave out all but those that a heartbeat names. */
+export interface AwayAgents {
+  has(agent: string): boolean;
+  values(): Iterable<string>;
+}
+
 export type GossipIndexInput =
   | (MachineInput & { readonly type: 'start' })
   /** Sent before `start`, with the state that an earlier run persisted. The runtime has verified the records again. */
@@ -68,7 +74,7 @@ export type GossipIndexInput =
   | (MachineInput & {
       readonly type: 'load-changed';
       readonly busy: ReadonlyMap<Did, number>;
-      readonly away: ReadonlySet<Did>;
+      readonly away: AwayAgents;
     })
   | (MachineInput & { readonly type: 'peer-up' | 'peer-down'; readonly node: NodeId })
   | (MachineInput & {

@@ -14,7 +14,7 @@ import {
   longIntervalFactor,
   neighbourBeaconIntervalMs,
 } from '../presence.ts';
-import type { GossipIndexEffect, GossipIndexInit } from './gossip-index-io.ts';
+import type { AwayAgents, GossipIndexEffect, GossipIndexInit } from './gossip-index-io.ts';
 import type { PresenceLeases } from './presence-leases.ts';
 import type { RecordTable } from './record-table.ts';
 
@@ -42,7 +42,7 @@ export class OwnBeacons {
   readonly #parts: OwnBeaconsComponents;
   readonly #init: Required<GossipIndexInit>;
   #busy: ReadonlyMap<string, number> = none;
-  #away: ReadonlySet<string> = new Set();
+  #away: AwayAgents = new Set();
   #beaconSeq = 0;
   #beaconSeqReserved = 0;
   /** When the first heartbeat was signed, until a second one follows. The first states no interval. */
@@ -68,7 +68,7 @@ export class OwnBeacons {
   }
 
   /** Sets the load and availability of local agents that the next heartbeat reports. */
-  setLoad(busy: ReadonlyMap<string, number>, away: ReadonlySet<string>): void {
+  setLoad(busy: ReadonlyMap<string, number>, away: AwayAgents): void {
     this.#busy = busy;
     this.#away = away;
   }
@@ -185,7 +185,7 @@ function setBeaconTimer(dueAtMs: number): SetTimer {
 
 function describeLoad(
   busy: ReadonlyMap<string, number>,
-  away: ReadonlySet<string>,
+  away: AwayAgents,
 ): Pick<BeaconDraft, 'busy' | 'away'> {
   const busiest = [...busy]
     .filter(([, load]) => load > 0)
@@ -193,7 +193,7 @@ function describeLoad(
     .slice(0, discoveryLimits.beaconAgentsMax)
     .map(([agent, load]) => ({ agent, load: Math.round(Math.min(1, load) * 100) / 100 }));
   // The caller lists the agents that matter most first.
-  const gone = [...away.values().take(discoveryLimits.beaconAgentsMax)].sort();
+  const gone = [...Iterator.from(away.values()).take(discoveryLimits.beaconAgentsMax)].sort();
   return {
     ...(busiest.length > 0 ? { busy: busiest } : {}),
     ...(gone.length > 0 ? { away: gone } : {}),

@@ -109,7 +109,9 @@ async function present(
     addresses.map(withoutName).map((address) =>
       libp2p.dial(multiaddr(address), { signal }).then(
         () => address,
-        (error: Error) => `${address} (${signal.aborted ? 'no answer' : error.message})`,
+        // A connection that ends during the handshake gives no error with a message.
+        (error?: Error) =>
+          `${address} (${signal.aborted ? 'no answer' : error?.message || 'it ended the handshake'})`,
       ),
     ),
   );

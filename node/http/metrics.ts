@@ -39,7 +39,7 @@ export function createNodeMetrics(): NodeMetrics {
       const mail = () => peer.delivery.machine.gauges;
       gauge('peers', 'Nodes with an open connection.', () => transport.peers().length);
       gauge('agent_connections', "Agents' open sockets.", connectionCount);
-      gauge('agents', 'Agents attached to this node, connected or away.', () => peer.local.list().length);
+      gauge('agents', 'Agents attached to this node, connected or away.', () => peer.local.count);
       gauge(
         'outbox_messages',
         'Messages in transit from or to agents of this node.',

@@ -1,4 +1,4 @@
-/** Warns before a limit is reached that also counts what has ended. */
+/** Warns before a limit is reached that also counts what has ended, and reports the agents that a limit has hit. */
 import { releasedBy } from '../../protocol/space/moderation.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -25,7 +25,24 @@ export function findNearLimits(peer: MeshPeer): readonly Problem[] {
     }));
 }
 
+export function findRefusedSkills({ capabilities }: MeshPeer): readonly Problem[] {
+  const [first, ...others] = capabilities.own.quota.listRefused();
+  if (first === undefined) return [];
+
+  const { agent, capabilities: names, reason } = first;
+  const further = others.length === 0 ? '' : ` The same holds for ${others.length} more agents.`;
+  const what = `${agent.name} cannot be called for all of its skills: ${names.length} of its capabilities were refused, such as "${names[0]}". ${reason}${further}`;
+  const todo = 'Give it fewer skills, another token or another node, and start it again.';
+  return [{ kind: 'limit', level: 'fault', what, todo }];
+}
+
 function* listUsage(peer: MeshPeer): Generator<Usage> {
+  yield {
+    what: 'The list of the agents that have joined this mesh within a day, or can get mail,',
+    share: peer.local.registryShare,
+    todo: 'Let short-lived agents keep their home folder, and so their key.',
+  };
+
   yield {
     what: "The list of changes to this mesh's operators",
     share: peer.tokens.operators.records.length / operatorChangesMax,

@@ -2,6 +2,7 @@
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { InvitationAdmin } from './invitation-admin.ts';
+import { isUsable } from './invitations/invitation-record.ts';
 import type { MembershipAdmin, NamedMachine, UnconfirmedNode } from './membership-admin.ts';
 
 export interface EndedAccess {
@@ -52,10 +53,7 @@ export async function endMachineAccess(
       `There is no person or group "${name}", and no invitation for that name.`,
       'name',
     );
-  const open = invited.filter(
-    ({ isRevoked, uses, usesMax, expiresAt }) =>
-      !isRevoked && uses.length < usesMax && expiresAt > peer.nowMs(),
-  );
+  const open = invited.filter((one) => isUsable(one, peer.nowMs()));
   await Promise.all(open.map(({ id }) => invitations.change({ change: 'revoke', id })));
   // Read again, because a machine may have joined meanwhile.
   const joined = invitations

@@ -82,7 +82,7 @@ export async function openInvitationAdmin(
     if (table.isFull())
       return refuse(
         'AMP-1220',
-        `A node keeps at most ${invitationsMax} invitations. Use --uses for many machines.`,
+        `A node has at most ${invitationsMax} usable invitations. Revoke some, and use --uses for many machines.`,
       );
     // The link also holds the swarm key, which alone must not admit anybody.
     const hasClosedMesh = admissions.admits(otherNodes);

@@ -56,6 +56,8 @@ export interface MeshPeerInit extends PeerCoreInit, ReplicationInit, RosterInit 
   readonly deadLettersMax?: number | undefined;
   /** @see LocalAgentsInit */
   readonly attachmentLifetimeMs?: number | undefined;
+  /** @see LocalAgentsInit */
+  readonly absentAgentsMax?: number | undefined;
   /** Nodes whose access tokens this node also accepts. @default none */
   readonly operators?: readonly Did[] | undefined;
   /** Called when a message for a local agent has content so large that it is stored in this blob. */
@@ -74,7 +76,11 @@ export function createModules(components: MeshPeerComponents, init: MeshPeerInit
   const tokens = new TokenService(core, init);
   const presence = new PresenceModule(
     { core, directory, listener: above },
-    { isLookedUp: init.index === 'dht', attachmentLifetimeMs: init.attachmentLifetimeMs },
+    {
+      isLookedUp: init.index === 'dht',
+      attachmentLifetimeMs: init.attachmentLifetimeMs,
+      absentAgentsMax: init.absentAgentsMax,
+    },
   );
   const delivery = new DeliveryModule({
     core,

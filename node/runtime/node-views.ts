@@ -29,7 +29,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
   return {
     status: () => {
       const { addresses, connections, blobBytes } = surroundings();
-      const online = peer.local.list().filter((agent) => agent.link !== undefined);
+      const online = peer.local.listOnline();
       const avoided = peer.listAvoidedWorkers();
       const records = peer.listSkillRecords();
       // An agent repeats its alarm once in each period.
@@ -44,7 +44,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         startedAtMs: init.startedAtMs,
         addresses,
         peerCount: new Set(connections.map((one) => one.node)).size,
-        agentCount: peer.local.list().length,
+        agentCount: peer.local.count,
         onlineAgentCount: online.length,
         spaceCount: peer.spaces.count,
         mail: peer.delivery.machine.gauges,

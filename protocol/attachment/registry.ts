@@ -53,6 +53,15 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
       : this.#sweep(input.atMs);
   }
 
+  get size(): number {
+    return this.#byAgent.size;
+  }
+
+  /** How full it is, from 0 to 1. */
+  get share(): number {
+    return this.#byAgent.size / this.#attachmentsMax;
+  }
+
   locate(agent: Did): Attachment | undefined {
     return this.#byAgent.get(agent);
   }

@@ -19,14 +19,18 @@ interface Held {
 }
 
 interface Visit {
+  /** The integration and the token. */
+  readonly owner: string;
   readonly held: Promise<Held>;
+  /** Set once `held` has resolved. */
+  opened?: Held;
   readonly idle: NodeJS.Timeout;
   callCount: number;
 }
 
 /** A caller is disconnected after this idle time. Its messages then wait in its mailbox. */
 const idleMs = 600_000;
-/** Most agent names per token and integration. Each holds a socket while in use. */
+/** Most connected agent names per token and integration. Each holds a socket. */
 const namesMax = 32;
 
 export type Callers = ReturnType<typeof openCallers>;
@@ -38,15 +42,12 @@ export function accessOfCall(response: Response): Access {
 export function openCallers(host: IntegrationHost) {
   const file = openSqliteStore({ file: join(host.data, 'doors.sqlite'), survivesFullDisk: true });
   const all = fromStore(file);
+  /** The least recently used first. */
   const visits = new Map<string, Visit>();
 
   async function identify(owner: string, name: string, token: string): Promise<IntegrationCaller> {
     const fresh = await (await createAgentKey()).export();
-    if (all.load(owner, name) === undefined) {
-      if (all.keys(owner).length >= namesMax)
-        throw new AmpError('AMP-1502', `This token has reached its limit of ${namesMax} agent names.`);
-      all.save(owner, name, fresh);
-    }
+    if (all.load(owner, name) === undefined) all.save(owner, name, fresh);
     const own = (bucket: string) => `${owner}/${name}/${bucket}`;
     const store: AgentStore = {
       load: (bucket, key) => all.load(own(bucket), key),
@@ -63,22 +64,44 @@ export function openCallers(host: IntegrationHost) {
     };
   }
 
-  async function leaveIfIdle(id: string): Promise<void> {
-    const visit = visits.get(id)!;
-    const held = await visit.held;
-    if (visit.callCount > 0 || held.isBusy()) return void visit.idle.refresh();
+  const isIdle = ({ callCount, opened }: Visit) => callCount === 0 && opened?.isBusy() === false;
+
+  function leave(id: string, visit: Visit): void {
+    clearTimeout(visit.idle);
     visits.delete(id);
-    held.close();
+    visit.opened?.close();
   }
 
-  function begin(id: string, held: Promise<Held>): Visit {
+  async function leaveIfIdle(id: string): Promise<void> {
+    const visit = visits.get(id)!;
+    if (isIdle(visit)) leave(id, visit);
+    else visit.idle.refresh();
+  }
+
+  /** A name that has left keeps its key, its records and its mailbox. @throws AmpError AMP-1502 if none is idle */
+  function makeRoom(owner: string): void {
+    const own = [...visits].filter(([, visit]) => visit.owner === owner);
+    if (own.length < namesMax) return;
+
+    const idle = own.find(([, visit]) => isIdle(visit));
+    if (idle === undefined)
+      throw new AmpError(
+        'AMP-1502',
+        `This token has reached its limit of ${namesMax} agent names that are busy at once.`,
+      );
+    leave(...idle);
+  }
+
+  function begin(id: string, owner: string, open: () => Promise<Held>): Visit {
+    makeRoom(owner);
     const idle = setTimeout(() => leaveIfIdle(id).catch(host.onProblem), idleMs).unref();
-    // The waiting call reports the failure, and the next call retries.
-    held.catch(() => {
-      clearTimeout(idle);
-      visits.delete(id);
-    });
-    return visits.set(id, { held, idle, callCount: 0 }).get(id)!;
+    const visit: Visit = { owner, held: open(), idle, callCount: 0 };
+    visit.held.then(
+      (opened) => Object.assign(visit, { opened }),
+      // The waiting call reports the failure, and the next call retries.
+      () => leave(id, visit),
+    );
+    return visit;
   }
 
   return {
@@ -86,12 +109,14 @@ export function openCallers(host: IntegrationHost) {
      * Returns a function that gives the per-caller state for a request, created by `open` at the caller's first call.
      */
     keep<One extends Held>(integration: string, open: (caller: IntegrationCaller) => One) {
-      return (response: Response, chosen?: string): Promise<One> => {
+      return async (response: Response, chosen?: string): Promise<One> => {
         const token = response.req.headers.authorization?.split(' ')[1] ?? '';
         const owner = `${integration}/${hashToken(token)}`;
         const name = chosen ?? `${integration}-${accessOfCall(response).name}`.slice(0, 64);
         const id = `${owner}/${name}`;
-        const visit = visits.get(id) ?? begin(id, identify(owner, name, token).then(open));
+        const visit = visits.get(id) ?? begin(id, owner, () => identify(owner, name, token).then(open));
+        visits.delete(id);
+        visits.set(id, visit);
         visit.callCount += 1;
         response.once('close', () => {
           visit.callCount -= 1;

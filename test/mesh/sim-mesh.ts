@@ -26,7 +26,8 @@ export interface TestAgent {
   disconnect(): void;
 }
 
-export interface SimMeshInit extends Partial<Pick<PeerWorldInit, 'faults' | 'link' | 'connections'>> {
+export interface SimMeshInit
+  extends Partial<Pick<PeerWorldInit, 'faults' | 'link' | 'connections' | 'skewsMs' | 'index'>> {
   readonly lossShare?: number;
   /** Called at each start of a peer. */
   readonly addComponents?: (at: number, given: MeshPeerComponents) => Partial<MeshPeerComponents>;

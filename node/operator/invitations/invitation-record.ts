@@ -7,6 +7,7 @@ import { compareText } from '../../../protocol/bytes.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { serverLabelsSchema } from '../../../protocol/privacy/index.ts';
 
+/** Usable invitations of one node. */
 export const invitationsMax = 1_000;
 
 export const invitationTerms = {
@@ -37,6 +38,13 @@ export const invitationSchema = z.object({
   transfers: z.record(z.string().max(128), z.int().min(0)),
 });
 export type Invitation = z.infer<typeof invitationSchema>;
+
+export function isUsable(
+  { isRevoked, uses, usesMax, expiresAt }: Pick<Invitation, 'isRevoked' | 'uses' | 'usesMax' | 'expiresAt'>,
+  nowMs: number,
+): boolean {
+  return !isRevoked && uses.length < usesMax && expiresAt > nowMs;
+}
 
 /** The uses that a node may spend. Only that node lowers the number, so its own result is never too high. */
 export function countShare({ issuer, usesMax, uses, transfers }: Invitation, node: string): number {

@@ -1,7 +1,7 @@
 /** Stores the invitations that this node has issued, and its replicas of the other operators' ones. */
 import type { Store } from '../../../protocol/ports.ts';
 import { publicKeyOfInvitation } from '../../adapters/invitation-protocol.ts';
-import { type Invitation, invitationsMax } from './invitation-record.ts';
+import { type Invitation, invitationsMax, isUsable } from './invitation-record.ts';
 
 /** Release 0.8.0 would spend all uses of a replica, so those have a bucket that it does not read. */
 const buckets = { own: 'invitations-1', replicas: 'invitation-replicas-1' } as const;
@@ -28,7 +28,8 @@ export function openInvitationTable(store: Store, self: string, nowMs: () => num
   return {
     list,
     find: (id: string) => invitations.get(id),
-    isFull: () => list().filter(({ issuer }) => issuer === self).length >= invitationsMax,
+    isFull: () =>
+      list().filter((one) => one.issuer === self && isUsable(one, nowMs())).length >= invitationsMax,
     /** It is durable when this returns. Outdated invitations are deleted with it. */
     save(one: StoredInvitation): void {
       const old = [...invitations.values()].filter((other) => !isListed(other));

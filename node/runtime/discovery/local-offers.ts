@@ -36,15 +36,16 @@ export class LocalOffers {
   set(record: CapabilityRecord, isOffered: boolean): void {
     const agent = record.agent as Did;
     const own = this.#offers.get(agent) ?? new CompactMap<string, Offer>();
-    this.#offers.set(agent, own);
     if (isOffered && resourceTagOf(record) === undefined)
       own.set(record.capability, { vector: embedWords(this.#vectors, record), record });
     else own.delete(record.capability);
+
+    if (own.size > 0) this.#offers.set(agent, own);
+    else this.forget(agent);
   }
 
-  /** Agents that offered something, once. */
-  agents(): readonly Did[] {
-    return [...this.#offers.keys()];
+  forget(agent: Did): void {
+    this.#offers.delete(agent);
   }
 
   /** An agent's concurrency limit, if it announced one. */

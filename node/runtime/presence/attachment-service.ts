@@ -23,6 +23,9 @@ export interface AttachmentServiceComponents extends AttachmentLookupComponents 
 
 /** Maximum number of attachment records in one packet. Receivers learn the rest from the agents' own announcements. */
 const perPacket = 64;
+/** Once the agents of other nodes fill this share of the registry, this node keeps only a tenth of its absent agents in it. */
+const crowdedFrom = 0.7;
+const crowdedShare = 0.1;
 
 export class AttachmentService {
   readonly #parts: AttachmentServiceComponents;
@@ -110,6 +113,18 @@ export class AttachmentService {
     );
   }
 
+  /** Makes the agents that left first dormant if too many are absent, and lets other nodes forget the hosted ones. */
+  limitAbsent(share?: number): void {
+    const attachments = this.#parts.local.makeDormant(share);
+    for (const attachment of attachments) this.see(attachment);
+    // Where locations are looked up, a record that is no longer repeated expires by itself.
+    for (let at = 0; this.sync !== undefined && at < attachments.length; at += perPacket)
+      this.#core.publications.publish(this.#core.topics.presence, {
+        packet: 'attachments',
+        attachments: attachments.slice(at, at + perPacket),
+      });
+  }
+
   /** Looks up an agent in the DHT, unless locations are gossiped and this one is already known. */
   lookUp(agent: Did): void {
     if (this.lookup !== undefined) return this.lookup.find(agent);
@@ -132,7 +147,15 @@ export class AttachmentService {
   sweep(companions: () => readonly Did[]): void {
     for (const effect of this.#parts.registry.step({ type: 'swept', atMs: this.#core.clock.nowMs() }))
       this.#perform(effect);
+    this.limitAbsent(this.#isCrowded() ? crowdedShare : 1);
     for (const agent of this.#parts.local.renew()) this.announce(agent.attachment);
     this.lookup?.sweep(companions);
+  }
+
+  #isCrowded(): boolean {
+    const { registry } = this.#parts;
+    if (registry.share < crowdedFrom) return false;
+    const others = [...registry.agents()].filter((agent) => registry.locate(agent)?.node !== this.#core.self);
+    return others.length / registry.size >= crowdedFrom / registry.share;
   }
 }

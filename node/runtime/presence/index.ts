@@ -1,13 +1,13 @@
 /**
  * Presence: local agents and their connections, and the signed records of which node each remote agent is attached to.
  */
+export { agentsBucket } from './agent-rows.ts';
 export { reportRefusal, sendAccepted, sendDecisionEvent, sendError, sendFailure } from './answer-agent.ts';
 export { createAttachmentValidator } from './attachment-bytes.ts';
 export type { AttachmentService } from './attachment-service.ts';
 export {
   type AgentLink,
   type Attached,
-  agentsBucket,
   attachmentBytes,
   type LocalAgent,
   type LocalAgents,
