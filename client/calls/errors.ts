@@ -5,6 +5,7 @@ import {
   type CallErrorKind,
   type CallPayload,
   hasNotStarted,
+  originOf,
   taskRefusal,
 } from '../../protocol/calls/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
@@ -50,7 +51,13 @@ export function describeError(error: unknown): CallError {
   const text = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
   const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
   if (error instanceof CallRefusal) return { kind: error.kind, message };
-  return { kind: 'failed', message, name: String(Object(error).name ?? 'Error').slice(0, 200) };
+  const origin = originOf(error);
+  return {
+    kind: 'failed',
+    message,
+    name: String(Object(error).name ?? 'Error').slice(0, 200),
+    ...(origin && { origin }),
+  };
 }
 
 const codes: Partial<Record<string, ErrorCode>> = {
@@ -68,18 +75,26 @@ const advice: Partial<Record<CallError['kind'], string>> = {
   denied: 'Ask the owner of the skill for access, or an operator to add you to a group in its audience.',
 };
 
-/** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. */
+/** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. `facts.origin` says where a failure arose. */
 export function failureOf(
   worker: string,
   skill: string,
-  { kind, message, name, machine }: CallFailure,
+  { kind, message, name, machine, origin }: CallFailure,
   data?: unknown,
 ): AmpError {
   const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
   const todo =
     machine === undefined ? advice[kind] : 'Check that machine, or start a replica on another one.';
-  const facts = { outcome, kind, reason: message, name, data, ...(machine && { machine }) };
+  const facts = {
+    outcome,
+    kind,
+    reason: message,
+    name,
+    data,
+    ...(machine && { machine }),
+    ...(origin && { origin }),
+  };
   return new AmpError(
     codes[kind] ?? 'AMP-1407',
     `${worker} ${verb} ${skill}: ${message}.`,

@@ -3,6 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { nothingSpent, type Usage } from '../../protocol/models/thinking.ts';
 import { type CallRequest, startSpan } from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
+import { awaitListener } from './await-listener.ts';
 import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';
 import { openAccount } from './llm/open-account.ts';
 
@@ -11,7 +12,7 @@ type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>
 /** @param send makes the call by the route that it is given, or replays its record */
 export async function billCall(
   agent: Agent,
-  { budget, onUsage }: CallOptions,
+  { budget, onUsage, signal: given }: CallOptions,
   route: Route,
   send: (route: Route) => Promise<CallOutput>,
 ): Promise<CallOutput> {
@@ -35,13 +36,17 @@ export async function billCall(
     // A durable run records the bill with the outcome.
     if (end.status === 'fulfilled') return { ...end.value, usage };
     if (end.reason instanceof AmpError && end.reason !== signal?.reason)
-      Object.assign(end.reason.facts, { usage });
+      Object.assign(
+        end.reason.facts,
+        { usage },
+        own.account.hasRefused && own.account.isUsedUp && { isOwnBudget: true },
+      );
     throw end.reason;
   }
 
   const [end] = await Promise.allSettled([send(routeOnAccount)]);
   const recorded = end.status === 'fulfilled' ? end.value.usage : Object(end.reason).facts?.usage;
-  await onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] });
+  await awaitListener(onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] }), given);
 
   if (end.status === 'rejected') throw end.reason;
   return end.value;

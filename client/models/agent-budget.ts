@@ -70,6 +70,7 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
           isFinal: true,
           figures,
           isAskers: askers < own,
+          ...(askers < own && { origin: 'budget' }),
         });
       };
       spareOf('calls');

@@ -63,7 +63,7 @@ export function authorizeJoin(access: Access, name: string | undefined, offers =
 export const roles = {
   nobody: { access: noAccess, standing: 'stranger' },
   /** Holds a token that may only `ask`. */
-  guest: { access: { name: 'guest', may: ['ask'] }, standing: 'stranger' },
+  asker: { access: { name: 'asker', may: ['ask'] }, standing: 'stranger' },
   agent: { access: agentAccess, standing: 'stranger' },
   member: { access: agentAccess, standing: 'member' },
   owner: { access: agentAccess, standing: 'owner' },

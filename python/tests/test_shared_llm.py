@@ -86,6 +86,17 @@ def test_a_refused_schema_is_left_out_of_a_second_request(status: int) -> None:
 )
 def test_a_failed_request_costs_nothing_and_says_when_to_retry(headers: Message, after_ms: int | None) -> None:
     node = ScriptedNode(respond(headers, 500))
-    with raises_code("AMP-1522") as raised:
+    with raises_code("AMP-2704") as raised:
         node.ask()
     assert (raised.value.facts.get("retryAfterMs"), node.bill.calls) == (after_ms, [])
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "code"),
+    [(400, b"too long", "AMP-2704"), (429, b"no credit", "AMP-2704"), (403, b"AMP-1212 Not for you.", "AMP-1212")],
+)
+def test_a_refusal_of_the_provider_has_the_code_of_llms_and_one_of_the_node_keeps_its_own(
+    status: int, body: bytes, code: str
+) -> None:
+    with raises_code(code):
+        ScriptedNode(Response(status, {}, body)).ask()

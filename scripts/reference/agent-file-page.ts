@@ -105,6 +105,8 @@ const descriptions: Descriptions = {
   search:
     'If `true`, the LLM has the tools that search shared [documents](../documents.md) even when a job does not call for research.',
   mesh: 'Lets the LLM use the [knowledge graph, traces and queues](agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
+  idempotent:
+    'If `true`, doing a task twice does no harm. A part whose result a [check](../checks.md) has refused then gets another attempt.',
   divide: 'If `true`, the agent can [split its work into subtasks](jobs.md#long-jobs) for other agents.',
   checkpoints: 'Where the agent saves its progress (see below the table).',
   memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',

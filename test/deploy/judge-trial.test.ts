@@ -96,3 +96,47 @@ test.each<[string, string, replicas: Counts[], old?: Partial<Probation>]>([
   const probation = { version: 2, done: 100, failed: 0, skills: [], ...old };
   expect(summarize(judgeProbation(replicas.map(replicaOf), probation))).toBe(verdict);
 });
+
+/** A replica with one skill, of whose failures `external` arose elsewhere. */
+const withExternal = (done: number, failed: number, external: number, more = {}): ReplicaReport =>
+  replicaOf({ done, failed, runningMs: 10_000, skills: [{ ...skillOf(done, failed), external, ...more }] });
+const carts = (version: number, isStored: boolean) => ({ state: { name: 'carts', version, isStored } });
+const afterSoundVersion: Probation = { version: 2, done: 1_000, failed: 0, skills: [] };
+
+test.each<[string, string, ReplicaReport, Probation['states']?]>([
+  ['an outage after a success', 'wait', withExternal(1, 40, 40)],
+  ['an outage, and then enough calls', 'pass', withExternal(30, 8, 8)],
+  ['only missed deadlines or failures of its provider', 'reject', withExternal(0, 3, 3)],
+  ['own failures beside an outage', 'reject', withExternal(5, 10, 5)],
+  ['failures after it has stored a newer state', 'pass', withExternal(1, 8, 0, carts(2, true))],
+  ['failures before it has stored one', 'reject', withExternal(0, 8, 0, carts(2, false))],
+  [
+    'a state that the old code reads too',
+    'reject',
+    withExternal(1, 8, 0, carts(2, true)),
+    [{ name: 'carts', version: 2 }],
+  ],
+])('a probation with %s gives %s', (_, verdict, replica, states) => {
+  expect(summarize(judgeProbation([replica], { ...afterSoundVersion, ...(states && { states }) }))).toBe(
+    verdict,
+  );
+});
+
+test.each<[string, string, fresh: ReplicaReport, old: ReplicaReport]>([
+  ['an outage that the old version has too', 'probation', withExternal(2, 8, 8), withExternal(1_000, 8, 8)],
+  ['timeouts that only it has', 'reject', withExternal(2, 8, 8), withExternal(1_000, 0, 0)],
+  [
+    'a newer stored state',
+    'pass',
+    withExternal(1, 8, 0, carts(3, true)),
+    withExternal(9, 0, 0, carts(2, true)),
+  ],
+  ['the same state', 'reject', withExternal(1, 8, 0, carts(2, true)), withExternal(0, 0, 0, carts(2, false))],
+])('a trial with %s gives %s', (_, verdict, fresh, old) => {
+  expect(summarize(judgeTrial(fresh, [old], release))).toBe(verdict);
+});
+
+test('a probation keeps the versions of the old states', () => {
+  const verdict = judgeTrial(withExternal(1, 0, 0), [withExternal(9, 0, 0, carts(2, false))], release);
+  expect(verdict).toMatchObject({ probation: { states: [{ name: 'carts', version: 2 }] } });
+});

@@ -38,7 +38,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   traces: ['--space', 'commons'],
 };
 /** Members and owners hold an agent's token, and a command is no member of anything. */
-const tokens = new Map<'nobody' | 'guest' | 'agent' | 'operator', string>();
+const tokens = new Map<'nobody' | 'asker' | 'agent' | 'operator', string>();
 
 beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
@@ -50,10 +50,10 @@ beforeAll(async () => {
   mkdirSync(join(mesh.folder, 'shared'));
   writeFileSync(join(mesh.folder, 'shared', 'notes.md'), 'Tea is served at four.');
   const node = await mesh.start();
-  const made = await runCommand(node, ...'token create --name guests --may ask --until 1h --json'.split(' '));
+  const made = await runCommand(node, ...'token create --name askers --may ask --until 1h --json'.split(' '));
   tokens
     .set('nobody', 'wrong')
-    .set('guest', JSON.parse(made.text).token)
+    .set('asker', JSON.parse(made.text).token)
     .set('agent', node.agentToken)
     .set('operator', node.token);
 });

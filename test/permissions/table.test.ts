@@ -43,11 +43,11 @@ function call(path: string, token: string | undefined, init: RequestInit = {}): 
 
 beforeAll(async () => {
   node = await spawnNode({ name: 'node', data: folder, mesh: `rights-${process.pid}` });
-  const wanted = JSON.stringify({ name: 'guests', may: ['ask'], expiresAt: Date.now() + 600_000 });
+  const wanted = JSON.stringify({ name: 'askers', may: ['ask'], expiresAt: Date.now() + 600_000 });
   const made = await call('/tokens', node.token, { method: 'POST', body: wanted });
-  const { token: guest } = (await made.json()) as { token: string };
+  const { token: asker } = (await made.json()) as { token: string };
   const { token: operator, agentToken: agent } = node;
-  tokens = { guest, agent, member: agent, owner: agent, operator };
+  tokens = { asker, agent, member: agent, owner: agent, operator };
   await call(`/blobs/${file}`, agent, { method: 'PUT', body: text });
   for (const role of everybody)
     if (role !== 'nobody') agents.set(role, await joinAgent(node, `the ${role}`, { token: tokens[role] }));

@@ -273,6 +273,20 @@ describe('what is deployed is what the developer ran', () => {
     expect(() => refuseSecretsIn(project, { MODEL_KEY: value })).toThrow('a.ts contains');
   });
 
+  test.each(['utf8', 'utf16le'] as const)(
+    'requirements in %s lack only what they do not list',
+    async (encoding) => {
+      const folder = writeProject({ 'a.py': '', 'pyproject.toml': '[project]\ndependencies = ["httpx"]' });
+      async function readWith(requirement: string) {
+        writeFileSync(join(folder, 'requirements.txt'), `\uFEFF${requirement}==1.0\r\n`, encoding);
+        return (await readProject(folder)).warnings;
+      }
+
+      expect(await readWith('httpx')).toEqual([]);
+      expect(await readWith('numpy')).toEqual([expect.stringContaining('httpx')]);
+    },
+  );
+
   test('a stale Python lock is named, but another spelling is not stale', async () => {
     const lock = `[[package]]
       name = "app"

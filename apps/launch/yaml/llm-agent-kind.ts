@@ -6,6 +6,7 @@ import { dirname, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openAiAccessOf } from '../../../client/models/index.ts';
 import { createWordSimilarity } from '../../../node/internal.ts';
+import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import { openScratchTools } from '../../build/sandbox/index.ts';
 import { createBuilder, joinBuilds } from '../../build/team/index.ts';
@@ -97,6 +98,7 @@ export async function openModelKind(
         resources,
         version,
         guarantees: [privacyGuarantee],
+        ...(file.idempotent && { tags: [idempotentTag] }),
       },
       ...describeToolCapabilities(tools.own),
     ],

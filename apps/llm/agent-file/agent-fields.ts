@@ -275,6 +275,7 @@ export const agentFields = fields(
       .optional(),
     sharedTools: z.boolean({ error: 'must be true or false' }).optional(),
     divide: z.boolean({ error: 'must be true or false' }).optional(),
+    idempotent: z.boolean({ error: 'must be true or false' }).optional(),
     checkpoints: oneOf(['own', 'shared']).optional(),
     memory: z
       .preprocess((given) => (given === true ? {} : given === false ? undefined : given), memory.optional())

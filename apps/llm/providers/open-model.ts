@@ -232,7 +232,7 @@ export async function openModel(
         ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
         // The server works, but not for this prompt.
-        ...([400, 413, 422].includes(statusCode ?? 0) && { isRefused: true }),
+        ...([400, 413, 422].includes(statusCode ?? 0) ? { isRefused: true } : { origin: 'llm' }),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
       const unreached =

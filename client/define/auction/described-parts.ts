@@ -1,4 +1,6 @@
 /** Finds the agents for a part that is a description, by the rules of a call by description. */
+import { idempotentTag } from '../../../protocol/calls/index.ts';
+import { findAgents } from '../../connection/index.ts';
 import { type Caller, requireOpenSkill } from '../call-skills.ts';
 import type { SkillReplica } from '../directory.ts';
 import { deriveId } from '../keyed/texts.ts';
@@ -14,7 +16,11 @@ export interface DescribedSkill {
 const rivalShare = 0.9;
 
 /** @throws AmpError AMP-1406 if nobody fits, or if the nearest skill must be named */
-export async function findDescribedSkill(caller: Caller, description: string): Promise<DescribedSkill> {
+export async function findDescribedSkill(
+  caller: Caller,
+  description: string,
+  isChecked = false,
+): Promise<DescribedSkill> {
   const peers = await caller.directory.byMeaning(description, undefined, true);
   const [best] = peers;
 
@@ -25,8 +31,16 @@ export async function findDescribedSkill(caller: Caller, description: string): P
   }
 
   const rivals = peers.filter((one) => one.skill === undefined && one.score >= rivalShare * best.score);
+  const repeating = isChecked ? await findAgents(caller.agent, description, { tags: [idempotentTag] }) : [];
+  const idempotent = new Set(repeating.map(({ did, instanceOf }) => instanceOf ?? did));
   return {
     skill: { name: `task-${deriveId(description).slice(0, 8)}`, description },
-    workers: rivals.map(({ did, name }) => ({ did, name, readsText: false, takesOnlyTasks: true })),
+    workers: rivals.map(({ did, name, instanceOf }) => ({
+      did,
+      name,
+      readsText: false,
+      takesOnlyTasks: true,
+      isIdempotent: idempotent.has(instanceOf ?? did),
+    })),
   };
 }

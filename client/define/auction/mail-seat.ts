@@ -46,6 +46,8 @@ export class MailSeat {
   readonly #endsAt: number;
   readonly #grant: Amount;
   readonly #open = new Map<string, OpenItem>();
+  /** The tasks of all parts that it has had. */
+  readonly #given = new Set<MessageId>();
   /** The latest items that have ended. A roster that lists them as accepted stops their work. */
   #closed: readonly WorkItem[] = [];
   #version = 0;
@@ -67,11 +69,14 @@ export class MailSeat {
   }
 
   async run(
-    { task, label, skill, input }: OpenPart,
+    { task: first, label, skill, input }: OpenPart,
     { timeoutMs, signal, onStarted }: RunInit,
   ): Promise<unknown> {
     const { agent } = this.#auction;
     const { did, name, readsText } = this.#worker;
+    // A member never does an accepted item again, so a part that returns to it is a new item.
+    const task = this.#given.has(first) ? makeId() : first;
+    this.#given.add(first);
     const content = await toContent(agent, `The input of ${skill.name}`, input, readsText);
 
     const result = await waitFor<Result>({ signal }, (finish, reject) => {

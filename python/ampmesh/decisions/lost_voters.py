@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from ..connection.connection import Connection
 from ..connection.instances import list_serving
@@ -40,7 +41,11 @@ class Round:
 
 
 async def hold_rounds(
-    connection: Connection, voters: list[Peer], ends_at: Callable[[], int], hold: Callable[[Round], Awaitable[Decision]]
+    connection: Connection,
+    voters: list[Peer],
+    ends_at: Callable[[], int],
+    hold: Callable[[Round], Awaitable[Decision]],
+    on_lost: Callable[[Peer], None],
 ) -> Decision:
     current = Round(voters)
 
@@ -53,12 +58,21 @@ async def hold_rounds(
             if following is None:
                 return holding.result()
         finally:
-            holding.cancel()
-            replacing.cancel()
+            discard(holding)
+            discard(replacing)
 
         activity(connection.name, "asks another replica for a lost ballot")
-        current = Round(following, current.lost | {one.did for one in current.voters if one not in following})
+        lost = [one for one in current.voters if one not in following]
+        for voter in lost:
+            on_lost(voter)
+        current = Round(following, current.lost | {one.did for one in lost})
     return await hold(current)
+
+
+def discard(task: asyncio.Future[Any]) -> None:
+    """Cancels a task whose end no longer matters. If the agent has left, it may have failed in the same moment."""
+    task.cancel()
+    task.add_done_callback(lambda _: task.cancelled() or task.exception())
 
 
 async def _await_lost_voter(connection: Connection, current: Round) -> list[Peer]:

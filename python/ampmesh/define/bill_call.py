@@ -1,6 +1,8 @@
 """Gives a call with a `budget` or `on_usage` an account of its own, as client/define/bill-call.ts does."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, replace
 from typing import Any
 
@@ -11,6 +13,9 @@ from ..thinking.accounts import Accounts
 from .journal.inner_records import open_inner_records
 from .journal.journal import read_journal
 from .keyed.live import notify
+
+# A listener also runs after a cancellation, for example to store the bill. It gets this long to end.
+GRACE_SECONDS = 1
 
 
 class CallBill:
@@ -38,6 +43,8 @@ class CallBill:
                 )
         except AmpError as error:
             error.facts["usage"] = asdict(account and account.usage or Usage(0, 0, 0, []))
+            if account is not None and account.has_refused and account.is_used_up:
+                error.facts["isOwnBudget"] = True
             raise
         finally:
             self._usage = account and account.usage or Usage(0, 0, 0, [])
@@ -46,6 +53,7 @@ class CallBill:
     async def report(self, sending: Awaitable[Message], on_usage: Callable[[Usage], object] | None) -> Message:
         """Passes the bill to `on_usage`, also if the call fails or is replayed."""
         recorded = None
+        seconds_max = None
         try:
             output = await sending
             recorded = output.get("usage")
@@ -53,7 +61,15 @@ class CallBill:
         except AmpError as error:
             recorded = error.facts.get("usage")
             raise
+        except asyncio.CancelledError:
+            seconds_max = GRACE_SECONDS
+            raise
         finally:
             if on_usage is not None:
                 replayed = Usage(**recorded) if recorded else Usage(0, 0, 0, [self._name])
-                await notify(on_usage, self._usage or replayed)
+                notifying = notify(on_usage, self._usage or replayed)
+                if seconds_max is None:
+                    await notifying
+                else:
+                    with suppress(asyncio.TimeoutError):
+                        await asyncio.wait_for(notifying, seconds_max)

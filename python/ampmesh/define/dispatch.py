@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
+from ..calls.error_origin import origin_of
 from ..calls.incoming import Emit, Reported, SetQueued, describe_error
 from ..calls.limiter import Refusal
 from ..calls.values import to_json
@@ -77,7 +78,8 @@ async def take_task(connection: Connection, handler: SkillHandler, task: Task) -
         async with freeing_place(resumes=False):
             output = await handler.run(request)
     except Reported as error:
-        if not is_new or error.data is None:
+        # The message `failure` has only a text, and counts against this agent.
+        if not is_new or (error.data is None and origin_of(error) != "budget"):
             raise
         return await to_content(connection, what, error.data, True, describe_error(error))
     if not is_new:

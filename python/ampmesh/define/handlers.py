@@ -59,7 +59,7 @@ class Handlers:
         self._belief_listeners: list[tuple[str, Callable[[BeliefChange], Any]]] = []
 
     def __setattr__(self, name: str, value: object) -> None:
-        if name.startswith("on_") and callable(value) and type(self).__module__.startswith("ampmesh."):
+        if name.startswith("on_") and callable(value) and type(self).__module__.split(".")[0] == "ampmesh":
             raise misuse(f"Register a handler with a decorator, such as @agent.on_claim, instead of assigning {name}.")
         super().__setattr__(name, value)
 

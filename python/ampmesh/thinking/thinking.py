@@ -81,9 +81,13 @@ class Thought:
         # This raises if that has cancelled the reply.
         read_scope()
         if state in unanswered or (state == "closed" and self.account.is_limited):
-            raise AmpError("AMP-2102", "The requester's budget can no longer be asked.", {"isOfCoalition": True})
+            raise AmpError(
+                "AMP-2102",
+                "The requester's budget can no longer be asked.",
+                {"isOfCoalition": True, "origin": "nested"},
+            )
         if state == "used-up":
-            raise AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True})
+            raise AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True, "origin": "budget"})
 
         self._is_calling = True
         if state == "refused":

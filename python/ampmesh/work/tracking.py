@@ -8,12 +8,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Literal
 
+from ..calls.error_origin import origin_of
 from ..protocol.wire import AmpError, Message, now_ms
 
 Outcome = Literal["done", "failed"] | None
 WINDOW_OUTCOMES, WINDOW_MS = 10, 600_000
 # A caller cancels at about the deadline, by its own clock.
 DEADLINE_SLACK_MS = 200
+REFUSALS_MAX = 100
 
 
 @dataclass
@@ -21,6 +23,7 @@ class Tally:
     started_at: dict[object, int] = field(default_factory=dict)
     totals: Message = field(default_factory=lambda: {"done": 0, "failed": 0})
     recent: deque[tuple[int, str]] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
+    refused_at: deque[int] = field(default_factory=lambda: deque(maxlen=REFUSALS_MAX))
 
 
 class WorkTracker:
@@ -46,9 +49,9 @@ class WorkTracker:
 
         def count_error(error: Exception) -> None:
             nonlocal is_counted
-            if not is_counted:
-                is_counted = True
-                self._record(name, *judge(error), str(error))
+            if not is_counted and (origin := origin_of(error)) != "budget":
+                self._record(name, *judge(error), str(error), is_external=origin is not None)
+            is_counted = True
 
         key = object()
         self._tallies[name].started_at[key] = now_ms()
@@ -59,7 +62,7 @@ class WorkTracker:
             self._record(name, "done")
         except asyncio.CancelledError:
             if now_ms() + DEADLINE_SLACK_MS >= (deadline_at or math.inf):
-                self._record(name, "failed", "AMP-1505", "it missed its deadline")
+                self._record(name, "failed", "AMP-1505", "it missed its deadline", is_external=True)
             raise
         except Exception as error:
             count_error(error)
@@ -75,13 +78,24 @@ class WorkTracker:
         at, outcome = self._tallies[name].recent[-1]
         return outcome == "failed" and now_ms() - at < WINDOW_MS
 
+    def count_refused_input(self, name: str) -> None:
+        """A refused input is no failure, because an upgrade may change an input on purpose."""
+        self._tallies[name].refused_at.append(now_ms())
+        self.on_change()
+
+    def note_state(self, name: str, state: str, version: int, is_stored: bool) -> None:
+        """Hosts go back to older code only while it can read every stored state. All code can read version 1."""
+        if version > 1 and not self._tallies[name].totals.get("state", {}).get("isStored"):
+            self._tallies[name].totals["state"] = {"name": state, "version": version, "isStored": is_stored}
+            self.on_change()
+
     def count_llm_call(self, tokens: int, cost: float) -> None:
         self.llm["calls"] += 1
         self.llm["tokens"] += tokens
         self.llm["cost"] += cost
         self.on_change()
 
-    def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "") -> None:
+    def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "", is_external: bool = False) -> None:
         if outcome is None:
             return
 
@@ -89,6 +103,8 @@ class WorkTracker:
         tally.totals[outcome] += 1
         tally.recent.append((now_ms(), outcome))
         if outcome == "failed":
+            if is_external:
+                tally.totals["external"] = tally.totals.get("external", 0) + 1
             tally.totals["code"] = code[:64]
             self.problem = (now_ms(), f"{name}: {code}: {text}")
 
@@ -96,10 +112,12 @@ class WorkTracker:
         now = now_ms()
         for name, tally in self._tallies.items():
             recent = [outcome for at, outcome in tally.recent if now - at < WINDOW_MS]
+            refused = sum(now - at < WINDOW_MS for at in tally.refused_at)
             yield {
                 "agent": agent,
                 "name": name[:80],
                 **tally.totals,
+                **({"refused": refused} if refused else {}),
                 "open": len(tally.started_at),
                 "oldestMs": max(0, now - min(tally.started_at.values(), default=now)),
                 "recent": {"done": recent.count("done"), "failed": recent.count("failed")},

@@ -1,5 +1,7 @@
 /** Checks, before the upload, that a host can install a bundle. */
+
 import { posix } from 'node:path';
+import { decodeSavedText } from '../../../../protocol/text/decode-text.ts';
 import type { BundleFile } from '../archive.ts';
 import { refuseProject } from '../omitted.ts';
 import { type Ecosystem, ecosystems, findLock, hasDependencies, type Lock, lockFiles } from './managers.ts';
@@ -24,7 +26,8 @@ export function checkLocks(files: readonly BundleFile[], member = '.'): readonly
   function readIn(folder: string): ReadText {
     return (name) => {
       const wanted = posix.join(folder, name);
-      return files.find(({ path }) => path === wanted)?.content.toString();
+      const file = files.find(({ path }) => path === wanted);
+      return file && decodeSavedText(file.content);
     };
   }
 

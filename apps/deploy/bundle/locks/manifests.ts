@@ -1,10 +1,12 @@
 /** The parts of manifests and lock files that a bundle depends on. */
+
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { parseAllDocuments } from 'yaml';
 import * as z from 'zod';
 import { AmpError } from '../../../../protocol/errors.ts';
+import { decodeSavedText } from '../../../../protocol/text/decode-text.ts';
 
 /** Returns the text of a file of the project, if it exists. */
 export type ReadText = (path: string) => string | undefined;
@@ -53,7 +55,9 @@ export const folderOf = ({ source }: UvPackage) => source.editable ?? source.vir
 export function readFrom(folder: string): ReadText {
   return (path) => {
     const file = join(folder, path);
-    return statSync(file, { throwIfNoEntry: false })?.isFile() ? readFileSync(file, 'utf8') : undefined;
+    return statSync(file, { throwIfNoEntry: false })?.isFile()
+      ? decodeSavedText(readFileSync(file))
+      : undefined;
   };
 }
 

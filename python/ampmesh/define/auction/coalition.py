@@ -11,6 +11,7 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from ...apps.asking import Budget
+from ...calls.error_origin import origin_of
 from ...calls.outgoing import start_span
 from ...calls.values import encode
 from ...connection.connection import Connection
@@ -48,6 +49,9 @@ COALITION_SECONDS = 60
 # Nested coalitions may waste this many runs, and so many more for each part, before their retries are limited.
 WASTED_RUNS = 10
 WASTED_RUNS_PER_PART = 2
+# In a larger coalition, parts with equal inputs share a bid. In a smaller one, a bidder may count its stock.
+OWN_BIDS_MAX = 32
+ADVICE_ON_UNCHECKED = ' `facts["unchecked"]` has the results that were delivered and not judged.'
 ADVICE_ON_REFUSALS = (
     ' `facts["refused"]` has the results and the check\'s errors.'
     " A part of an idempotent or read-only skill gets three attempts, or `attempts`. Any other part gets one."
@@ -150,7 +154,7 @@ async def _run_parts(
     async with freeing_place(), caller.accounts.open(budget, inner) as account:
         with holding_deadline(connection, "The coalition", time.monotonic() + seconds):
             records = PartRecords(inner, account, on_finished)
-            opened, workers = await _open_parts(connection, parts, records, held)
+            opened, workers = await _open_parts(connection, parts, records, held, checking is not None)
             await records.load(parts, budget or {}, checking is not None)
             unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
             resumed_keys = {*records.awards, *records.unchecked}
@@ -163,7 +167,9 @@ async def _run_parts(
             auction = await _open_auction(caller, goal, markets, schedule, account, bool(awarded))
             limit = 1 if account.address.is_last_try else attempts
             wasted_max = WASTED_RUNS + WASTED_RUNS_PER_PART * len(parts)
-            auction = replace(auction, attempts=limit or math.inf, wasted_max=wasted_max)
+            auction = replace(
+                auction, attempts=limit or math.inf, wasted_max=wasted_max, is_checked=checking is not None
+            )
             checks = None
             if checking is not None:
                 rates = await open_pass_rates(connection, (one.skill.name for one in unfinished))
@@ -191,7 +197,7 @@ async def _run_parts(
 
     for key, why in {**(run.report.repeats if run else {}), **keyed.repeats}.items():
         log.warning('The part "%s" of "%s" may have run twice, because %s.', key, goal, why)
-    return _collect_results(auction, run, records, opened, failures, checks.explain() if checks else [])
+    return _collect_results(auction, run, records, opened, failures, checks)
 
 
 async def _resume_part(
@@ -217,7 +223,7 @@ def _warn_of_repeats(goal: str, waiting: Sequence[OpenPart]) -> None:
 
 
 async def _open_parts(
-    connection: Connection, parts: Parts, records: PartRecords, held: tuple[str, ...]
+    connection: Connection, parts: Parts, records: PartRecords, held: tuple[str, ...], is_checked: bool
 ) -> tuple[list[OpenPart], dict[str, list[Replica] | None]]:
     """Searches once for each description. Also returns, by skill, the workers that a search has found."""
     typed = {key: one for key, one in parts.items() if isinstance(one, Part)}
@@ -226,7 +232,7 @@ async def _open_parts(
     # Parts of one skill share its definition, because they share its bids.
     defined = {one.skill.name: one.skill for one in opened.values()}
     texts = dict.fromkeys(one["description"] for one in described.values())
-    found = {text: await find_described_skill(connection, text) for text in texts}
+    found = {text: await find_described_skill(connection, text, is_checked) for text in texts}
 
     for key, one in described.items():
         skill = found[one["description"]].skill
@@ -236,12 +242,12 @@ async def _open_parts(
 
 
 def _share_bids(parts: Sequence[OpenPart]) -> list[OpenPart]:
-    """A bidder that sees inputs gets each distinct one once."""
+    """In a large coalition, a bidder that sees inputs gets each distinct one once."""
     first_keys: dict[str, str] = {}
 
     def share(part: OpenPart) -> OpenPart:
         text = json.dumps(encode(f"The input of {part.skill.name}", part.input))
-        return replace(part, bid_key=first_keys.setdefault(text, part.key))
+        return replace(part, bid_key=first_keys.setdefault(text, part.key) if len(parts) > OWN_BIDS_MAX else part.key)
 
     return [share(one) if one.skill.options.get("bids_see_input") else one for one in parts]
 
@@ -303,7 +309,7 @@ def _collect_results(
     records: PartRecords,
     parts: Sequence[OpenPart],
     resumed: Sequence[str],
-    of_check: Sequence[str],
+    checks: ResultChecks | None,
 ) -> Coalition:
     """`run` is `None` if an earlier attempt has awarded all parts. `resumed` has the errors of such parts."""
     keys = [one.key for one in parts]
@@ -322,7 +328,11 @@ def _collect_results(
 
     if missing := [key for key in keys if key not in results]:
         silent = {auction.names[did]: why for did, why in silences.items()}
-        reasons = [*failures, *of_check, *_name_each({**auction.refusals, **absent, **silent})]
+        reasons = [
+            *failures,
+            *(checks.explain() if checks else []),
+            *_name_each({**auction.refusals, **absent, **silent}),
+        ]
         todo = ""
         if auction.account.has_refused:
             # Each bidder and worker would repeat it.
@@ -335,6 +345,13 @@ def _collect_results(
 
         why = _list_some(reasons, "; ") or "no bidder was available in time"
         facts: Message = {"missing": missing, "results": results, "workers": workers, "receipt": receipt}
+        if checks is not None and checks.unchecked:
+            facts["unchecked"] = dict(checks.unchecked)
+            todo = todo or ADVICE_ON_UNCHECKED
+        if auction.account.has_refused:
+            facts |= {"origin": "budget", **({"isOwnBudget": True} if auction.account.is_used_up else {})}
+        elif checks is not None and checks.outage is not None:
+            facts["origin"] = origin_of(checks.outage)
         if refused := {key: own for key, own in records.refused.items() if key not in results}:
             facts["refused"] = refused
             todo = todo or ADVICE_ON_REFUSALS

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from typing import Any, TypedDict
 
 from ...connection.connection import Connection
-from ...protocol.wire import Content
+from ...protocol.wire import IDEMPOTENT_TAG, Content
 from ..calling import require_open_skill
-from ..directory import Replica, find_by_meaning
+from ..directory import Peer, Replica, find_by_meaning, list_idempotent
 from ..keyed.texts import derive_id
 from ..typed import Skill, misuse
 
@@ -37,7 +37,7 @@ def read_described(part: object) -> DescribedPart:
     raise misuse('Each of `parts` is skill.with_input(input), a description, or {"description": …, "input": …}.')
 
 
-async def find_described_skill(connection: Connection, description: str) -> DescribedSkill:
+async def find_described_skill(connection: Connection, description: str, is_checked: bool) -> DescribedSkill:
     peers = await find_by_meaning(connection, description, probe=True)
     best = peers[0]
 
@@ -50,4 +50,10 @@ async def find_described_skill(connection: Connection, description: str) -> Desc
     skill = Skill(f"task-{derive_id(description)[:8]}", "Does a task")
     # The text of a task may be longer than the description of a skill.
     skill.description = description
-    return DescribedSkill(skill, [Replica(one.did, one.name, {}, takes_only_tasks=True) for one in rivals])
+    idempotent = await list_idempotent(connection, description) if is_checked else set()
+
+    def to_replica(peer: Peer) -> Replica:
+        record = {"tags": [IDEMPOTENT_TAG]} if (peer.identity or peer.did) in idempotent else {}
+        return Replica(peer.did, peer.name, record, takes_only_tasks=True)
+
+    return DescribedSkill(skill, [to_replica(one) for one in rivals])

@@ -33,7 +33,7 @@ from ...protocol.auction.machine import OpenPart, StartPart
 from ...protocol.trace_context import write_account
 from ...protocol.wire import CALL_MARK, CALLS_TAG, THINKING_MARK, AmpError, Message, new_id, now_ms
 from ...thinking.account import Account
-from ..directory import Peer, Replica
+from ..directory import Peer, Replica, list_agents
 from ..keyed.texts import without_none
 from ..mail import from_content, request_any_instance, request_task, to_content
 
@@ -47,6 +47,8 @@ OFFLINE_SECONDS = 5
 INLINE_BYTES_MAX = 4096
 # A bidder does not confirm its award. This lets the award arrive before the next call for bids.
 AWARD_SECONDS = 0.02
+# After an older bid, the bidder may have left.
+FRESH_BID_MS = 1000
 # No event tells that a bidder by mail is free again.
 FIRST_PAUSE_SECONDS = 0.25
 PAUSE_SECONDS_MAX = 2
@@ -77,6 +79,7 @@ class Auction:
     id: str
     attempts: float = math.inf
     """How often a part may fail."""
+    is_checked: bool = False
     wasted_max: float = math.inf
     """Once nested coalitions have wasted so many runs, those of a repeated part get one attempt."""
     names: dict[str, str] = field(default_factory=dict)
@@ -181,6 +184,7 @@ class MailLink:
         # An older agent cannot report that it is thinking, so it gets the deadline as it stands.
         self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
+        self._bid_at = math.inf
         # Tickets take turns, so that each sees the part of the one before.
         self._turn = asyncio.Lock()
         self._used = asyncio.Event()
@@ -200,6 +204,7 @@ class MailLink:
 
         for listed in [[one] for one in parts] if inputs else [list(parts[:LISTED_PARTS_MAX])]:
             reply = await self._send_call(listed, [listed[0].input] if inputs else inputs)
+            self._bid_at = read_clock()
             if reply["type"] == "refuse" and reply["reason"] in (BUSY, UNCLEAR):
                 return None
             if reply["type"] == "refuse" and reply["reason"] != DECLINED:
@@ -263,11 +268,18 @@ class MailLink:
             terms = await self._await_place(part, request)
             if terms is None:
                 return "it has withdrawn its bid"
+            if read_clock() - self._bid_at >= FRESH_BID_MS:
+                await self._require_online(part)
 
             self._used = asyncio.Event()
             await on_item({"terms": terms.to_message()})
             await self._used.wait()
             return None
+
+    async def _require_online(self, part: OpenPart) -> None:
+        """Mail waits for an agent that has left, and the part would count as begun."""
+        if any(not one["isOnline"] for one in await list_agents(self._auction.connection, [self.worker.did])):
+            raise failure_of(self.worker.name, part.skill.name, {"kind": "offline", "message": "it has left"})
 
     async def _await_place(self, part: OpenPart, request: Message) -> Terms | None:
         # Only our own libraries refuse while they are busy.

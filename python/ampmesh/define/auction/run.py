@@ -96,7 +96,7 @@ class AuctionRun:
         finally:
             self._close(self._cause or "withdrawn")
         if self._cause != "done":
-            await self._auction.account.waste(self.report.failed_counts.total() + self.report.refused_count)
+            await self._auction.account.waste(self.report.count_wasted_runs())
 
     def _weigh(self, bids: list[Bid], attempt: WaitingAttempt) -> list[Bid]:
         return bids if self._checks is None else self._checks.weigh(bids, attempt, self._auction.names)
@@ -262,14 +262,15 @@ class AuctionRun:
         if verdict == "passed":
             # A later attempt has a new space, in which the other members would wait for this part's posts.
             await self._records.finish(part, name, output, must_repeat=bool(self._invited) and part.state_key is None)
-        else:
+        elif verdict != "unchecked":
             self.report.note_refusal(order)
 
         if verdict == "again":
             self._machine.retry(order, name, read_clock())
             self._resume_bidding()
         else:
-            self._machine.end_attempt(order.ticket, "final" if verdict == "final" else "done", read_clock())
+            is_final = verdict in ("final", "unchecked")
+            self._machine.end_attempt(order.ticket, "final" if is_final else "done", read_clock())
 
     def _note_error(self, order: StartPart, name: str, error: AmpError) -> PartEnd:
         outcome = error.facts.get("outcome")

@@ -12,6 +12,7 @@ from typing import Any, TypeVar, cast
 
 from ...calls.values import FileData, show
 from ...connection.node import Node
+from ...protocol.exports import find_defining_module
 from ..scope import Scope, in_scope, peek_scope
 from ..typed import Part, Topic
 from .journal import Step, StepRequest, read_journal
@@ -122,7 +123,7 @@ def _describe(value: Any) -> Any:
 
 def _pack(value: Any) -> Any:
     """Each container becomes a list of its class and its content."""
-    module = type(value).__module__
+    module = find_defining_module(type(value))
     kind = f"{STORED_MODULES.get(module, module)}:{type(value).__name__}"
     if isinstance(value, Node):
         return ["node", None]

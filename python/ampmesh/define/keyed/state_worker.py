@@ -49,6 +49,9 @@ class StateWorker:
         self._freed = asyncio.Event()
         self._paused_until = -math.inf
         self._passed_on: dict[str, tuple[str, float]] = {}
+        for skill in (one.skill for one in handlers):
+            if skill.state is not None:
+                connection.workload.note_state(skill.name, skill.state.name, skill.state.version, is_stored=False)
 
     async def check_owner(self) -> None:
         """Raises `AmpError` if the keepers say that another key owns the state."""
@@ -221,6 +224,8 @@ class StateWorker:
             return [reply]
         if handler.options.get("read_only"):
             raise ValueError("it is read-only, but changed its state")
+        if after is not None:
+            connection.workload.note_state(call["skill"], declared.name, declared.version, is_stored=True)
         return [reply, after]
 
     def _write_failure(self, handler: SkillHandler, attempt: Attempt, error: Exception) -> str:

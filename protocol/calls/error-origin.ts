@@ -1,0 +1,70 @@
+/** Where an error arose, which decides whose fault it is. `python/ampmesh/calls/error_origin.py` does the same. */
+import { AmpError } from '../errors.ts';
+import { type ErrorOrigin, errorOrigins } from './frames.ts';
+
+const causesMax = 8;
+/** With these statuses, a provider refuses one request, and would refuse it again. */
+const requestStatuses: readonly unknown[] = [400, 413, 422];
+const networkCodes = /^(E(CONN|HOST|NET|NOTFOUND|AI_AGAIN|TIMEDOUT|PIPE)|UND_ERR_)/;
+
+/** The errors of other libraries have no facts. */
+const marked = new WeakMap<object, ErrorOrigin>();
+
+/** Reads an origin from a message. A later release may know further ones. */
+const readOrigin = (given: unknown) => errorOrigins.find((one) => one === given);
+
+export function markOrigin<Marked>(error: Marked, origin: ErrorOrigin | undefined): Marked {
+  if (origin === undefined) return error;
+  if (error instanceof AmpError) Object.assign(error.facts, { origin });
+  else if (error instanceof Error) marked.set(error, origin);
+  return error;
+}
+
+/**
+ * The origin of an error that a handler has caught or thrown, also through `cause`. It is `undefined` for the
+ * handler's own error, and `budget` only for the budget of the handler's caller.
+ */
+export function originOf(error: unknown): ErrorOrigin | undefined {
+  return listCauses(error)
+    .map((one) => (one instanceof AmpError ? readFacts(one) : marked.get(one)))
+    .find((origin) => origin !== undefined);
+}
+
+function readFacts({ code, facts }: AmpError): ErrorOrigin | undefined {
+  // A budget that the handler has set itself is its own choice, and so is an input that was refused.
+  if (facts.origin === 'budget' && facts.isOwnBudget === true) return undefined;
+  if (facts.kind === 'invalid') return undefined;
+
+  const isOfAgent = facts.outcome !== undefined || code === 'AMP-1406' || code === 'AMP-1407';
+  return readOrigin(facts.origin) ?? (isOfAgent ? 'nested' : undefined);
+}
+
+/** Whether an error says that an LLM provider is down, or that a called agent could not start. */
+export function isOutage(error: unknown): boolean {
+  const hasNotStarted = (one: Error) =>
+    one instanceof AmpError && (one.facts.outcome === 'not-started' || one.code === 'AMP-1406');
+  const origin = originOf(error);
+  return origin === 'llm' || (origin === 'nested' && listCauses(error).some(hasNotStarted));
+}
+
+/**
+ * Marks the error of an LLM call as its provider's, unless the request is at fault.
+ * @param isOwnCode it comes from the function of `think`, where only an HTTP status or a network error counts
+ */
+export function markProviderFailure(error: unknown, isOwnCode: boolean): unknown {
+  const fields: Readonly<Record<string, unknown>>[] = listCauses(error).map((one) =>
+    one instanceof AmpError ? one.facts : { ...one },
+  );
+  const status = fields.map((one) => one.status ?? one.statusCode).find((one) => typeof one === 'number');
+  const isOfNetwork = fields.some(({ code }) => networkCodes.test(String(code)));
+
+  const isProviders =
+    status === undefined ? isOfNetwork || !isOwnCode : status >= 400 && !requestStatuses.includes(status);
+  return isProviders && originOf(error) === undefined ? markOrigin(error, 'llm') : error;
+}
+
+function listCauses(error: unknown): readonly Error[] {
+  const causes: Error[] = [];
+  for (let one = error; one instanceof Error && causes.length < causesMax; one = one.cause) causes.push(one);
+  return causes;
+}

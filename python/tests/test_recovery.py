@@ -1,0 +1,235 @@
+"""Where errors arose, and coalitions and votes whose members fail. `test/recovery/` has the same cases."""
+
+import asyncio
+import gc
+from typing import Any
+
+import pytest
+
+from ampmesh import Agent, AmpError, Ballot, Skill, Task
+from ampmesh.calls.error_origin import is_outage, mark_provider_failure, origin_of
+from ampmesh.decisions.lost_voters import discard
+from ampmesh.testing import Mesh
+
+pytestmark = pytest.mark.mesh(nodes=3, seed=1)
+
+solve: Skill[str, str] = Skill("solve", "Solves an equation", read_only=True)
+pay: Skill[str, str] = Skill("pay", "Pays a bill")
+
+
+class ProviderError(Exception):
+    def __init__(self, status_code: int) -> None:
+        self.status_code = status_code
+
+
+def ask_provider(is_down: bool) -> Any:
+    async def ask(bill: Any) -> str:
+        if is_down:
+            raise ProviderError(503)
+        bill.spend(tokens=1)
+        return "right"
+
+    return ask
+
+
+async def start_counter(mesh: Mesh, skill: Skill[str, str]) -> list[str | None]:
+    """Each run returns its number."""
+    worker, refusals = Agent("worker"), []
+
+    @worker.skill(skill)
+    async def count(_: str, task: Task) -> str:
+        refusals.append(task.refusal)
+        return str(len(refusals))
+
+    await mesh.start(worker)
+    return refusals
+
+
+async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
+    relay, worker = Agent("relay"), Agent("worker")
+
+    @worker.skill(solve)
+    async def work(kind: str) -> str:
+        if kind == "bug":
+            raise ValueError("a bug")
+        await worker.think(ask_provider(kind == "down"))
+        return await worker.think(ask_provider(False))
+
+    @relay.skill(pay)
+    async def pass_on(kind: str) -> str:
+        return await relay.call(solve, kind, **({"budget": {"calls": 1}} if kind == "own budget" else {}))
+
+    def count() -> list[int]:
+        rows = [row for one in (relay, worker) for row in one._connection.workload.report("")]
+        return [n for row in rows for n in (row["failed"] - row.get("external", 0), row.get("external", 0))]
+
+    async def play(kind: str, **options: Any) -> list[Any]:
+        """The origin, and for the relay and the worker their new own and external failures."""
+        before = count()
+        with pytest.raises(AmpError) as raised:
+            await mesh.user.call(pay, kind, **options)
+        return [raised.value.facts.get("origin"), *(now - then for now, then in zip(count(), before, strict=True))]
+
+    await mesh.start(relay, worker)
+    await mesh.user.call(pay, "fine")
+    assert await play("bug") == ["nested", 0, 1, 1, 0]
+    assert await play("down") == ["llm", 0, 1, 0, 1]
+    assert await play("fine", budget={"calls": 1}) == ["budget", 0, 0, 0, 0]
+    assert await play("fine", budget={"calls": 1}, durable=True) == ["budget", 0, 0, 0, 0]
+    assert await play("own budget") == [None, 1, 0, 0, 0]
+
+
+@pytest.mark.parametrize(
+    ("error", "origin"),
+    [
+        (ProviderError(503), "llm"),
+        (ProviderError(401), "llm"),
+        (ConnectionRefusedError(), "llm"),
+        (ProviderError(400), None),
+        (AssertionError("too short"), None),
+    ],
+)
+def test_in_think_only_a_status_or_the_network_points_to_the_provider(error: Exception, origin: str | None) -> None:
+    mark_provider_failure(error, is_own_code=True)
+    wrapped = RuntimeError("no reply")
+    wrapped.__cause__ = error
+    assert (origin_of(wrapped), is_outage(wrapped)) == (origin, origin == "llm")
+
+
+@pytest.mark.parametrize(("skill", "count"), [(solve, 2), (pay, 1)])
+async def test_a_described_part_is_repeated_if_its_skill_allows_that(
+    mesh: Mesh, skill: Skill[str, str], count: int
+) -> None:
+    runs = await start_counter(mesh, skill)
+    hiring = mesh.user.form_coalition("Work", {"a": skill.name}, check=lambda result: result == "2")
+    await asyncio.gather(hiring, return_exceptions=True)
+    assert len(runs) == count
+
+
+@pytest.mark.parametrize("failure_count", [2, 3])
+async def test_a_check_whose_provider_fails_blames_no_worker(mesh: Mesh, failure_count: int) -> None:
+    refusals = await start_counter(mesh, solve)
+    is_down = iter([True] * failure_count + [False])
+
+    async def check(_: str) -> bool:
+        return await mesh.user.think(ask_provider(next(is_down))) == "right"
+
+    hiring = mesh.user.form_coalition("Work", {"a": solve.with_input("x")}, check=check)
+    [end] = await asyncio.gather(hiring, return_exceptions=True)
+    if failure_count == 2:
+        assert end.results == {"a": "1"}
+    else:
+        assert (end.facts["origin"], end.facts["unchecked"]["a"]["result"], end.facts.get("refused")) == (
+            "llm",
+            "1",
+            None,
+        )
+    assert refusals == [None]
+
+
+async def test_if_the_deadline_passes_during_a_check_the_error_has_the_result(mesh: Mesh) -> None:
+    await start_counter(mesh, pay)
+
+    async def check(_: str) -> bool:
+        return await asyncio.sleep(900, True)
+
+    with pytest.raises(AmpError) as raised:
+        await mesh.user.form_coalition("Work", {"a": pay.with_input("x")}, check=check)
+    assert raised.value.facts["unchecked"] == {"a": {"worker": "worker", "result": "1"}}
+
+
+@pytest.mark.parametrize("seconds", [0.001, 8])
+async def test_a_cancellation_ends_the_wait_for_a_listener(mesh: Mesh, seconds: float) -> None:
+    await start_counter(mesh, solve)
+
+    async def never(_: object) -> None:
+        await asyncio.Future()
+
+    for request in (
+        mesh.user.form_coalition("Work", {"a": solve.with_input("x")}, on_part=never),
+        mesh.user.call(solve, "x", on_usage=never),
+    ):
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(request, seconds)
+
+
+async def test_a_bidder_that_uses_mail_and_has_left_wins_no_retry(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+    def make(name: str, bid: float) -> Agent:
+        agent = Agent(name)
+        agent.on_bid(lambda _: bid)
+
+        @agent.skill(solve)
+        async def work(_: str) -> str:
+            return await asyncio.sleep(12, name)
+
+        return agent
+
+    second = make("second", 0.85)
+    second.on("cfp")(lambda _: None)
+    await mesh.start(make("first", 0.9), second, make("third", 0.5))
+    parts = {"a": solve.with_input("x")}
+    hiring = asyncio.ensure_future(mesh.user.form_coalition("Work", parts, check=lambda result: result != "first"))
+    await asyncio.sleep(1)
+    await second.stop()
+
+    assert (await hiring).results == {"a": "third"}
+    assert "twice" not in caplog.text
+
+
+@pytest.mark.parametrize(("part_count", "bid_count"), [(32, 32), (33, 1)])
+async def test_only_large_coalitions_share_the_bids_of_equal_inputs(
+    mesh: Mesh, part_count: int, bid_count: int
+) -> None:
+    cut: Skill[str, str] = Skill("cut", "Cuts a plank", bids_see_input=True)
+    dealer, calls = Agent("dealer"), []
+    dealer.skill(cut)(lambda _: "sold")
+
+    @dealer.on_bid
+    async def decline(call: object) -> None:
+        calls.append(call)
+
+    await mesh.start(dealer)
+    with pytest.raises(AmpError):
+        await mesh.user.form_coalition("Build", {f"p{at}": cut.with_input("oak") for at in range(part_count)})
+    assert len(calls) == bid_count
+
+
+async def test_the_bill_of_a_vote_names_a_voter_whose_replica_was_lost(mesh: Mesh) -> None:
+    asking: list[str] = []
+
+    def make() -> Agent:
+        judge = Agent("judge")
+
+        @judge.on_ballot
+        async def vote(_: Ballot) -> str:
+            asking.append(judge.did)
+            await asyncio.sleep(2)
+            await judge.think(ask_provider(False))
+            return "yes"
+
+        return judge
+
+    deployment = await mesh.deploy(make, replicas=[1, 2])
+    voting = asyncio.ensure_future(mesh.user.decide("Go?", ["yes", "no"], voters=["judge"]))
+    await asyncio.sleep(1)
+    await mesh.kill(1 + [one.did for one in deployment.replicas].index(asking[0]))
+    assert (await voting).usage.unknown == ["judge"]
+
+
+def test_the_error_of_a_discarded_task_of_a_vote_is_not_reported() -> None:
+    reported: list[object] = []
+
+    async def fail() -> None:
+        raise AmpError("AMP-1211", "The agent has left the mesh.")
+
+    async def play() -> None:
+        asyncio.get_running_loop().set_exception_handler(lambda _, context: reported.append(context))
+        task = asyncio.ensure_future(fail())
+        await asyncio.sleep(0)
+        discard(task)
+        del task
+        await asyncio.sleep(0)
+        gc.collect()
+
+    asyncio.run(play())
+    assert reported == []
