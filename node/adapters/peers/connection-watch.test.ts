@@ -4,13 +4,21 @@ import { createSimRng } from '../../../sim/shell/index.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toPeerId } from '../node-id.ts';
 import { watchConnections } from './connection-watch.ts';
+import { StalledPaths } from './stalled-paths.ts';
 
 /** Watches `count` direct connections, whose peers answer pings until they are made silent. */
 function watch(count: number) {
   const rng = createSimRng(1);
   const libp2p = Object.assign(new EventTarget(), { services: { pubsub: { mesh: new Map() } } });
   const { check, noteUse } = watchConnections(
-    { libp2p: libp2p as unknown as MeshLibp2p, mayConnect: () => true, onSilent: () => undefined },
+    {
+      libp2p: libp2p as unknown as MeshLibp2p,
+      mayConnect: () => true,
+      onSilent: () => undefined,
+      stalledPaths: new StalledPaths(),
+      isHidden: () => false,
+      redial: () => () => undefined,
+    },
     { connectionsMax: 300 },
   );
   const peers = Array.from({ length: count }, () => {

@@ -40,6 +40,8 @@ const answer = z.object({
   name: z.string().max(128),
   release: z.string().max(64),
   features: z.array(z.string().max(64)).max(64),
+  /** True while the node can store nothing, and so drops messages. */
+  isDiskFull: z.boolean().optional(),
   /** When the request arrived (`heardAtMs`) and when this reply was sent (`nowMs`). */
   heardAtMs: z.number(),
   nowMs: z.number(),
