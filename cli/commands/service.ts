@@ -177,7 +177,10 @@ export function addServiceCommands(program: Command): void {
     '  ampmesh logs -f\n  ampmesh logs Documents',
   )
     .option('-f, --follow', 'keep printing new lines')
-    .option('-n, --lines <count>', 'number of earlier lines', '100')
+    .option(
+      '-n, --lines <count>',
+      'number of earlier lines. Without it, 100 are shown, and the routine ones of a busy node give way to the others',
+    )
     .action(async (name, flags) => (await import('../service/logs.ts')).showLogs(name, flags));
   add(
     'service [home]',

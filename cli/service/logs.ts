@@ -7,17 +7,19 @@ import { reservedNames } from '../../server/service/service-file.ts';
 import { previousLogFile } from '../../server/service/service-log.ts';
 import { hasDeployHosts } from '../deploy/has-hosts.ts';
 import { note, print } from '../screen.ts';
+import { chooseLines } from './choose-lines.ts';
 
 const pollMs = 250;
+const linesDefault = 100;
 
 export async function showLogs(
   name: string | undefined,
-  flags: { readonly follow?: boolean; readonly lines: string },
+  flags: { readonly follow?: boolean; readonly lines?: string },
 ): Promise<void> {
-  if (!/^\d+$/.test(flags.lines))
+  const count = Number(flags.lines ?? linesDefault);
+  if (flags.lines !== undefined && !/^\d+$/.test(flags.lines))
     throw new AmpError('AMP-1502', `--lines must be a whole number, not "${flags.lines}".`);
-  if (name !== undefined && (await showDeployedLogs(name, Number(flags.lines), flags.follow === true)))
-    return;
+  if (name !== undefined && (await showDeployedLogs(name, count, flags.follow === true))) return;
   if (!existsSync(logFile()))
     throw new AmpError(
       'AMP-1503',
@@ -35,7 +37,13 @@ export async function showLogs(
   let [inode, current] = [statSync(logFile()).ino, read(logFile())];
   const earlier = select(read(previousLogFile()), current);
   if (earlier.length === 0) note(`The log has no lines${name === undefined ? '' : ` of "${name}"`}.`);
-  earlier.slice(Math.max(0, earlier.length - Number(flags.lines))).forEach(printLogLine);
+  const shown =
+    flags.lines === undefined
+      ? chooseLines(earlier, count)
+      : { lines: earlier.slice(Math.max(0, earlier.length - count)), skippedCount: 0 };
+  if (shown.skippedCount > 0)
+    note(`${shown.skippedCount} routine lines are left out. Use --lines to see them.`);
+  shown.lines.forEach(printLogLine);
   if (flags.follow !== true) return;
   watchFile(logFile(), { interval: pollMs }, ({ ino }) => {
     if (ino === 0) return;

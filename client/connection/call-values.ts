@@ -1,6 +1,6 @@
 /** Transfers the large values of direct calls. A node holds them only in memory, so the sender can upload them again. */
 import { limits } from '../../protocol/limits.ts';
-import { type CallValues, delayMsMax } from '../calls/index.ts';
+import { type CallValues, delayMsMax, InlineBudget } from '../calls/index.ts';
 import type { BlobTransfers } from './blobs.ts';
 
 interface SentValue {
@@ -13,15 +13,20 @@ interface SentValue {
 const sentBytesMax = limits.longBytesMax;
 /** The tries of a download span 10.5 s, in which a restarted node gets the value from its sender again. */
 const valueTriesMax = 7;
+/** After the node has refused a value of a burst, the next ones travel in messages for this long. */
+const burstPauseMs = 10_000;
 
 export function openCallValues(
   transfers: BlobTransfers,
   whileConnected: <Result>(work: () => Promise<Result>) => Promise<Result>,
   mayLoseNode: boolean,
+  canPace: () => boolean,
 ): CallValues & { restore(): Promise<void>; close(): void } {
   /** Each with the timer of its call's deadline. */
   const sent = new Map<SentValue, ReturnType<typeof setTimeout>>();
   let sentBytes = 0;
+  const budget = new InlineBudget();
+  let burstsRefusedAtMs = Number.NEGATIVE_INFINITY;
   let isClosed = false;
 
   const queryOf = (endsAt: number) =>
@@ -41,14 +46,23 @@ export function openCallValues(
     for (const oldest of sent.keys()) if (sentBytes > sentBytesMax) forget(oldest);
   }
 
+  async function keep(bytes: Uint8Array, endsAt: number, suffix = ''): Promise<string> {
+    const sha256 = await transfers.identify('The value', bytes);
+    await whileConnected(() => transfers.upload(sha256, `${queryOf(endsAt)}${suffix}`, bytes));
+    if (mayLoseNode && !isClosed) retain({ sha256, bytes, endsAt });
+    return sha256;
+  }
+
   return {
-    until: (endsAt) => ({
-      async keep(bytes) {
-        const sha256 = await transfers.identify('The value', bytes);
-        await whileConnected(() => transfers.upload(sha256, queryOf(endsAt), bytes));
-        if (mayLoseNode && !isClosed) retain({ sha256, bytes, endsAt });
-        return sha256;
-      },
+    until: (endsAt) => ({ keep: (bytes) => keep(bytes, endsAt) }),
+    admit: (bytes) =>
+      canPace() && performance.now() - burstsRefusedAtMs > burstPauseMs ? budget.admit(bytes) : undefined,
+    inBurst: (endsAt) => ({
+      keep: (bytes) =>
+        keep(bytes, endsAt, '&burst').catch((error: unknown) => {
+          burstsRefusedAtMs = performance.now();
+          throw error;
+        }),
     }),
     fetch: (sha256, from) =>
       transfers.download(sha256, `?from=${encodeURIComponent(from)}&value`, valueTriesMax),

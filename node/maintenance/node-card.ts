@@ -1,5 +1,6 @@
 /** The name, release and features that a node reports to its neighbours. */
 
+import { pacedValuesFeature } from '../../protocol/calls/index.ts';
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import { sharedRulesFeature } from '../../protocol/own-marks.ts';
 import { accessFeature, serveOnlyFeature } from '../../protocol/privacy/index.ts';
@@ -14,6 +15,13 @@ export function cardOf(name: string, embedder?: string, sharedRules?: string): N
   return {
     name,
     release,
-    features: [...listFeatures(embedder), additionsFeature, accessFeature, serveOnlyFeature, ...rules],
+    features: [
+      ...listFeatures(embedder),
+      additionsFeature,
+      accessFeature,
+      serveOnlyFeature,
+      pacedValuesFeature,
+      ...rules,
+    ],
   };
 }

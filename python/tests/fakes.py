@@ -15,6 +15,7 @@ from ampmesh import AmpError
 from ampmesh.calls.limiter import Limiter
 from ampmesh.calls.place import Place
 from ampmesh.calls.place_claim import Claim
+from ampmesh.connection.clock_problem import ClockProblem
 from ampmesh.define.running import Workload
 from ampmesh.define.scope import Scope, living
 from ampmesh.graph.own_entries import OwnEntries
@@ -71,6 +72,7 @@ def make_connection(*features: str) -> Mock:
     connection.reading = connection.loop.create_future()
     connection.spawn = asyncio.ensure_future
     connection.share = asyncio.ensure_future
+    connection.clock_problem = ClockProblem()
     connection.workload = Workload()
     connection.own_entries = OwnEntries()
     connection.request = AsyncMock(return_value={"items": []})

@@ -44,6 +44,13 @@ async function callAtOnce(caller: RunningAgent, language: string): Promise<void>
   expect(outputs.every((output, at) => output === texts[at]!.repeat(2))).toBe(true);
 }
 
+/** No text is too large for a message, and neither is its reply. */
+async function callInBurst(caller: RunningAgent, language: string): Promise<void> {
+  const texts = Array.from({ length: 40 }, (_, at) => `${language} ${at}`.padEnd(50_000));
+  const outputs = await Promise.all(texts.map((text) => caller.call(twiceIn(language), text)));
+  expect(outputs.every((output, at) => output === texts[at]!.repeat(2))).toBe(true);
+}
+
 describe('two nodes whose file stores hold no such value', () => {
   const mesh = nodesInProcess({ blobStoreBytesMax: 100_000 });
   const stops: (() => unknown)[] = [];
@@ -71,6 +78,18 @@ describe('two nodes whose file stores hold no such value', () => {
     for (const node of mesh.nodes) await until(async () => (await readUnreadBytes(node)) === 0);
     expect(globSync('n*/{blobs,values}/*', { cwd: mesh.folder })).toEqual([]);
   }
+
+  /** It runs first, because calls that have just ended earn their agents a larger budget. */
+  test('a single long call travels in messages, and most of a burst as values', async () => {
+    let valueCount = 0;
+    mesh.nodes[1]!.peer.events.watch(({ kind }) => void (kind === 'blob-fetched' && valueCount++));
+    await caller.call(twiceIn('typescript'), 'a'.repeat(90_000));
+    expect(valueCount).toBe(0);
+
+    await callInBurst(caller, 'python');
+    expect(valueCount).toBeGreaterThan(20);
+    await expectNothingLeft();
+  });
 
   test.each(languages)('a worker in %s gets inputs, and returns outputs and items', async (language) => {
     await callAtOnce(caller, language);
@@ -112,8 +131,12 @@ test('large values pass in both directions between this release and a node of 0.
   ];
 
   for (const [near, far] of [nodes, nodes.toReversed()]) {
+    const listFiles = () => globSync('n0/blobs/*', { cwd: mesh.folder });
+    const before = listFiles();
     const [caller, serving] = [await start(user, near!), await start(worker, far!)];
     await until(async () => (await caller.agent.listAgents([serving.did]))[0]?.capabilities.length === 2);
+    await callInBurst(caller, 'typescript');
+    expect(listFiles()).toEqual(before);
     await callAtOnce(caller, 'typescript');
     await Promise.all([caller.stop(), serving.stop()]);
   }

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { MeshLibp2p } from '../../node/adapters/libp2p-node.ts';
 import { toPeerId } from '../../node/adapters/node-id.ts';
 import { watchConnections } from '../../node/adapters/peers/connection-watch.ts';
+import { StalledPaths } from '../../node/adapters/peers/stalled-paths.ts';
 import { encodeDid } from '../../protocol/identity/did.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { ConnectionModel } from '../../sim/network/connections.ts';
@@ -26,7 +27,14 @@ function openReal(connectionsMax?: number): Limited {
     peerId: toPeerId(nodes[0]!),
   });
   const watch = watchConnections(
-    { libp2p: libp2p as unknown as MeshLibp2p, mayConnect: () => true, onSilent: () => undefined },
+    {
+      libp2p: libp2p as unknown as MeshLibp2p,
+      mayConnect: () => true,
+      onSilent: () => undefined,
+      stalledPaths: new StalledPaths(),
+      isHidden: () => false,
+      redial: () => () => undefined,
+    },
     { connectionsMax },
   );
   const open = new Set<number>();

@@ -65,3 +65,101 @@ test('among many connections, a silent one closes 15 s after its use, and after 
   runFor(54);
   expect(peers.filter(({ isClosed }) => isClosed)).toEqual([used, unused]);
 });
+
+/** One node with direct connections that the test opens. An echo never returns. */
+function watchOne({ isHidden = false } = {}) {
+  const node = encodeDid(createSimRng(1).bytes(32));
+  const libp2p = Object.assign(new EventTarget(), { services: { pubsub: { mesh: new Map() } } });
+  const stalledPaths = new StalledPaths();
+  const dials: { isCancelled: boolean }[] = [];
+  const connections = watchConnections(
+    {
+      libp2p: libp2p as unknown as MeshLibp2p,
+      mayConnect: () => true,
+      onSilent: () => undefined,
+      stalledPaths,
+      isHidden: () => isHidden,
+      redial() {
+        const dial = { isCancelled: false };
+        dials.push(dial);
+        return () => void Object.assign(dial, { isCancelled: true });
+      },
+    },
+    { connectionsMax: 300 },
+  );
+
+  function open(direction: 'inbound' | 'outbound', answers = false) {
+    const maConn = new EventTarget();
+    const hear = () => maConn.dispatchEvent(new Event('message'));
+    const own = { isClosed: false, echoCount: 0, hear };
+    const detail = {
+      remotePeer: toPeerId(node),
+      direction,
+      direct: true,
+      streams: [],
+      maConn,
+      muxer: { ping: async () => answers && hear() },
+      newStream: () => new Promise(() => own.echoCount++),
+      abort: () => Object.assign(own, { isClosed: true }),
+    };
+    libp2p.dispatchEvent(new CustomEvent('connection:open', { detail }));
+    return own;
+  }
+
+  function runFor(seconds: number): void {
+    for (let second = 0; second < seconds; second++) connections.check();
+  }
+  return { ...connections, node, stalledPaths, dials, open, runFor };
+}
+
+test.each([false, true])('a healthy connection causes no dial and no echo (behind a NAT: %s)', (isHidden) => {
+  const { open, runFor, doubtAll, dials } = watchOne({ isHidden });
+  const connection = open('outbound', true);
+  runFor(60);
+  doubtAll();
+  runFor(60);
+  expect([dials, connection.echoCount, connection.isClosed]).toEqual([[], 0, false]);
+});
+
+test('a suspicion starts one dial, which the next byte cancels', () => {
+  const { open, suspect, node, dials } = watchOne();
+  const connection = open('outbound');
+  suspect(node);
+  suspect(node);
+  expect(dials).toEqual([{ isCancelled: false }]);
+  connection.hear();
+  expect(dials).toEqual([{ isCancelled: true }]);
+});
+
+test.each([false, true])(
+  'beside a new connection, a suspect one has the time of a ping (it answers: %s)',
+  (answers) => {
+    const { open, suspect, runFor, node } = watchOne();
+    const older = open('outbound');
+    suspect(node);
+    open('outbound', true);
+    if (answers) older.hear();
+    runFor(2);
+    expect(older.isClosed).toBe(!answers);
+  },
+);
+
+test('after a sleep, and behind a NAT, an unanswered ping starts a dial', () => {
+  const [woken, hidden] = [watchOne(), watchOne({ isHidden: true })];
+  for (const { open } of [woken, hidden]) open('outbound');
+  woken.doubtAll();
+  woken.runFor(2);
+  hidden.runFor(5);
+  expect([woken.dials.length, hidden.dials.length]).toEqual([1, 1]);
+});
+
+test('a path is stalled once a second silent connection has not echoed large packets', () => {
+  const { open, runFor, stalledPaths, node } = watchOne();
+  open('outbound');
+  runFor(16);
+  expect(stalledPaths.isStalled(node)).toBe(false);
+
+  const second = open('outbound');
+  runFor(7);
+  expect([second.echoCount, second.isClosed, stalledPaths.isStalled(node)]).toEqual([1, true, true]);
+});

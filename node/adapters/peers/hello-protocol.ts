@@ -27,6 +27,8 @@ const question = z.object({
   isDhtClient,
   nowMs: z.number(),
   addresses,
+  /** True if the sender has found that the direct path between the two drops large packets. */
+  isPathStalled: z.boolean().optional(),
   /** Asks the receiver to test whether the sender can be dialed. */
   wantsCall: z.boolean().optional(),
   /** False if the sender does not need the list of neighbours, which is most of a reply. */

@@ -1,13 +1,17 @@
 """Transfers the large values of direct calls. A node holds them only in memory, so the sender can upload them again."""
 
 import asyncio
+import contextvars
 import hashlib
 import math
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 
 from ..protocol.wire import AmpError
+from .inline_budget import InlineBudget, Passage
 from .node import Node
 
 SENT_BYTES_MAX = 64 * 1024 * 1024
@@ -16,6 +20,10 @@ RETRY_SECONDS = (0.5, 1, 1.5, 2, 2.5, 3)
 """The pauses between tries. Meanwhile a restarted node gets a value from its sender again."""
 PASSING_CODES = ("AMP-1334", "AMP-1335", "AMP-1503")
 LIFE_MS_MAX = 2**31 - 1
+BURST_PAUSE_SECONDS = 10
+"""After the node has refused a value of a burst, the next ones travel in messages for this long."""
+FETCHES_MAX = 24
+"""As many as a node transfers at once."""
 
 
 @dataclass(eq=False)
@@ -26,15 +34,33 @@ class _Sent:
 
 
 class CallValues:
-    def __init__(self, find_node: Callable[[], Node]) -> None:
+    def __init__(self, find_node: Callable[[], Node], can_pace: Callable[[], bool] = lambda: False) -> None:
+        self._can_pace = can_pace
+        self.budget = InlineBudget()
+        self._bursts_refused_at = -math.inf
+        # A slow download must not occupy the threads in which handlers run.
+        self._fetchers: ThreadPoolExecutor | None = None
         self._find_node = find_node
         self._sent: dict[_Sent, asyncio.TimerHandle] = {}
         self._sent_bytes = 0
 
-    async def keep(self, data: bytes, ends_at: float) -> str:
+    def admit(self, size: int) -> Passage | None:
+        """For a long payload. Returns nothing if the node cannot pace it."""
+        may_pace = self._can_pace() and time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
+        return self.budget.admit(size) if may_pace else None
+
+    async def keep_in_burst(self, data: bytes, ends_at: float) -> str | None:
+        """Like `keep`. A node without room for values, or beside an older one, takes the payload only in a message."""
+        try:
+            return await self.keep(data, ends_at, "&burst")
+        except AmpError:
+            self._bursts_refused_at = time.monotonic()
+            return None
+
+    async def keep(self, data: bytes, ends_at: float, suffix: str = "") -> str:
         """Uploads a value for one read, and returns its SHA-256. `ends_at` is its call's monotonic deadline."""
         value = _Sent(hashlib.sha256(data).hexdigest(), data, ends_at)
-        await self._upload(value)
+        await self._upload(value, suffix)
 
         self._sent[value] = asyncio.get_running_loop().call_later(ends_at - time.monotonic(), self._drop, value)
         self._sent_bytes += len(data)
@@ -43,7 +69,8 @@ class CallValues:
         return value.sha256
 
     async def fetch(self, sha256: str, sender: str) -> bytes:
-        return await self._request("GET", f"/blobs/{sha256}?from={sender}&value")
+        self._fetchers = self._fetchers or ThreadPoolExecutor(FETCHES_MAX)
+        return await self._request("GET", f"/blobs/{sha256}?from={sender}&value", threads=self._fetchers)
 
     def forget(self, sha256: str) -> None:
         """Leaves a value out of `restore`, because its call has ended."""
@@ -58,20 +85,27 @@ class CallValues:
     def close(self) -> None:
         for value in list(self._sent):
             self._drop(value)
+        if self._fetchers is not None:
+            self._fetchers.shutdown(wait=False)
+            self._fetchers = None
 
     def _drop(self, value: _Sent) -> None:
         self._sent.pop(value).cancel()
         self._sent_bytes -= len(value.data)
 
-    async def _upload(self, value: _Sent) -> None:
+    async def _upload(self, value: _Sent, suffix: str = "") -> None:
         life_ms = math.ceil(min(LIFE_MS_MAX, max(0, 1000 * (value.ends_at - time.monotonic()))))
-        await self._request("PUT", f"/blobs/{value.sha256}?value={life_ms}", value.data)
+        await self._request("PUT", f"/blobs/{value.sha256}?value={life_ms}{suffix}", value.data)
 
-    async def _request(self, method: str, path: str, body: bytes | None = None) -> bytes:
+    async def _request(
+        self, method: str, path: str, body: bytes | None = None, threads: ThreadPoolExecutor | None = None
+    ) -> bytes:
+        loop = asyncio.get_running_loop()
         pauses = iter(RETRY_SECONDS)
         while True:
             try:
-                return await asyncio.to_thread(self._find_node().fetch, method, path, body, "application/octet-stream")
+                fetch = partial(self._find_node().fetch, method, path, body, "application/octet-stream")
+                return await loop.run_in_executor(threads, contextvars.copy_context().run, fetch)
             except AmpError as error:
                 pause = next(pauses, None)
                 if pause is None or error.code not in PASSING_CODES:

@@ -1,0 +1,41 @@
+"""How many items of a stream may be unacknowledged. `client/calls/stream-window.ts` explains the rule."""
+
+import math
+from collections import deque
+
+FAR_SECONDS = 0.05
+ITEMS_MAX = 1024
+CHARS_MAX = 1024 * 1024
+# A reader acknowledges this many items at once.
+ITEMS_PER_ACK = 8
+
+
+class StreamWindow:
+    def __init__(self, usual: int) -> None:
+        self._usual = usual
+        self._wide = 0
+        self._unacknowledged: deque[tuple[float, int]] = deque()
+        """The time and the size of each item."""
+        self._chars = 0
+        self._recent: list[tuple[float, int]] = []
+        """The time and the count of the acknowledgements of the last half of a round trip."""
+        self._round_trip = math.inf
+
+    @property
+    def is_full(self) -> bool:
+        count = len(self._unacknowledged)
+        return count >= self._usual and (count >= self._wide or self._chars >= CHARS_MAX)
+
+    def note_sent(self, chars: int, at: float) -> None:
+        self._unacknowledged.append((at, chars))
+        self._chars += chars
+
+    def note_taken(self, count: int, at: float) -> None:
+        taken = [self._unacknowledged.popleft() for _ in range(count)]
+        self._chars -= sum(chars for _, chars in taken)
+        self._round_trip = min(self._round_trip, at - taken[-1][0])
+        self._recent = [*(one for one in self._recent if at - one[0] < self._round_trip / 2), (at, count)]
+
+        # One acknowledgement says nothing about the reader's speed.
+        recent_count = sum(one for _, one in self._recent) - ITEMS_PER_ACK
+        self._wide = 0 if self._round_trip < FAR_SECONDS else min(ITEMS_MAX, 4 * recent_count)
