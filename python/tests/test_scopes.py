@@ -79,7 +79,7 @@ async def test_without_a_budget_a_lost_requester_delays_only_one_report(is_limit
         raise AmpError("AMP-1505", "No answer.")
 
     reporter = Reporter(Mock(connection=make_connection()), AsyncMock())
-    with patch("ampmesh.thinking.reports.call_replicas", time_out):
+    with patch("ampmesh.thinking.reports.call_agent", time_out):
         for _ in range(3):
             assert await reporter.send(AccountAddress("boss", "one", is_limited), {"step": "ask"}) == "unreachable"
     assert time.monotonic() == seconds
@@ -98,10 +98,10 @@ async def test_without_a_budget_a_lost_requester_delays_only_one_report(is_limit
 @with_fake_clock
 async def test_the_replica_that_holds_a_moved_account_answers_for_it(answers: str, state: str) -> None:
     replicas = [{"did": did, "isOnline": did != "gone", "identity": ACCOUNT.heir} for did in ("a", "b", "gone")]
-    call_replicas = AsyncMock(side_effect=[(None, one) for one in answers.split()])
+    call_agent = AsyncMock(side_effect=answers.split())
     reporter = Reporter(Mock(connection=make_connection()), AsyncMock())
 
     with patch.multiple(
-        "ampmesh.thinking.reports", list_agents=AsyncMock(return_value=replicas), call_replicas=call_replicas
+        "ampmesh.thinking.reports", list_agents=AsyncMock(return_value=replicas), call_agent=call_agent
     ):
         assert await reporter.send(ACCOUNT, {"step": "ask"}) == state

@@ -155,7 +155,7 @@ async def test_a_report_that_no_call_delivers_comes_by_mail(mesh: Mesh, monkeypa
     async def refuse(*_: object) -> None:
         raise AmpError("AMP-1407", "The node has a gate.", {"kind": "unsupported"})
 
-    monkeypatch.setattr("ampmesh.thinking.reports.call_replicas", refuse)
+    monkeypatch.setattr("ampmesh.thinking.reports.call_agent", refuse)
     mesh.llm = lambda _: {"text": "yes", "tokens": 7}
     await mesh.start(make_writer("ada", 0), make_writer("bo", 0))
 

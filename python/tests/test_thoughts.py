@@ -91,7 +91,7 @@ async def test_a_report_that_the_bill_needs_goes_by_mail_if_its_call_fails(
     reporter = Reporter(Mock(connection=connection), AsyncMock())
     error = AmpError("AMP-1407", "The call has failed.", {"kind": kind})
 
-    with patch("ampmesh.thinking.reports.call_replicas", side_effect=error):
+    with patch("ampmesh.thinking.reports.call_agent", side_effect=error):
         assert await reporter.send(ACCOUNT, {"step": step}) == state
     assert [one.kwargs["ext"][THINKING_MARK]["step"] for one in connection.send.call_args_list] == mailed
 

@@ -20,7 +20,7 @@ from ..define.handlers import Handlers
 from ..define.journal.steps import Steps
 from ..define.llm.llm import Script
 from ..define.llm.meter import AgentBudget, Meter, check_budget
-from ..define.serving import SkillHandler
+from ..define.serving import SkillHandler, check_shared_state
 from ..define.skills import DEFAULT_THRESHOLD, Bidder, Capability
 from ..define.sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog, SourceTable, define_source
 from ..define.typed import HandlerOptions, In, Out, Skill, check_options, misuse
@@ -95,6 +95,7 @@ class AgentBase(Handlers, Steps):
 
         def add(function: Callable[..., Any]) -> Callable[..., Any]:
             typed = SkillHandler(skill, function, dict(options))
+            check_shared_state(typed, [one.typed for one in self._skills if one.typed])
             self._skills.append(Capability(skill.name, skill.description, 0.6, function, False, False, [], typed))
             return function
 

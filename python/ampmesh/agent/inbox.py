@@ -3,6 +3,7 @@
 import asyncio
 import json
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from ..apps.jobs import Space, take_seat
@@ -15,6 +16,8 @@ from ..define.serving import TOOL_REQUEST
 from ..define.skills import Broadcast
 from ..define.typed import misuse, read_label
 from ..protocol.wire import Message, now_ms, remember
+from ..request.ownership import owning
+from ..request.serve_request import serving_request
 from ..work.broadcasts import decline, open_scope
 from ..work.offers import Offer
 from ..work.tasks import Task
@@ -132,4 +135,7 @@ class AgentInbox(AgentQuestions):
             return await take_task(connection, skill.typed, task)
 
         with connection.workload.track("tasks", task.deadline_at):
-            return await call(skill.function, task, task.cancelled)
+            async with serving_request(connection, task, self.name) as request:
+                task._scope = replace(task._scope, request=request)
+                with owning(task._scope):
+                    return await call(skill.function, task, task.cancelled)

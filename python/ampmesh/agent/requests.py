@@ -15,8 +15,9 @@ from ..decisions.hold_vote import VOTE_SECONDS, Vote, hold_vote
 from ..decisions.vote_machines import spread_voters
 from ..decisions.votes import Decision, Rule, summarize_vote
 from ..define.auction.coalition import Parts, form_coalition
-from ..define.calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, CallOptions, to_tool
+from ..define.calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, CallOptions
 from ..define.directory import AgentRef, Peer, find_by_meaning, resolve
+from ..define.framework_tool import to_tool
 from ..define.journal.inner_records import open_inner_records
 from ..define.journal.recording import recorded
 from ..define.lending import freeing_place, lending_to_listeners
@@ -33,6 +34,9 @@ from ..graph.memory import Memory
 from ..protocol.environment import qualify_topic
 from ..protocol.wire import AmpError, Content, Message
 from ..queue.queues import Queue
+from ..request.ask_user import ask_user
+from ..request.open_listener import OnEvent, OnQuestion, RequestOptions
+from ..request.ownership import binding_request
 from ..thinking.reports import report_unknown
 from ..work.offers import Coalition, FinishedPart, Offer, collect_offers
 from .base import AgentBase
@@ -75,6 +79,7 @@ class AgentRequests(AgentBase):
     async def call(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> Out: ...
     @overload
     async def call(self, skill: str, input: Content, **options: "Unpack[CallInit]") -> Content: ...
+    @binding_request
     async def call(self, skill: Any, input: Any, **options: Any) -> Any:
         """Call a skill of another agent. With a description instead of a `Skill`, the call has no types.
 
@@ -87,6 +92,7 @@ class AgentRequests(AgentBase):
         """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""
         return self._find_caller().stream(skill, input, CallOptions(**options))
 
+    @binding_request
     async def submit(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> str:
         """Store a call with a key, and return its id without waiting for it. A handler may submit to its own key."""
         own = CallOptions(**options, is_submitted=True, default_timeout=SUBMITTED_SECONDS)
@@ -97,12 +103,32 @@ class AgentRequests(AgentBase):
         given: Any = {"default_timeout": APPROVAL_SECONDS, **options}
         return to_tool(skill, self._find_caller, CallOptions(**given, chooser="llm"))
 
+    @overload
+    async def ask_user(self, text: str, *, timeout: float | None = None) -> str | None: ...
+    @overload
+    async def ask_user(self, text: str, *, schema: type[Out], timeout: float | None = None) -> Out | None: ...
+    @overload
+    async def ask_user(self, text: str, *, schema: Any, timeout: float | None = None) -> Any: ...
+    @binding_request
+    async def ask_user(self, text: str, *, schema: Any = str, timeout: float | None = None) -> Any:
+        """Ask the nearest caller with `on_question`. `schema` is the answer's type, such as a pydantic model or `bool`.
+
+        Returns `None` if nobody listens, the listener declines, or `timeout` seconds pass.
+        """
+        connection = self._connection
+        if connection.loop is not asyncio.get_running_loop():
+            # A regular handler runs in a thread.
+            asking = self.ask_user(text, schema=schema, timeout=timeout)
+            return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(asking, connection.loop))
+        return await ask_user(connection.request_listeners, connection.name, text, schema, timeout)
+
     @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 s, or more for thinkers."""
         async with lending_to_listeners(), self._find_caller().accounts.open() as account:
             return await collect_offers(self._connection, account, text, wait)
 
+    @binding_request
     async def form_coalition(
         self,
         goal: str,
@@ -114,6 +140,9 @@ class AgentRequests(AgentBase):
         on_part: Callable[[FinishedPart], object] | None = None,
         check: Callable[..., bool | Awaitable[bool]] | None = None,
         prefer: Literal["price"] | None = None,
+        user: str | None = None,
+        on_event: OnEvent | None = None,
+        on_question: OnQuestion | None = None,
     ) -> Coalition:
         """Have other agents bid for the parts and do them in parallel. Raises `AmpError` unless all are done.
 
@@ -122,9 +151,11 @@ class AgentRequests(AgentBase):
 
         `check` gets each result, and optionally a `CheckedPart`. If it returns False or raises, a part of an idempotent
         skill gets another attempt, up to three in all. With `prefer="price"`, cheap bidders get the earlier ones.
+
+        `user`, `on_event` and `on_question` are those of `call`. They reach the parts and the check, but no bid.
         """
-        caller = self._find_caller()
-        return await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer)
+        caller, options = self._find_caller(), RequestOptions(user, on_event, on_question)
+        return await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer, options)
 
     async def rate(self, work: Coalition | Decision | Receipt, verdict: Verdict) -> None:
         """Rate all parts of a coalition, or some by their keys: True, False, or a number from 0 to 1.
@@ -166,6 +197,7 @@ class AgentRequests(AgentBase):
     async def think(self, function: Callable[[Bill], Awaitable[Out]]) -> Out: ...
     @overload
     async def think(self, function: Callable[[Bill], Out]) -> Out: ...
+    @binding_request
     async def think(self, function: Callable[[Bill], Any]) -> Any:
         """Wrap a call of another LLM library, so that requesters wait for it and budgets count it."""
         return await self._open_llm().think(function)

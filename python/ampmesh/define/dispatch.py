@@ -10,6 +10,7 @@ from ..calls.values import to_json
 from ..connection.connection import Connection
 from ..protocol.auction.forms import BID_SKILL, TURN_SKILL
 from ..protocol.moves import read_call_scope
+from ..protocol.origin import LISTEN_SKILL
 from ..protocol.wire import CALL_MARK, Message, activity, new_id, now_ms, suggest
 from ..thinking.accounts import Accounts
 from ..thinking.reports import THINKING_SKILL
@@ -35,6 +36,8 @@ async def take_call(
     name, names = frame["skill"], [one.skill.name for one in handlers]
     if name == THINKING_SKILL:
         return await accounts.answer(value)
+    if name == LISTEN_SKILL:
+        return await connection.request_listeners.take(value)
     if name == BID_SKILL:
         return await bidding.answer_bid_request(frame, value)
     if name == TURN_SKILL and emit is not None:

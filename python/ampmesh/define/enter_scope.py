@@ -5,36 +5,27 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ..protocol.wire import AmpError
-from .scope import Scope, in_scope, peek_scope
+from ..request.ownership import choose_scope, find_current_task, owning
+from .scope import Scope
 
 
 @contextmanager
 def enter_scope(scope: Scope) -> Iterator[None]:
     """The request's cancellation ends the block with an error, so that a shared task survives it."""
-    ambient = peek_scope()
-    # Inside one of the handler's own steps, that step still applies.
-    own = ambient if ambient is not None and ambient.life is scope.life else scope
+    own = choose_scope(scope)
     interrupt = _Interrupt(find_current_task())
 
-    scope.life.on_cancel.append(interrupt.request)
+    own.life.on_cancel.append(interrupt.request)
     try:
-        with in_scope(own):
+        with owning(own):
             yield
     except asyncio.CancelledError:
-        if not scope.life.is_cancelled or interrupt.is_cancelled_by_others:
+        if not own.life.is_cancelled or interrupt.is_cancelled_by_others:
             raise
         raise AmpError("AMP-1407", "The request of this work was cancelled.", {"kind": "cancelled"}) from None
     finally:
-        scope.life.on_cancel.remove(interrupt.request)
+        own.life.on_cancel.remove(interrupt.request)
         interrupt.end()
-
-
-def find_current_task() -> "asyncio.Task[object] | None":
-    try:
-        return asyncio.current_task()
-    except RuntimeError:
-        # The thread has no event loop.
-        return None
 
 
 class _Interrupt:

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
+from ..request.ownership import acting_for, find_own_scope
 from ..work.tracking import WorkTracker
 from .scope import Scope
 
@@ -72,13 +73,15 @@ async def _call_in_thread(function: Callable[[Any], Any], argument: Any) -> Any:
     outcome: concurrent.futures.Future[Any] = concurrent.futures.Future()
     # A thread's id can be reused when it has ended, so the outcome is set under the lock that guards the interrupt.
     lock = threading.Lock()
+    begun_in = find_own_scope()
 
     def run() -> None:
         with suppress(asyncio.CancelledError):
             if not outcome.set_running_or_notify_cancel():
                 return
             try:
-                result = function(argument)
+                with acting_for(begun_in):
+                    result = function(argument)
                 with lock:
                     outcome.set_result(result)
             except BaseException as error:

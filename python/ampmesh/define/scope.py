@@ -16,6 +16,7 @@ from ..protocol.trace_context import read_account
 
 if TYPE_CHECKING:
     from ..calls.place import Place
+    from ..request.ownership import HandlerRequest, Owner
     from .journal.journal import Journal, Step
 
 
@@ -62,8 +63,17 @@ class Scope:
     """The step that is running."""
     within: "Journal | None" = None
     """The journal that records the running method of the agent as `step`."""
+    request: "HandlerRequest | None" = None
+    """Its user and its listener."""
+    owner: "Owner | None" = None
+    """The only task or thread that acts for `request`."""
+    family: object = None
+    """The same object for a handler and for its checks and undos. By default, it is `life`."""
     life: Life = field(default_factory=Life)
     """Shared with the scopes of the handler's steps."""
+
+    def is_akin(self, other: "Scope | None") -> bool:
+        return other is not None and (other.family or other.life) is (self.family or self.life)
 
     @property
     def leaves_branch(self) -> bool:

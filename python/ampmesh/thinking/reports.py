@@ -5,7 +5,7 @@ import hashlib
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from ..calls.failover import call_replicas, failure_of
+from ..calls.failover import call_agent
 from ..calls.outgoing import OutgoingCalls, Request
 from ..connection.connection import Connection
 from ..define.directory import Replica, list_agents
@@ -107,18 +107,10 @@ class Reporter:
         if account.requester == self._connection.did and asyncio.get_running_loop() is self._connection.loop:
             return await self._answer_own(value)
 
-        async def list_requester(is_retry: bool) -> list[Replica]:
-            return [Replica(account.requester, "The requester", {})]
-
-        async def refuse_mail(replica: Replica, *_: object) -> None:
-            raise failure_of(replica.name, THINKING_SKILL, {"kind": "unsupported", "message": "it takes only mail"})
-
         seconds = LEASE_SECONDS if report["step"] == "watch" else REPORT_SECONDS
         request = Request(THINKING_SKILL, value, seconds, {}, is_idempotent=True, waits=False)
         try:
-            _, state = await call_replicas(
-                self._connection, self._outgoing, request, list_requester, refuse_mail, lambda *_: None
-            )
+            state = await call_agent(self._outgoing, Replica(account.requester, "The requester", {}), request)
         except AmpError as error:
             await self._mail(account, value)
             is_there = error.facts.get("kind") in ("unsupported", "denied", "stopping", "no-skill")

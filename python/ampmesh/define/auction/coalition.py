@@ -19,7 +19,13 @@ from ...connection.liveness import holding_deadline
 from ...protocol.auction.books import Schedule
 from ...protocol.auction.forms import LISTED_PARTS_MAX, PARTS_MAX
 from ...protocol.auction.machine import OpenPart
+from ...protocol.origin import Origin
 from ...protocol.wire import AUDIENCE_TAG, AmpError, Message, activity, log, new_id
+from ...request.open_listener import RequestOptions
+from ...request.ownership import binding_request
+from ...request.questions import ASKING_SECONDS
+from ...request.read_request import read_request
+from ...request.request_of_parts import PartsRequest, separate_user
 from ...thinking.account import Account
 from ...thinking.reports import TOTAL_MS
 from ...thinking.thinking import USED_UP_REASON
@@ -59,6 +65,7 @@ ADVICE_ON_REFUSALS = (
 )
 
 
+@binding_request
 async def form_coalition(
     caller: SkillCaller,
     goal: str,
@@ -69,6 +76,7 @@ async def form_coalition(
     on_part: Callable[[FinishedPart], Any] | None,
     check: Callable[..., object] | None,
     prefer: str | None,
+    options: RequestOptions,
 ) -> Coalition:
     """Parses the outputs after they are recorded, because a record holds no models."""
     if attempts is not None and (type(attempts) is not int or attempts < 1):
@@ -81,9 +89,13 @@ async def form_coalition(
         raise misuse('`prefer` takes "price".')
     if prefer is not None and check is None:
         raise misuse('`prefer="price"` needs a `check`, or the cheapest bidder would win with any result.', "checks")
-    if (on_part or check) is not None and (loop := caller.connection.loop) is not asyncio.get_running_loop():
+    options.check_request()
+    origin = served.origin if (served := read_request()) else Origin()
+    request = PartsRequest(options, origin)
+    calls_back = (on_part or check or options.on_event) is not None or request.takes_questions
+    if calls_back and (loop := caller.connection.loop) is not asyncio.get_running_loop():
         # A regular handler runs in a thread.
-        forming = form_coalition(caller, goal, parts, seconds, budget, attempts, on_part, check, prefer)
+        forming = form_coalition(caller, goal, parts, seconds, budget, attempts, on_part, check, prefer, options)
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(forming, loop))
 
     def read_one(key: str, output: Any) -> Any:
@@ -97,7 +109,9 @@ async def form_coalition(
     listener = None if on_part is None else PartListener(on_part, read_one)
     try:
         try:
-            done = await _record_parts(caller, goal, parts, seconds, budget, attempts, checking, listener=listener)
+            done = await _record_parts(
+                caller, goal, parts, seconds, budget, attempts, checking, request, options.user, listener=listener
+            )
         except AmpError as error:
             if listener is not None:
                 await listener.finish()
@@ -121,8 +135,11 @@ async def _record_parts(
     budget: Budget | None,
     attempts: int | None,
     checking: CheckTerms | None,
+    requesting: PartsRequest,
+    user: str | None,
     listener: PartListener | None,
 ) -> Coalition:
+    """`user` is also in `requesting`, but only an argument of its own identifies the step."""
     if not isinstance(parts, Mapping) or not parts:
         raise misuse(
             '`parts` must be a dict with at least one part, such as {"key": skill.with_input(input)}.', "coalitions"
@@ -130,7 +147,7 @@ async def _record_parts(
     check_budget({} if budget is None else budget, Budget)
 
     on_finished = listener.notify if listener else None
-    running = _run_parts(caller, goal, parts, timeout, budget, attempts, checking, on_finished)
+    running = _run_parts(caller, goal, parts, timeout, budget, attempts, checking, requesting, on_finished)
     return await (running if listener is None else listener.unless_failed(running))
 
 
@@ -142,19 +159,26 @@ async def _run_parts(
     budget: Budget | None,
     attempts: int | None,
     checking: CheckTerms | None,
+    request: PartsRequest,
     on_finished: OnFinished | None,
 ) -> Coalition:
     connection = caller.connection
     seconds = COALITION_SECONDS if timeout is None else timeout
     ms = round(1000 * seconds)
-    schedule = Schedule(read_clock(), read_clock() + ms, 0, TOTAL_MS - ms if timeout is None else 0)
+    limit_ms = 1000 * ASKING_SECONDS if request.takes_questions else TOTAL_MS
+    schedule = Schedule(read_clock(), read_clock() + ms, 0, limit_ms - ms if timeout is None else 0)
     inner = open_inner_records()
     held = scope.keys if (scope := read_scope()) else ()
 
-    async with freeing_place(), caller.accounts.open(budget, inner) as account:
+    async with (
+        freeing_place(),
+        caller.accounts.open(budget, inner) as account,
+        request.open(connection, account, inner.step.id if inner else None) as origin,
+    ):
         with holding_deadline(connection, "The coalition", time.monotonic() + seconds):
             records = PartRecords(inner, account, on_finished)
             opened, workers = await _open_parts(connection, parts, records, held, checking is not None)
+            opened = await separate_user(connection, opened, origin, held)
             await records.load(parts, budget or {}, checking is not None)
             unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
             resumed_keys = {*records.awards, *records.unchecked}
@@ -168,7 +192,11 @@ async def _run_parts(
             limit = 1 if account.address.is_last_try else attempts
             wasted_max = WASTED_RUNS + WASTED_RUNS_PER_PART * len(parts)
             auction = replace(
-                auction, attempts=limit or math.inf, wasted_max=wasted_max, is_checked=checking is not None
+                auction,
+                attempts=limit or math.inf,
+                wasted_max=wasted_max,
+                is_checked=checking is not None,
+                origin=origin,
             )
             checks = None
             if checking is not None:

@@ -14,6 +14,7 @@ from typing import Any
 from ...calls.outgoing import Request
 from ...connection.liveness import LOST_SECONDS
 from ...protocol.auction.machine import OpenPart
+from ...protocol.origin import write_origin
 from ...protocol.wire import AmpError
 from ...thinking.accounts import Accounts
 from ..directory import Replica, list_agents, list_known_replicas
@@ -106,7 +107,8 @@ class KeyedParts:
     async def _open_call(self, part: OpenPart, award: KeyedAward) -> KeyedCall:
         """The call belongs to the requester's journal, but is none of its steps."""
         auction = self._auction
-        tracestate = await self._accounts.lasting_tracestate(auction.account)
+        lasting = await self._accounts.lasting_tracestate(auction.account)
+        tracestate = write_origin(auction.origin, auction.connection.did, lasting)
         head = {**auction.head, "tracestate": tracestate, "checked": True}
         request = Request(part.skill.name, part.input, auction.limit_seconds(may_think=True), head, auction.traceparent)
         options = KeyOptions(

@@ -30,6 +30,7 @@ from ...protocol.auction.forms import (
     read_terms,
 )
 from ...protocol.auction.machine import OpenPart, StartPart
+from ...protocol.origin import Origin, write_origin
 from ...protocol.trace_context import write_account
 from ...protocol.wire import CALL_MARK, CALLS_TAG, THINKING_MARK, AmpError, Message, new_id, now_ms
 from ...thinking.account import Account
@@ -87,13 +88,15 @@ class Auction:
     """By name: the latest reason why a bidder could not take a part. Only an error shows these."""
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
+    origin: Origin = Origin()
+    """Sent only with parts, because every bidder gets the `head`."""
 
     def head_of(self, fencing: int) -> Message:
         """The head of one attempt at a part."""
-        if fencing == 1 or self.account.wasted_count < self.wasted_max:
-            return self.head
-        address = replace(self.account.address, is_last_try=True)
-        return {**self.head, "tracestate": write_account(address, self.head["tracestate"])}
+        tracestate = self.head["tracestate"]
+        if fencing > 1 and self.account.wasted_count >= self.wasted_max:
+            tracestate = write_account(replace(self.account.address, is_last_try=True), tracestate)
+        return {**self.head, "tracestate": write_origin(self.origin, self.connection.did, tracestate)}
 
     def limit_seconds(self, promised_ms: float | None = None, *, may_think: bool = False) -> float:
         """The time that a part may take from now. The auction cancels a request sooner if nobody thinks."""

@@ -7,6 +7,7 @@ from copy import deepcopy
 from typing import Any, TypeVar
 
 from ...protocol.wire import AmpError
+from ...request.ownership import acting_for, find_own_scope
 from ...work.offers import Coalition, FinishedPart
 from ..running import call
 
@@ -20,13 +21,15 @@ class PartListener:
         self._on_part = on_part
         self._read = read
         self._context = contextvars.copy_context()
+        self._begun_in = find_own_scope()
         self._notices: list[asyncio.Future[None]] = []
         self._failure: asyncio.Future[Exception] = asyncio.get_running_loop().create_future()
 
     def notify(self, key: str, worker: str, value: Any) -> None:
         async def run() -> None:
             try:
-                await call(self._on_part, FinishedPart(key, self._read(key, deepcopy(value)), worker))
+                with acting_for(self._begun_in):
+                    await call(self._on_part, FinishedPart(key, self._read(key, deepcopy(value)), worker))
             except Exception as error:
                 if not self._failure.done():
                     self._failure.set_result(error)

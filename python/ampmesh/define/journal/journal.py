@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ...protocol.origin import UserPass
 from ...protocol.wire import Message, now_ms
 from ...queue.queues import Attempt
 from ..keyed.texts import derive_id, from_text, to_text, warn_once
@@ -71,6 +72,8 @@ class JournalInit:
     """The call has ended. Its handler runs only to declare the `undo` of its recorded steps."""
     root: str | None = None
     """The parent of all steps in the journal of an undo."""
+    user_pass: UserPass | None = None
+    """An undo works for the same user. Its listener may have left."""
 
 
 Act = Callable[[Step], Awaitable[Any]]

@@ -22,7 +22,7 @@ Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 # These call the journal, or another method that does.
 RECORDED_BY_ITSELF = {
     *("call", "stream", "submit", "tool", "mesh_tool", "step", "stream_step", "approval", "sleep", "llm"),
-    *("form_coalition", "rate"),
+    *("form_coalition", "rate", "ask_user", "model_client"),
 }
 # These set the agent up, or open an interface of its connection.
 NEVER_RECORDED = {
@@ -31,7 +31,7 @@ NEVER_RECORDED = {
 }
 
 # These arguments do not identify a step, so a new version may change them.
-UNIDENTIFYING = ("timeout", "attempts", "listener", "checking")
+UNIDENTIFYING = ("timeout", "attempts", "listener", "checking", "requesting")
 
 # A stored step names a class by the module that it had in release 0.10.0, so that every release can read it.
 STORED_MODULES = {

@@ -6,8 +6,11 @@ import math
 from contextlib import suppress
 from dataclasses import replace
 
+from ...protocol.origin import Origin
 from ...queue.queues import GivenBack, Suspended
+from ...request.ownership import HandlerRequest, owning
 from ..keyed.texts import derive_id, to_text
+from ..scope import Scope
 from .journal import Journal, Step, StepRequest
 from .step_records import UNDO_BEGUN, UNDO_ENDED, shorten
 from .waits import sleep_durably
@@ -32,7 +35,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     root = derive_id(forward.attempt.id, "undo", len(forward.init.recorded.retries))
     init = replace(forward.init, root=root, may_wait=True, is_strict=False, is_on_trial=False, is_replay_only=False)
     journal = Journal(init)
-    running = journal.start(_undo_all(journal, forward.undoables))
+    running = journal.start(_undo_in_scope(journal, forward, root))
     try:
         await asyncio.wait([running, journal.suspension], return_when=asyncio.FIRST_COMPLETED)
     finally:
@@ -49,6 +52,13 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
 
 def _waits(journal: Journal, step: Step) -> bool:
     return any(one.parent is step and one.wait for one in journal.idle.running)
+
+
+async def _undo_in_scope(journal: Journal, forward: Journal, root: str) -> None:
+    user_pass = forward.init.user_pass
+    request = HandlerRequest(Origin(user_pass), root) if user_pass else None
+    with owning(Scope(journal=journal, request=request, family=forward)):
+        await _undo_all(journal, forward.undoables)
 
 
 async def _undo_all(journal: Journal, undoables: dict[str, Step]) -> None:

@@ -15,6 +15,7 @@ from ...calls.place import waiting
 from ...connection.connection import Connection
 from ...connection.heartbeats import sending_heartbeats
 from ...connection.keys import read_state_key
+from ...protocol.origin import read_origin
 from ...protocol.wire import CALL_MARK, AmpError, Message, activity, now_ms, remember
 from ...queue.queues import TRANSIENT, Attempt, GivenBack, Queue, Suspended
 from ...work.tasks import Task
@@ -249,6 +250,7 @@ class StateWorker:
 def _open_journal(
     handler: SkillHandler, attempt: Attempt, call: Message, recorded: RecordedSteps, is_replay_only: bool
 ) -> Journal:
+    origin = read_origin(call.get("tracestate"), attempt.claimed["owner"], str(call["name"]))
     init = JournalInit(
         attempt,
         recorded,
@@ -259,6 +261,7 @@ def _open_journal(
         is_strict=handler.options.get("replay") == "strict",
         is_on_trial=handler.is_on_trial,
         is_replay_only=is_replay_only,
+        user_pass=origin.user_pass if origin else None,
     )
     return Journal(init)
 

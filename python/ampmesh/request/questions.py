@@ -1,0 +1,117 @@
+"""Both ends of a question. The asker repeats it until it is answered, so neither end stores anything."""
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from ..protocol.origin import ListenerAddress
+from ..protocol.wire import AmpError, Message, reason_of
+from .listen import SEND_SECONDS, RequestListeners
+
+# Open questions move a default deadline no further than this.
+ASKING_SECONDS = 3600
+# A question that nobody has repeated for this long has lost its asker.
+LEASE_SECONDS = 10
+# No event tells that a listener is back.
+RETRY_SECONDS = 1
+QUESTIONS_MAX = 1000
+
+
+@dataclass(frozen=True)
+class Question:
+    """What `on_question` gets. That function is cancelled when nobody waits for the answer any longer."""
+
+    id: str
+    """The same when the question is asked again after a crash."""
+    text: str
+    schema: dict[str, Any] | None
+    """The JSON Schema of the answer."""
+    asker: str
+    """The name that the asking agent chose for itself."""
+    refusal: str | None = None
+    """Why the previous answer did not fit the schema."""
+
+
+async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Message) -> Any:
+    """Returns `None` if the listener declines. Raises AMP-1407 if it has failed or ended."""
+    while True:
+        reply = await listeners.send_up(to, {"question": question})
+        match reply["state"]:
+            case "answered":
+                return reply.get("answer")
+            case "failed":
+                raise AmpError("AMP-1407", f"The question was not answered: {reply.get('reason')}")
+            case "closed":
+                raise AmpError("AMP-1407", "The caller that took questions no longer waits.")
+            case state if state != "open":
+                await asyncio.sleep(RETRY_SECONDS)
+
+
+@dataclass(eq=False)
+class _TakenQuestion:
+    answering: asyncio.Future[Any]
+    wait_count: int = 0
+    """The calls that wait for the answer now."""
+    lease: asyncio.TimerHandle | None = None
+
+
+class QuestionHandler:
+    """Starts `answer` once for each id, and remembers the result for the later attempts at the same work."""
+
+    def __init__(self, answer: Callable[[Question], asyncio.Future[Any]]) -> None:
+        self._answer = answer
+        self._questions: dict[str, _TakenQuestion] = {}
+
+    async def take(self, asked: Message) -> Message:
+        """Waits a few seconds for the answer."""
+        id = asked["id"]
+        if id not in self._questions and len(self._questions) >= QUESTIONS_MAX:
+            return {"state": "failed", "reason": f"A request takes at most {QUESTIONS_MAX} questions."}
+
+        one = self._questions.get(id) or self._begin(asked)
+        await self._wait(id, one)
+        # What `on_question` returns after the withdrawal is no answer.
+        if self._questions.get(id) is not one:
+            return {"state": "away"}
+        return _read_reply(one.answering)
+
+    def close(self) -> None:
+        """Withdraws the open questions."""
+        for id, one in [*self._questions.items()]:
+            self._withdraw(id, one)
+
+    def _begin(self, asked: Message) -> _TakenQuestion:
+        question = Question(asked["id"], asked["text"], asked.get("schema"), asked["from"], asked.get("refusal"))
+        one = self._questions[question.id] = _TakenQuestion(self._answer(question))
+        # Only an asker that still waits needs the error.
+        one.answering.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
+        return one
+
+    async def _wait(self, id: str, one: _TakenQuestion) -> None:
+        if one.lease is not None:
+            one.lease.cancel()
+
+        lease_seconds = 0
+        one.wait_count += 1
+        try:
+            await asyncio.wait([one.answering], timeout=SEND_SECONDS / 2)
+            lease_seconds = LEASE_SECONDS
+        finally:
+            one.wait_count -= 1
+            if one.wait_count == 0 and not one.answering.done():
+                one.lease = asyncio.get_running_loop().call_later(lease_seconds, self._withdraw, id, one)
+
+    def _withdraw(self, id: str, one: _TakenQuestion) -> None:
+        if self._questions.get(id) is one and one.answering.cancel():
+            del self._questions[id]
+
+
+def _read_reply(answering: asyncio.Future[Any]) -> Message:
+    if not answering.done():
+        return {"state": "open"}
+    if answering.cancelled():
+        return {"state": "failed", "reason": "`on_question` was cancelled."}
+    if error := answering.exception():
+        return {"state": "failed", "reason": f"`on_question` has raised {reason_of(error)}."}
+    return {"state": "answered", "answer": answering.result()}

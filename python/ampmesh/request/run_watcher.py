@@ -1,0 +1,99 @@
+"""Turns the reports of all nested runs into one well-formed stream of AG-UI events."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from ..define.keyed.texts import without_none
+from ..protocol.wire import Message, new_id, remember
+
+
+@dataclass
+class _OpenRun:
+    messages: dict[str, None] = field(default_factory=dict)
+    results: set[str] = field(default_factory=set)
+    """The tool calls whose result was shown. An LLM client sends it again when it retries."""
+
+
+class RunWatcher:
+    """`own_run` is that of the listening handler, which is no part of its own stream."""
+
+    def __init__(self, on_event: Callable[[Message], None], own_run: str | None = None) -> None:
+        self._on_event = on_event
+        self._own_run = own_run
+        self._open: dict[str, _OpenRun] = {}
+        self._ended: dict[str, None] = {}
+        # By work: its latest run.
+        self._attempts: dict[str, str] = {}
+
+    def take(self, report: Message) -> None:
+        id = report["run"]["id"]
+        if id in self._ended:
+            return
+        if id not in self._open:
+            self._begin(report["run"])
+
+        for step in report["steps"]:
+            if id in self._open:
+                self._apply(id, step)
+
+    def close(self) -> None:
+        """Ends the runs that are still open."""
+        for id in reversed([*self._open]):
+            self._end(id, "The request has ended.")
+
+    def _emit(self, type: str, run: str, **fields: object) -> None:
+        self._on_event({"type": type, "subagentRunId": run, **without_none(fields)})
+
+    def _begin(self, run: Message) -> None:
+        if (replaces := self._attempts.get(run["work"])) is not None:
+            self._end(replaces, "Another attempt has begun.")
+
+        remember(self._attempts, run["work"], run["id"])
+        self._open[run["id"]] = _OpenRun()
+        parent = None if run.get("parent") == self._own_run else run.get("parent")
+        metadata = replaces and {"replaces": replaces}
+        self._emit("SUBAGENT_STARTED", run["id"], name=run["name"], parentSubagentRunId=parent, metadata=metadata)
+
+    def _apply(self, id: str, step: Message) -> None:
+        """A later release may add kinds of steps, which this ignores."""
+        run = self._open[id]
+
+        match step:
+            # A call with a key starts again as the same run, and repeats only the step that was in flight.
+            case {"type": "start"}:
+                self._void_messages(id)
+            case {"type": "end"}:
+                self._end(id, step.get("error"))
+            case {"type": "text", "message": str(message), "delta": str(delta)} if delta:
+                if message not in run.messages:
+                    self._emit("TEXT_MESSAGE_START", id, messageId=message, role="assistant")
+                run.messages[message] = None
+                self._emit("TEXT_MESSAGE_CONTENT", id, messageId=message, delta=delta)
+            case {"type": "text-end", "message": str(message)}:
+                self._end_message(id, message, step.get("isVoid") is True)
+            case {"type": "tool", "call": str(call), "name": str(name), "input": str(input)}:
+                run.results.discard(call)
+                self._emit("TOOL_CALL_START", id, toolCallId=f"{id}-{call}", toolCallName=name)
+                self._emit("TOOL_CALL_ARGS", id, toolCallId=f"{id}-{call}", delta=input)
+                self._emit("TOOL_CALL_END", id, toolCallId=f"{id}-{call}")
+            case {"type": "tool-result", "call": str(call), "content": str(content)} if call not in run.results:
+                run.results.add(call)
+                self._emit("TOOL_CALL_RESULT", id, toolCallId=f"{id}-{call}", messageId=new_id(), content=content)
+
+    def _end_message(self, id: str, message: str, is_void: bool) -> None:
+        if message in (messages := self._open[id].messages):
+            del messages[message]
+            self._emit("TEXT_MESSAGE_END", id, messageId=message, metadata={"isVoid": True} if is_void else None)
+
+    def _void_messages(self, id: str) -> None:
+        for message in [*self._open[id].messages]:
+            self._end_message(id, message, is_void=True)
+
+    def _end(self, id: str, error: str | None) -> None:
+        if id not in self._open:
+            return
+
+        self._void_messages(id)
+        del self._open[id]
+        remember(self._ended, id, None)
+        self._emit("SUBAGENT_FINISHED" if error is None else "SUBAGENT_ERROR", id, message=error)
