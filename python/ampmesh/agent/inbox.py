@@ -12,6 +12,7 @@ from ..define.dispatch import take_task, take_tool_task
 from ..define.handlers import run_reaction
 from ..define.run_handler import Unwanted, while_wanted
 from ..define.running import call
+from ..define.scope import raising_refusal
 from ..define.serving import TOOL_REQUEST
 from ..define.skills import Broadcast
 from ..define.typed import misuse, read_label
@@ -137,5 +138,5 @@ class AgentInbox(AgentQuestions):
         with connection.workload.track("tasks", task.deadline_at):
             async with serving_request(connection, task, self.name) as request:
                 task._scope = replace(task._scope, request=request)
-                with owning(task._scope):
+                with owning(task._scope), raising_refusal(task._scope.life):
                     return await call(skill.function, task, task.cancelled)

@@ -23,6 +23,7 @@ from ..define.journal.recording import recorded
 from ..define.lending import freeing_place, lending_to_listeners
 from ..define.llm.llm import Llm
 from ..define.llm.meter import Bill, Meter, check_budget
+from ..define.llm.model_client import ModelClient, open_model_client
 from ..define.llm.reply_form import to_reply_form
 from ..define.llm.shared_llm import LlmRequest
 from ..define.llm.usage_log import UsageLog
@@ -201,6 +202,14 @@ class AgentRequests(AgentBase):
     async def think(self, function: Callable[[Bill], Any]) -> Any:
         """Wrap a call of another LLM library, so that requesters wait for it and budgets count it."""
         return await self._open_llm().think(function)
+
+    def model_client(self, *, show: bool = False, sync: bool = False) -> ModelClient:
+        """The options of an OpenAI client, whose calls are admitted, billed, cancelled and recorded like `llm`.
+
+        With `show`, the request's `on_event` gets the model's text, its tool calls and their results. With `sync`, the
+        client is for a framework that is not `async`.
+        """
+        return open_model_client(self._open_llm, show, sync)
 
     def _open_llm(self) -> Llm:
         outgoing = self._find_caller().outgoing

@@ -13,7 +13,7 @@ from ..connection.connection import Connection
 from ..protocol.trace_context import AccountAddress, read_account, read_trace_context, write_account
 from ..request.ownership import owning
 from ..thinking.reports import REPORT_SECONDS, TOTAL_MS, report_unknown
-from .scope import Scope, living
+from .scope import Scope, living, raising_refusal
 
 Value = TypeVar("Value")
 
@@ -33,7 +33,7 @@ class Unwanted(Exception):
 def handling(scope: Scope) -> Iterator[None]:
     """Makes `scope` the scope of a handler that holds no place."""
     traceparent = read_trace_context(scope.traceparent, None)[0] or start_span(None)[0]
-    with living(own := replace(scope, traceparent=traceparent)), owning(own):
+    with living(own := replace(scope, traceparent=traceparent)), owning(own), raising_refusal(own.life):
         yield
 
 

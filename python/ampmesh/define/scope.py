@@ -32,6 +32,8 @@ class Life:
     """Its account knows that the handler has started work which reports no usage."""
     is_cancelled: bool = False
     on_cancel: list[Callable[[], None]] = field(default_factory=list)
+    refusal: Exception | None = None
+    """A budget has refused an LLM call of a framework."""
     has_failed: bool = False
     is_over: bool = False
     rest: "Scope | None" = None
@@ -132,6 +134,18 @@ def living(scope: Scope) -> Iterator[None]:
         life.is_over = True
         if life.has_failed and read_account(scope.tracestate):
             life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, is_leftover=True)
+
+
+@contextmanager
+def raising_refusal(life: Life) -> Iterator[None]:
+    """Wraps a handler's own code. A framework may hide that a budget has refused it, and return half an answer."""
+    try:
+        yield
+    except Exception:
+        if life.refusal is None:
+            raise
+    if life.refusal is not None:
+        raise life.refusal
 
 
 @contextmanager
