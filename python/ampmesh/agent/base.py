@@ -26,6 +26,7 @@ from ..define.sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog,
 from ..define.typed import HandlerOptions, In, Out, Skill, check_options, misuse
 from ..protocol.wire import AmpError
 from ..queue.queues import QueuedTask
+from ..request.questions import OnQuestion
 from ..work.tasks import Task, Tasks
 
 if TYPE_CHECKING:
@@ -70,6 +71,8 @@ class AgentBase(Handlers, Steps):
         """Set for a replica in a test."""
         self._stopping: asyncio.Task[None] | None = None
         self._script: Script | None = None
+        self._find_answers: Callable[[], OnQuestion | None] = lambda: None
+        """In a test: returns the script for questions that no caller takes."""
         self._budget = {} if budget is None else budget
         check_budget(self._budget, AgentBudget)
         self._threshold, self._at_once = threshold, at_once

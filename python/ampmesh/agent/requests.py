@@ -36,8 +36,9 @@ from ..protocol.environment import qualify_topic
 from ..protocol.wire import AmpError, Content, Message
 from ..queue.queues import Queue
 from ..request.ask_user import ask_user
-from ..request.open_listener import OnEvent, OnQuestion, RequestOptions
+from ..request.open_listener import OnEvent, RequestOptions
 from ..request.ownership import binding_request
+from ..request.questions import OnQuestion
 from ..thinking.reports import report_unknown
 from ..work.offers import Coalition, FinishedPart, Offer, collect_offers
 from .base import AgentBase
@@ -121,7 +122,7 @@ class AgentRequests(AgentBase):
             # A regular handler runs in a thread.
             asking = self.ask_user(text, schema=schema, timeout=timeout)
             return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(asking, connection.loop))
-        return await ask_user(connection.request_listeners, connection.name, text, schema, timeout)
+        return await ask_user(connection, text, schema, timeout, self._find_answers())
 
     @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..calls.values import to_json
+from ..connection.connection import Connection
 from ..define.journal.journal import Journal, Step, StepRequest, read_journal
 from ..define.journal.steps import is_text
 from ..define.journal.waits import ask_durably
@@ -14,32 +15,34 @@ from ..define.keyed.texts import derive_id, warn_once, without_none
 from ..define.lending import freeing_place
 from ..define.scope import waiting_in_scope
 from ..define.typed import misuse
-from ..protocol.origin import QUESTION_MARK, ListenerAddress
-from ..protocol.wire import AmpError, Message
-from .listen import RequestListeners
+from ..protocol.origin import QUESTION_MARK, ListenerAddress, Origin
+from ..protocol.wire import AmpError, Message, new_id
 from .ownership import HandlerRequest
-from .questions import ask_up
+from .questions import OnQuestion, answer_with, ask_up, read_question
 from .read_request import read_request
 
 TEXT_LENGTH_MAX = 8000
 TRIES_MAX = 3
 
 
-async def ask_user(listeners: RequestListeners, name: str, text: str, schema: Any, timeout: float | None) -> Any:
+async def ask_user(
+    connection: Connection, text: str, schema: Any, timeout: float | None, script: OnQuestion | None
+) -> Any:
+    """In a test, `script` answers the questions that no caller takes."""
     if not is_text(text, TEXT_LENGTH_MAX):
         raise misuse("`ask_user` takes a question of up to 8,000 characters.", "frameworks")
     if timeout is not None and not 0 < timeout < math.inf:
         raise misuse("`timeout` takes seconds.", "frameworks")
     form = AnswerForm(schema)
 
-    request = read_request()
-    if request is None or request.origin.listener is None or not request.origin.takes_questions:
-        lost_at = request and request.origin.lost_at
+    request = read_request() or HandlerRequest(Origin(), new_id())
+    if not request.origin.takes_questions and script is None:
+        lost_at = request.origin.lost_at
         why = f"{lost_at} is older than 0.12.0, and passes no question on" if lost_at else "no caller takes questions"
-        warn_once(f"`ask_user` of {name} returns None, because {why}.")
+        warn_once(f"`ask_user` of {connection.name} returns None, because {why}.")
         return None
 
-    asker = _Asker(listeners, name, request, request.origin.listener, timeout)
+    asker = _Asker(connection, request, timeout, script)
     refusal = None
     for count in range(1, TRIES_MAX + 1):
         answer = await asker.ask(without_none({"text": text, "schema": form.schema, "refusal": refusal}))
@@ -91,17 +94,16 @@ class AnswerForm:
 
 @dataclass(frozen=True)
 class _Asker:
-    listeners: RequestListeners
-    name: str
+    connection: Connection
     request: HandlerRequest
-    listener: ListenerAddress
     timeout: float | None
+    script: OnQuestion | None
 
     async def ask(self, asked: Message) -> Any:
         if (journal := read_journal()) is None:
             return await self._ask_live(self._identify(asked), asked)
-        if self.listener.reads_stored and journal.writer.is_durable:
-            return await self._ask_stored(journal, asked)
+        if (listener := self.request.origin.listener) and listener.reads_stored and journal.writer.is_durable:
+            return await self._ask_stored(journal, listener, asked)
 
         async def act(step: Step) -> Message:
             return {"answer": await self._ask_live(step.id, asked)}
@@ -110,18 +112,29 @@ class _Asker:
         return recorded.get("answer")
 
     async def _ask_live(self, id: str, asked: Message) -> Any:
+        # The user reads what leads up to the question first.
+        if self.request.reporter is not None:
+            await self.request.reporter.flush()
+
         async with freeing_place():
             with waiting_in_scope(is_costly=True):
-                asking = ask_up(self.listeners, self.listener, {"id": id, "from": self.name, **asked})
+                asking = self._send({"id": id, "from": self.connection.name, **asked})
                 try:
                     return await asyncio.wait_for(asking, self.timeout)
                 except asyncio.TimeoutError:
                     return None
 
-    async def _ask_stored(self, journal: Journal, asked: Message) -> Any:
+    async def _send(self, question: Message) -> Any:
+        if (listener := self.request.origin.listener) and listener.takes_questions:
+            return await ask_up(self.connection.request_listeners, listener, question)
+
+        assert self.script is not None
+        return await answer_with(self.script, read_question(question))
+
+    async def _ask_stored(self, journal: Journal, listener: ListenerAddress, asked: Message) -> Any:
         """The keepers hold the question as an approval with a mark, and the run is suspended."""
         form = {name: one for name, one in asked.items() if name != "text"}
-        opinions = {QUESTION_MARK: to_json({"listener": self.listener.id, **form})}
+        opinions = {QUESTION_MARK: to_json({"listener": listener.id, **form})}
         timeout_ms = self.timeout and math.ceil(1000 * self.timeout)
         approval = without_none({"question": asked["text"], "opinions": opinions, "timeoutMs": timeout_ms})
 

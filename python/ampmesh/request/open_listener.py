@@ -8,23 +8,20 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ..calls.values import encode
 from ..define.directory import list_agents
 from ..define.keyed.live import notify
 from ..define.keyed.texts import warn_once
-from ..define.running import call
 from ..define.scope import Scope, read_scope
 from ..define.typed import misuse
 from ..protocol.origin import LISTENER_ID_LENGTH, USER_ID, ListenerAddress, Origin
 from ..protocol.wire import Message, new_id, reason_of
 from .listen import RequestListeners
 from .ownership import HandlerRequest, find_own_scope, owning
-from .questions import Question, QuestionHandler
+from .questions import OnQuestion, Question, QuestionHandler, answer_with
 from .run_reporter import FLUSH_SECONDS
 from .run_watcher import RunWatcher
 
 OnEvent = Callable[[dict[str, Any]], object]
-OnQuestion = Callable[[Question], object]
 
 
 @dataclass(frozen=True)
@@ -125,7 +122,7 @@ class _Handlers:
                     warn_once(f"`on_event` has raised {reason_of(error)}.")
 
     def _begin_answer(self, question: Question) -> asyncio.Future[Any]:
-        return self._context.run(self._connection.share, self._answer(question))
+        return self._context.run(asyncio.create_task, self._answer(question))
 
     async def _answer(self, question: Question) -> Any:
         """`on_question` may call `ask_user`, which then asks the next listener."""
@@ -135,10 +132,7 @@ class _Handlers:
             scope = replace(scope, request=HandlerRequest(scope.request.origin, question.id, scope.request.reporter))
 
         with owning(scope):
-            answer = await call(on_question, question)
-        content = answer.model_dump(mode="json", by_alias=True) if hasattr(answer, "model_dump") else answer
-        encode("The answer", content)
-        return content
+            return await answer_with(on_question, question)
 
 
 def _leave_journal(scope: Scope | None) -> Scope | None:

@@ -5,6 +5,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from ..calls.values import encode
+from ..define.running import call
 from ..protocol.origin import ListenerAddress
 from ..protocol.wire import AmpError, Message, reason_of
 from .listen import SEND_SECONDS, RequestListeners
@@ -31,6 +33,21 @@ class Question:
     """The name that the asking agent chose for itself."""
     refusal: str | None = None
     """Why the previous answer did not fit the schema."""
+
+
+OnQuestion = Callable[[Question], object]
+
+
+def read_question(asked: Message) -> Question:
+    return Question(asked["id"], asked["text"], asked.get("schema"), asked["from"], asked.get("refusal"))
+
+
+async def answer_with(on_question: OnQuestion, question: Question) -> Any:
+    """A regular function runs in a thread, so it may block. Raises `AmpError` if its answer cannot be sent."""
+    answer = await call(on_question, question)
+    content = answer.model_dump(mode="json", by_alias=True) if hasattr(answer, "model_dump") else answer
+    encode("The answer", content)
+    return content
 
 
 async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Message) -> Any:
@@ -82,7 +99,7 @@ class QuestionHandler:
             self._withdraw(id, one)
 
     def _begin(self, asked: Message) -> _TakenQuestion:
-        question = Question(asked["id"], asked["text"], asked.get("schema"), asked["from"], asked.get("refusal"))
+        question = read_question(asked)
         one = self._questions[question.id] = _TakenQuestion(self._answer(question))
         # Only an asker that still waits needs the error.
         one.answering.add_done_callback(lambda ended: ended.cancelled() or ended.exception())

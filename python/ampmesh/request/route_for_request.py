@@ -1,6 +1,7 @@
 """Sends a call with its user and its listener. A default timeout waits while a question below it is open."""
 
 import asyncio
+import math
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
@@ -18,7 +19,7 @@ from .users import add_user
 if TYPE_CHECKING:
     from ..define.calling import CallOptions
 
-Route = Callable[[Request, Origin], Awaitable[Message]]
+Route = Callable[[Request, "CallOptions"], Awaitable[Message]]
 
 
 async def route_for_request(connection: Connection, request: Request, options: "CallOptions", route: Route) -> Message:
@@ -30,16 +31,17 @@ async def route_for_request(connection: Connection, request: Request, options: "
     journal = read_journal()
     step = read_step() if journal else None
 
-    async def send(own: Origin) -> Message:
+    async def send(own: Origin, terms: "CallOptions") -> Message:
         if own.listener is not None:
             own = replace(own, listener=replace(own.listener, call=(step.id if step else new_id())[-RUN_ID_LENGTH:]))
         head = {**request.head, "tracestate": write_origin(own, connection.did, request.head.get("tracestate"))}
-        return await route(replace(request, head=head, traceparent=request.traceparent or start_span(None)[0]), own)
+        traceparent = request.traceparent or start_span(None)[0]
+        return await route(replace(request, head=head, traceparent=traceparent), replace(terms, origin=own))
 
     # Questions pass through each caller that a crash would end, so that they end with it.
     survives_crash = options.key is not None and journal is not None and journal.writer.is_durable
     if not options.is_listening and (survives_crash or not origin.takes_questions):
-        return await send(origin)
+        return await send(origin, options)
 
     lasting_id = step.id if step and options.key is not None else None
     if options.key is not None and options.idempotency_key:
@@ -47,9 +49,16 @@ async def route_for_request(connection: Connection, request: Request, options: "
         lasting_id = derive_id(request.skill, user, options.key, options.idempotency_key)
 
     clock = _QuietClock(request.skill, options.default_timeout)
+
+    def on_waiting(approvals: list[Message]) -> object:
+        """Once a call has been suspended, only the keepers know its deadline."""
+        clock.stop()
+        return options.on_waiting and options.on_waiting(approvals)
+
     async with open_listener(connection.request_listeners, options, origin, lasting_id, clock.restart) as own:
-        has_clock = own.takes_questions and options.timeout is None and options.key is None
-        return await (clock.limit(send(own)) if has_clock else send(own))
+        if not own.takes_questions or options.timeout is not None or options.delay:
+            return await send(own, options)
+        return await clock.limit(send(own, replace(options, on_waiting=on_waiting)))
 
 
 class _QuietClock:
@@ -63,11 +72,15 @@ class _QuietClock:
     def restart(self) -> None:
         self._ends_at = time.monotonic() + self._seconds
 
+    def stop(self) -> None:
+        self._seconds = math.inf
+        self.restart()
+
     async def limit(self, work: Awaitable[Message]) -> Message:
         working = asyncio.ensure_future(work)
         try:
             while not working.done() and (left := round(self._ends_at - time.monotonic(), 3)) > 0:
-                await asyncio.wait([working], timeout=left)
+                await asyncio.wait([working], timeout=left if left < math.inf else None)
         finally:
             if is_cut := working.cancel():
                 # Its error concerns nobody now.

@@ -28,12 +28,14 @@ class RunReporter:
         # The messages that have lost a piece, and therefore end as void.
         self._broken: set[str] = set()
         self._sending: asyncio.Task[None] | None = None
-        self._closed: asyncio.Future[None] = listeners.connection.loop.create_future()
+        self._is_closed = False
+        self._flush_count = 0
+        self._hurry: asyncio.Future[None] | None = None
         self._partial_id: str | None = None
         self._partial_text = ""
 
     def add(self, step: Message) -> None:
-        if self._closed.done():
+        if self._is_closed:
             return
 
         length = sum(len(step.get(field, "")) for field in ("delta", "input", "name", "content"))
@@ -67,13 +69,20 @@ class RunReporter:
 
     def close(self) -> None:
         """Without `end`, another attempt continues the run."""
-        if not self._closed.done():
-            self._closed.set_result(None)
+        self._is_closed = True
 
     async def flush(self) -> None:
         """Returns when the listener has all steps, or after a second."""
-        if self._sending is not None:
+        if self._sending is None:
+            return
+
+        if self._hurry is not None:
+            self._hurry.cancel()
+        self._flush_count += 1
+        try:
             await asyncio.wait([self._sending], timeout=FLUSH_SECONDS)
+        finally:
+            self._flush_count -= 1
 
     def _end_partial(self, is_void: bool) -> None:
         if self._partial_id is not None:
@@ -93,7 +102,9 @@ class RunReporter:
                 return self.close()
             if reply["state"] != "open":
                 self._lose(steps)
-            await asyncio.wait([self._closed], timeout=GATHER_SECONDS)
+            if self._flush_count == 0:
+                self._hurry = asyncio.Future()
+                await asyncio.wait([self._hurry], timeout=GATHER_SECONDS)
 
     def _lose(self, steps: list[Message]) -> None:
         self._broken.update(one["message"] for one in steps if one["type"] == "text")

@@ -1,10 +1,14 @@
 """Turns the reports of all nested runs into one well-formed stream of AG-UI events."""
 
+import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ..define.keyed.texts import without_none
 from ..protocol.wire import Message, new_id, remember
+
+# A parent that has not reported by then is suspended, or has lost its report.
+HOLD_SECONDS = 0.5
 
 
 @dataclass
@@ -24,22 +28,44 @@ class RunWatcher:
         self._ended: dict[str, None] = {}
         # By work: its latest run.
         self._attempts: dict[str, str] = {}
+        # By parent: the reports that wait for its start.
+        self._held: dict[str, tuple[list[Message], asyncio.TimerHandle]] = {}
 
     def take(self, report: Message) -> None:
-        id = report["run"]["id"]
-        if id in self._ended:
-            return
-        if id not in self._open:
-            self._begin(report["run"])
+        id, parent = report["run"]["id"], report["run"].get("parent")
+        if self._knows(id) or parent in (None, self._own_run) or self._knows(parent):
+            return self._show(report)
 
-        for step in report["steps"]:
-            if id in self._open:
-                self._apply(id, step)
+        # A run's first report can overtake that of its parent.
+        if parent not in self._held:
+            self._held[parent] = ([], asyncio.get_running_loop().call_later(HOLD_SECONDS, self._release, parent))
+        self._held[parent][0].append(report)
 
     def close(self) -> None:
         """Ends the runs that are still open."""
+        for parent in [*self._held]:
+            self._release(parent)
         for id in reversed([*self._open]):
             self._end(id, "The request has ended.")
+
+    def _knows(self, id: str | None) -> bool:
+        return id in self._open or id in self._ended
+
+    def _release(self, parent: str) -> None:
+        if parent in self._held:
+            reports, timer = self._held.pop(parent)
+            timer.cancel()
+            for report in reports:
+                self._show(report)
+
+    def _show(self, report: Message) -> None:
+        id = report["run"]["id"]
+        if not self._knows(id):
+            self._begin(report["run"])
+        for step in report["steps"]:
+            if id in self._open:
+                self._apply(id, step)
+        self._release(id)
 
     def _emit(self, type: str, run: str, **fields: object) -> None:
         self._on_event({"type": type, "subagentRunId": run, **without_none(fields)})
@@ -50,7 +76,7 @@ class RunWatcher:
 
         remember(self._attempts, run["work"], run["id"])
         self._open[run["id"]] = _OpenRun()
-        parent = None if run.get("parent") == self._own_run else run.get("parent")
+        parent = run["parent"] if self._knows(run.get("parent")) else None
         metadata = replaces and {"replaces": replaces}
         self._emit("SUBAGENT_STARTED", run["id"], name=run["name"], parentSubagentRunId=parent, metadata=metadata)
 

@@ -32,6 +32,7 @@ from ..define.llm.llm import Script, ScriptedReply
 from ..define.typed import misuse
 from ..graph.graph import SENSE_SECONDS
 from ..protocol.wire import AmpError, log
+from ..request.questions import OnQuestion
 from .replicas import Deployment
 
 Value = TypeVar("Value")
@@ -52,6 +53,8 @@ class Mesh:
         """An agent without skills on node 0, through which the test can act."""
         self.llm: Script | None = None
         """Answers `agent.llm` with a text, or a dict of `text`, `tokens` and `cost`. It can be `async`."""
+        self.on_question: OnQuestion | None = None
+        """Answers `agent.ask_user` where no caller has `on_question`."""
         self._folder, self._count, self._started = folder, nodes, 0
         self._command = command
         self._seconds = timeout or TEST_SECONDS
@@ -207,6 +210,8 @@ class Mesh:
             nodes = (self._nodes[at:] + self._nodes[:at])[: None if agent._failover else 1]
             self._stack.callback(setattr, agent, "_find", agent._find)
             self._stack.callback(setattr, agent, "_script", None)
+            self._stack.callback(setattr, agent, "_find_answers", agent._find_answers)
+            agent._find_answers = lambda: self.on_question
             agent._find, agent._script = nodes.copy, self._answer
             self._agents.append(agent)
         await self._join_all(of_replica or self._stack, places)
