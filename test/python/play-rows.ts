@@ -34,7 +34,17 @@ export function playRowsInPython(
     writeFileSync(file, JSON.stringify(toFile(chosen)));
 
     const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-    const words = ['-B', '-m', 'pytest', '-q', '--tb=short', '--show-capture=no', '-p', 'no:cacheprovider', command];
+    const words = [
+      '-B',
+      '-m',
+      'pytest',
+      '-q',
+      '--tb=short',
+      '--show-capture=no',
+      '-p',
+      'no:cacheprovider',
+      command,
+    ];
     const init = { cwd: folder, env: { ...process.env, ROWS: file } };
     ended = await promisify(execFile)(python, [...words, player], init).catch((error) => error);
   }, 1_800_000);

@@ -56,3 +56,8 @@ test('pytest passes test_shared_work.py', { timeout: 600_000 }, () =>
     ),
   ),
 );
+
+test('pytest passes test_requests.py', () =>
+  runPytest(
+    `test_requests.py${isGate ? '::test_a_task_that_one_handler_starts_never_acts_for_its_user_in_other_requests' : ''}`,
+  ));

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { startChatTeam } from '../integrations/chat-team.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { isGate } from '../tiers.ts';
 import { installWheel } from './venv.ts';
 
 /** These start nodes of their own, and other test files run them. */
@@ -18,7 +19,9 @@ const withOwnMesh = [
   'endurance',
   'handler_ends',
   'liveness',
+  'model_client',
   'places',
+  'requests',
   'runs',
   'scripts',
   'shared_work',
@@ -70,5 +73,14 @@ describe('with the development tools', () => {
     const env = { OPENAI_BASE_URL: `${mesh.nodes[0]!.httpUrl}/v1` };
     const { code, stdout, stderr } = await launch([venv.python, '-m', ...command.split(' ')], env).ended;
     expect(code, stdout + stderr).toBe(0);
+  });
+
+  // Only this environment has the package `openai`.
+  test('pytest passes test_model_client.py', async () => {
+    const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
+    const chosen = isGate ? ['-k', 'each_kind_of_call'] : [];
+    const words = ['-m', 'pytest', '-q', command, ...chosen, 'source/tests/test_model_client.py'];
+    const { code, stdout } = await launch([venv.python, ...words]).ended;
+    expect(code, stdout).toBe(0);
   });
 });

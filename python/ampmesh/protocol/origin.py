@@ -11,7 +11,7 @@ LISTEN_SKILL = "amp:listen"
 # In the `opinions` of a stored approval: it is a question to the user of a request.
 QUESTION_MARK = "amp/question"
 # Among a skill's guarantees, followed by one name of its `users_from`.
-USERS_FROM_MARK = "amp/users:"
+USERS_FROM_MARK = "users:"
 
 PASS_START = "ampmesh-for="
 LISTENER_START = "ampmesh-up="

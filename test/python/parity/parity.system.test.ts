@@ -62,10 +62,11 @@ test('a thin agent has each member of `self`, or the reference says why not', ()
 });
 
 test('each method of a thin agent has a row', () => {
-  // The rows of streams and of thinking use the first two.
+  // The rows of streams, of thinking and of questions use the first three.
   const covered = [
     'emit',
     'endThought',
+    'partial',
     ...rows.flatMap(({ uses }) => uses),
     ...Object.values(withoutRow).flat(),
   ];

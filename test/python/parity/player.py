@@ -5,7 +5,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
-from ampmesh import Agent, AmpError, BeliefChange, Bill, Offer, Skill, TimedBid, Topic, study
+from ampmesh import Agent, AmpError, BeliefChange, Bill, Offer, Question, Skill, Task, TimedBid, Topic, study
 
 row = json.loads(study.settings(row="{}")["row"])
 parcel = "x" * row.get("inputChars", 1)
@@ -13,6 +13,7 @@ claims: list[str] = []
 
 news: Topic[str] = Topic("news")
 count: Skill[str, str] = Skill("count", "Counts to three", stream=True)
+seat: Skill[str, str] = Skill("seat", "Reserves a seat")
 weigh: Skill[str, str] = Skill("weigh", "Weighs a parcel", read_only=not row.get("hasSideEffects"))
 
 
@@ -52,6 +53,11 @@ def define_worker(name: str, confidence: float) -> Agent:
         for number in "123":
             yield await work(0.7, number)
 
+    @agent.skill(seat)
+    async def reserve(_: str, task: Task) -> str:
+        task.partial("One moment")
+        return str(await agent.ask_user("Which seat?"))
+
     agent.on_topic(news)(lambda text: print("reads", text))
     agent.on_bid(lambda _: TimedBid(confidence, row["promisedSeconds"]) if "promisedSeconds" in row else think_for(1, confidence))
     agent.on_ballot(lambda _: work(2, "yes"))
@@ -74,6 +80,17 @@ async def join(items: Awaitable[Any], describe: Callable[[Any], str]) -> str:
 
 async def stream() -> str:
     return ",".join([item async for item in lead.stream(count, "", to="best")])
+
+
+async def ask_user() -> str:
+    events: list[dict[str, Any]] = []
+
+    async def answer(_: Question) -> str:
+        await asyncio.sleep(3)
+        return "12A"
+
+    given = await lead.call(seat, "", to="best", user="ada", on_event=events.append, on_question=answer)
+    return f"{given}:{''.join(one.get('delta', '') for one in events)}"
 
 
 async def form_coalition() -> Any:
@@ -126,6 +143,7 @@ USES: dict[str, Callable[[], Awaitable[object]]] = {
     "call": lambda: lead.call(weigh, parcel, to=row.get("to")),
     "callTwice": lambda: join(asyncio.gather(lead.call(weigh, parcel), lead.call(weigh, parcel)), str),
     "stream": stream,
+    "askUser": ask_user,
     "find": lambda: join(lead.find("weighs a parcel"), lambda one: one.name),
     "broadcast": lambda: join(lead.broadcast("Who weighs a parcel?"), lambda one: one.name),
     "publish": lambda: lead.publish(news, "rain"),

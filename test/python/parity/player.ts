@@ -14,6 +14,7 @@ export const settings = { row: '' };
 
 const news = defineTopic('news');
 const count = defineSkill({ name: 'count', description: 'Counts to three', stream: true });
+const seat = defineSkill({ name: 'seat', description: 'Reserves a seat' });
 const defineWeigh = (row: Row) =>
   defineSkill({ name: 'weigh', description: 'Weighs a parcel', readOnly: !row.hasSideEffects });
 const listNames = (agents: readonly { name: string }[]) => agents.map(({ name }) => name).sort();
@@ -45,6 +46,10 @@ function defineWorker(row: Row, name: string, confidence: number) {
       }),
       count.handle(async function* (_, self) {
         for (const number of '123') yield await work(self, 0.7, number);
+      }),
+      seat.handle(async (_, self, work) => {
+        work.partial('One moment');
+        return String(await self.askUser('Which seat?'));
       }),
     ],
     topics: [news.handle((text, self) => self.log(`reads ${text}`))],
@@ -82,6 +87,18 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
       const items: string[] = [];
       for await (const item of self.stream(count, '', { to: 'best' })) items.push(item);
       return items;
+    },
+    async askUser() {
+      let shown = '';
+      const given = await self.call(seat, '', {
+        to: 'best',
+        user: 'ada',
+        onEvent(event) {
+          if (event.type === 'TEXT_MESSAGE_CONTENT') shown += event.delta;
+        },
+        onQuestion: () => self.sleep(3000).then(() => '12A'),
+      });
+      return `${given}:${shown}`;
     },
     find: async () => listNames(await self.find('weighs a parcel')),
     broadcast: async () => listNames(await self.broadcast('Who weighs a parcel?')),

@@ -245,7 +245,12 @@ const thinking: readonly Row[] = [
   { name: 'thinkers vote', uses: ['decide'], isThinking: true, expected: /^yes:best,lead,next$/ },
 ];
 
-export const rows = [...thinking, ...calls, ...coalitions, ...votes, ...knowledge, ...messaging];
+const requests: readonly Row[] = [
+  { name: 'a worker shows a text to its user, and asks', uses: ['askUser'], expected: /^12A:One moment$/ },
+  { name: 'a question whose asker crashes', uses: ['askUser'], fault: 'crash', expected: /^AMP-/ },
+];
+
+export const rows = [...requests, ...thinking, ...calls, ...coalitions, ...votes, ...knowledge, ...messaging];
 
 /** The members of either client that need no row, by the reason. Python's names are written in camel case. */
 export const withoutRow = {
@@ -263,7 +268,17 @@ export const withoutRow = {
     'drain',
   ],
   'registers a handler': ['skill', 'source', 'can', 'contributes', 'serves', 'votes', 'on'],
-  'needs real nodes': ['sources', 'documents', 'search', 'ask', 'meshTool', 'board', 'llm', 'fetch'],
+  'needs real nodes': [
+    'sources',
+    'documents',
+    'search',
+    'ask',
+    'meshTool',
+    'board',
+    'llm',
+    'modelClient',
+    'fetch',
+  ],
   'belongs to durable runs, which have their own tests in both languages': [
     'submit',
     'step',

@@ -36,6 +36,7 @@ function defineWorker(row: Row, name: string, confidence: number, log: Log): [Fr
     skills: [
       { name: 'weigh', description: 'Weighs a parcel', readOnly: !row.hasSideEffects },
       { name: 'count', description: 'Counts to three', stream: true },
+      { name: 'seat', description: 'Reserves a seat' },
     ],
     handlers: ['onBid', 'onBallot', 'onBroadcast', 'onClaim', 'onFact'],
     topics: ['news'],
@@ -49,6 +50,10 @@ function defineWorker(row: Row, name: string, confidence: number, log: Log): [Fr
     },
     async count(_, context) {
       for (const number of '123') await context.call('emit', { item: await work(context, 0.7, number) });
+    },
+    async seat(_, { call }) {
+      await call('partial', { text: 'One moment' });
+      return call('askUser', { question: 'Which seat?' });
     },
     onTopic: (text) => log(`reads ${text}`),
     onBid: () => (row.promisedSeconds ? { confidence, timeMs: 1000 * row.promisedSeconds } : confidence),
@@ -88,6 +93,10 @@ function listUses(
     callTwice: () =>
       Promise.all([call('call', weighing), call('call', weighing)]).then((both) => both.sort()),
     stream: () => call('stream', { skill: 'count', input: '', to: 'best' }).then(() => items),
+    async askUser() {
+      const options = { to: 'best', user: 'ada', onEvent: true, onQuestion: true };
+      return `${await call('call', { skill: 'seat', input: '', ...options })}:${items.join('')}`;
+    },
     find: async () => listNames(await call('find', { text: 'weighs a parcel' })),
     broadcast: async () => listNames((await call('broadcast', { text: 'Who weighs a parcel?' })).offers),
     publish: () => call('publish', { topic: 'news', message: 'rain' }),
@@ -152,7 +161,13 @@ function defineLead(row: Row, log: Log): [Frame, ThinHandlers] {
     }
   }
 
-  const handlers = { onStart, onBallot: () => 'yes', onItem: (item: string) => void items.push(item) };
+  const handlers = {
+    onStart,
+    onBallot: () => 'yes',
+    onItem: (item: string) => void items.push(item),
+    onEvent: ({ delta = '' }: Frame) => void items.push(delta),
+    onQuestion: () => sleep(3000).then(() => '12A'),
+  };
   return [{ name: 'lead', handlers: ['onStart', 'onBallot'] }, handlers];
 }
 
