@@ -52,6 +52,7 @@ from .run import AuctionRun, SkillMarket
 Parts = Mapping[str, Part | DescribedPart | str]
 
 COALITION_SECONDS = 60
+NO_OPTIONS = RequestOptions()
 # Nested coalitions may waste this many runs, and so many more for each part, before their retries are limited.
 WASTED_RUNS = 10
 WASTED_RUNS_PER_PART = 2
@@ -76,7 +77,7 @@ async def form_coalition(
     on_part: Callable[[FinishedPart], Any] | None,
     check: Callable[..., object] | None,
     prefer: str | None,
-    options: RequestOptions,
+    options: RequestOptions = NO_OPTIONS,
 ) -> Coalition:
     """Parses the outputs after they are recorded, because a record holds no models."""
     if attempts is not None and (type(attempts) is not int or attempts < 1):
