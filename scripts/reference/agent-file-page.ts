@@ -106,7 +106,7 @@ const descriptions: Descriptions = {
     'If `true`, the LLM has the tools that search shared [documents](../documents.md) even when a job does not call for research.',
   mesh: 'Lets the LLM use the [knowledge graph, traces and queues](agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
   idempotent:
-    'If `true`, doing a task twice does no harm. A part whose result a [check](../checks.md) has refused then gets another attempt.',
+    'If `true`, doing a task twice does no harm. A part whose result a [check](../checks.md) has refused then gets another attempt. A file with `run` takes it too.',
   divide: 'If `true`, the agent can [split its work into subtasks](jobs.md#long-jobs) for other agents.',
   checkpoints: 'Where the agent saves its progress (see below the table).',
   memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',

@@ -15,6 +15,7 @@ import {
 } from '../../../client/internal.ts';
 import { serveWork, type Work, type WorkHandler } from '../../../client/patterns/index.ts';
 import { offerForAsks } from '../../../client/work/index.ts';
+import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { atLeastOnceVersion, atMostOnceVersion } from '../../../protocol/own-marks.ts';
@@ -33,6 +34,8 @@ export interface MemberInit {
   readonly isPure?: boolean | undefined;
   /** The program never offers for `ask`, and does not repeat a task that a restart interrupted. */
   readonly hasSideEffects?: boolean | undefined;
+  /** A check may have it repeat a part. */
+  readonly isIdempotent?: boolean | undefined;
   /** Ballots run the program too. */
   readonly isVoter?: boolean | undefined;
 }
@@ -40,7 +43,7 @@ export interface MemberInit {
 export function kindOfMember(
   worker: OutsideWorker,
   can: readonly string[],
-  { threshold, isPure = false, isVoter = false, hasSideEffects = false }: MemberInit,
+  { threshold, isPure = false, isVoter = false, hasSideEffects = false, isIdempotent }: MemberInit,
 ): AgentKind {
   const { findObstacle } = worker;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
@@ -50,7 +53,12 @@ export function kindOfMember(
   };
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
-    capabilities: can.map((text, at) => ({ capability: `can-${at}`, text, version })),
+    capabilities: can.map((text, at) => ({
+      capability: `can-${at}`,
+      text,
+      version,
+      ...(isIdempotent && { tags: [idempotentTag] }),
+    })),
     // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
     threshold: findObstacle === undefined ? threshold * wakeShare : 0,
     serve(seat) {

@@ -34,11 +34,12 @@ const serveFields = z
   .refine(({ min, max }) => min <= max, { error: 'min is above max' })
   .prefault({});
 
-const { name, can, needs } = agentFields.shape;
+const { name, can, needs, idempotent } = agentFields.shape;
 const commandFields = z.strictObject({
   name,
   can,
   needs,
+  idempotent,
   serve: serveFields,
   run: z
     .array(z.coerce.string(), { error: 'must be a list of words, like [python3, count.py]' })

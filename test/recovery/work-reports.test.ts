@@ -1,0 +1,67 @@
+/** What an agent reports about refused inputs and states, and what a YAML agent declares about repeats. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { kindOfMember } from '../../apps/launch/adapters/member-kind.ts';
+import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
+import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
+import { WorkTracker } from '../../client/work-tracker.ts';
+import { idempotentTag } from '../../protocol/calls/index.ts';
+import { describeFailingSkills, healthWindow } from '../../protocol/work/work-report.ts';
+import { partial } from '../harness/partial.ts';
+
+afterEach(() => void vi.useRealTimers());
+
+test('three refused inputs make a skill unhealthy, until it succeeds or they are old', () => {
+  vi.useFakeTimers();
+  const work = new WorkTracker('shop');
+  const refuse = () => work.countRefusedInput('buy');
+  const isHealthy = () => describeFailingSkills(work.report()) === undefined;
+
+  refuse();
+  refuse();
+  expect(isHealthy()).toBe(true);
+  refuse();
+  expect([isHealthy(), work.report()]).toMatchObject([false, [{ refused: 3, failed: 0 }]]);
+
+  vi.advanceTimersByTime(healthWindow.ms);
+  expect(isHealthy()).toBe(true);
+
+  for (let count = 0; count < 3; count++) refuse();
+  work.begin('skill', 'buy').done();
+  expect(isHealthy()).toBe(true);
+});
+
+test('a state is reported from version 2, and stays stored', () => {
+  const work = new WorkTracker('shop');
+  work.noteState('buy', { name: 'carts' }, true);
+  expect(work.report()).toEqual([]);
+
+  for (const isStored of [false, true, false]) work.noteState('buy', { name: 'carts', version: 2 }, isStored);
+  expect(work.report()).toMatchObject([{ state: { name: 'carts', version: 2, isStored: true } }]);
+});
+
+test.for([true, false])(
+  '`idempotent: %s` in a YAML file decides the tag of its agent',
+  async (idempotent) => {
+    const can = 'Counts words';
+    const server = createServer((_, response) => response.writeHead(404).end()).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const model = { name: 'tiny', url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1` };
+    const thinking = await openModelKind(
+      'a.yaml',
+      () => undefined,
+      JSON.stringify({ can, model, idempotent }),
+    );
+    const file = readScalingFile('b.yaml', JSON.stringify({ can, run: ['wc'], idempotent }));
+    const command = kindOfMember(partial({ name: 'wc' }), [can], {
+      threshold: 0,
+      isIdempotent: file.idempotent,
+    });
+
+    for (const { capabilities } of [thinking, command])
+      expect(capabilities[0]!.tags).toEqual(idempotent ? [idempotentTag] : undefined);
+  },
+);
