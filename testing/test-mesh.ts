@@ -36,6 +36,8 @@ export interface TestMeshInit {
   readonly index?: TestIndex;
   /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. */
   readonly llm?: StartAgentsInit['llm'];
+  /** Answers `self.askUser` where no caller has `onQuestion`. */
+  readonly onQuestion?: StartAgentsInit['onQuestion'];
   /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
   readonly sources?: StartAgentsInit['sources'];
   /** The test fails if it takes more virtual time. @default 600,000 */
@@ -93,6 +95,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     nodes: count,
     seed: z.int().min(0).optional(),
     llm: aFunction.optional(),
+    onQuestion: aFunction.optional(),
     sources: z.record(z.string(), aFunction).optional(),
     timeLimitMs: count,
     roundTripMs: count,
@@ -110,7 +113,12 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
   return runVirtually({ nodes, seed, timeLimitMs, link, index }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
-    const mesh = await openMesh(virtual, { llm, sources: init.sources ?? {} }, running, calls);
+    const mesh = await openMesh(
+      virtual,
+      { llm, onQuestion: init.onQuestion, sources: init.sources ?? {} },
+      running,
+      calls,
+    );
     while (isAboutToSwitch(virtual.world, index)) await sleep(settleMs);
     const value = await test(mesh);
     for (const { index } of virtual.world.places) virtual.machines.thaw(index);
@@ -125,7 +133,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 
 async function openMesh(
   virtual: VirtualWorld,
-  scripts: Pick<StartAgentsInit, 'llm' | 'sources'>,
+  scripts: Pick<StartAgentsInit, 'llm' | 'onQuestion' | 'sources'>,
   running: Map<string, RunningAgent>,
   { step, track, throwLostError }: CallTracker,
 ): Promise<TestMesh> {

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
 import type { Agent } from '../../client/connection/index.ts';
+import type { CallToolInit } from '../../client/tools/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
@@ -82,6 +83,8 @@ export function addSharingCommands(program: Command): void {
     .option('--detach', "with --key: print the call's id as soon as it is stored")
     .option('--timeout <time>', 'deadline for a skill (default: 60s, not counting long waits)')
     .option('--environment <name>', 'environment of the skill, such as staging')
+    .option('--user <id>', 'the end user, for a skill with usersFrom')
+    .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
     .summary('call a shared tool or a skill')
     .addHelpText(
       'before',
@@ -236,8 +239,11 @@ async function call(id: string, text: string | undefined, flags: SkillFlags): Pr
   const reason = flags.key === undefined ? 'The call was cancelled.' : 'The command was interrupted.';
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
 
-  const { key, delay, idempotencyKey, detach, timeout, environment } = flags;
-  if (!id.includes('/') || (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment) !== undefined)
+  const { key, delay, idempotencyKey, detach, timeout, environment, user } = flags;
+  if (
+    !id.includes('/') ||
+    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user) !== undefined
+  )
     return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
 
   const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
@@ -245,11 +251,22 @@ async function call(id: string, text: string | undefined, flags: SkillFlags): Pr
     throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"NAME": "value"}'.`);
   await withAgent(flags, async (agent) => {
     const { callTool, toText } = await import('../../client/tools/index.ts');
-    const result = await callTool(agent, id, input, {
-      signal: cancelled.signal,
-      onProgress: ({ message, progress, total }) =>
-        note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
-    });
+    const send = (trace?: CallToolInit) =>
+      callTool(agent, id, input, {
+        ...trace,
+        signal: cancelled.signal,
+        onProgress: ({ message, progress, total }) =>
+          note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
+      });
+
+    const onQuestion = (await import('../ask-in-terminal.ts')).openTerminalQuestions(flags.answer);
+    const result = onQuestion
+      ? await (await import('../../client/define/index.ts')).whileListening(
+          agent,
+          { onQuestion, hint: note },
+          send,
+        )
+      : await send();
     print(flags.json === true ? json(result) : block(toText(result)));
     if (result.isError === true) process.exitCode = exitCodes.failure;
   });

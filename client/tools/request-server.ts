@@ -1,5 +1,6 @@
 /** Sends one request to a tool server: as a call, or as a task where calls are not available. */
 import type { Did } from '../../protocol/brand.ts';
+import { readTraceContext } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
@@ -21,6 +22,9 @@ export interface ToolRequestInit {
   readonly forLlm?: boolean | undefined;
   /** Receives the tool's progress, and a notice if the call waits for approval. */
   readonly onProgress?: ((progress: ToolProgress) => void) | undefined;
+  /** The W3C Trace Context of the call. */
+  readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
 }
 
 /** No event tells the sender of a task that its worker has gone. Two checks in a row must miss it. */
@@ -40,6 +44,7 @@ export async function requestServer(
     credential,
     isProgram: init.forLlm !== true && agent.calls.chooser === undefined,
   };
+  const trace = readTraceContext(init);
   const onItem = (item: unknown) => init.onProgress?.(toolProgressSchema.safeParse(item).data ?? {});
   const lostError = (machine?: unknown) =>
     new AmpError(
@@ -59,6 +64,7 @@ export async function requestServer(
       deadlineMs: timeoutMs,
       signal,
       onPartial: onItem,
+      ...(trace.traceparent && { callFacts: { trace: trace.traceparent, tracestate: trace.tracestate } }),
     });
     return JSON.parse(String((await task.finally(unwatch)).content));
   }
@@ -71,6 +77,7 @@ export async function requestServer(
         value: request,
         timeoutMs,
         signal: init.signal,
+        ...trace,
         isIdempotent,
         onItem,
         awayMsMax: 2 * checkMs,

@@ -24,6 +24,7 @@ const environment = parameter('query', 'environment', text, 'The environment of 
 const commonParameters = [
   parameter('query', 'timeoutMs', whole, 'The deadline.'),
   parameter('query', 'chooser', { enum: ['llm'] }, 'An LLM chose the call, so it may need approval.'),
+  parameter('query', 'user', text, 'The end user, for skills with `usersFrom`.'),
   environment,
 ];
 const keyedParameters = [

@@ -66,8 +66,8 @@ export function openJsonReply(response: Response, isStream: boolean): Reply {
   };
 }
 
-/** The events begin with the first one, so that an earlier refusal still has its status. */
-export function openEventReply(response: Response, closed: AbortSignal): Reply {
+/** Returns the function that writes. The events begin with the first one, so that an earlier refusal still has its status. */
+export function openEventStream(response: Response, closed: AbortSignal): (text: string) => boolean {
   function write(text: string): boolean {
     if (response.writableEnded) return true;
     if (!response.headersSent)
@@ -81,6 +81,11 @@ export function openEventReply(response: Response, closed: AbortSignal): Reply {
 
   const timer = setInterval(() => write(':\n\n'), keepAliveMs);
   closed.addEventListener('abort', () => clearInterval(timer));
+  return write;
+}
+
+export function openEventReply(response: Response, closed: AbortSignal): Reply {
+  const write = openEventStream(response, closed);
 
   return {
     accept: (id) => void write(toEvent('start', JSON.stringify({ id }))),

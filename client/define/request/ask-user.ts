@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { type ListenerAddress, questionMark } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { Agent } from '../../connection/index.ts';
+import { type Agent, makeId, within } from '../../connection/index.ts';
 import { askUp } from '../../request/index.ts';
 import type { Journal } from '../journal/journal.ts';
 import { askDurably } from '../journal/waits.ts';
@@ -12,12 +12,14 @@ import { checkOptions, milliseconds } from '../options.ts';
 import { parse, toJsonSchema } from '../schema.ts';
 import { type HandlerRequest, readScope, type Scope, signalIn, waitIn } from '../scope.ts';
 import { type RequestReader, readRequest } from './read-request.ts';
-import type { AskUserInit } from './types.ts';
+import type { AskUserInit, RequestOptions } from './types.ts';
 
 interface Asker extends RequestReader {
   readonly agent: Agent;
   /** Aborted when the agent stops. */
   readonly signal: AbortSignal;
+  /** The script of a test, for questions that no caller takes. */
+  readonly onQuestion?: RequestOptions['onQuestion'] | undefined;
 }
 
 interface Asked {
@@ -39,21 +41,12 @@ export async function askUser(asker: Asker, text: string, init: AskUserInit = {}
   checkOptions('askUser', { question: text, ...init }, askUserShape);
   const { schema = anyText, timeoutMs } = init;
 
-  const scope = readScope(asker.scope);
-  const request = readRequest(asker);
-  const { listener, lostAt } = request?.origin ?? {};
-  if (scope === undefined || request === undefined || !listener?.takesQuestions) {
-    const why = lostAt
-      ? `${lostAt} is older than 0.12.0, and passes no question on`
-      : 'no caller has `onQuestion`';
-    asker.hint(`\`askUser\` of ${asker.agent.name} returns \`undefined\`, because ${why}.`);
-    return undefined;
-  }
+  const ask = findListener(asker, timeoutMs);
+  if (ask === undefined) return undefined;
 
-  const terms = { asker, scope, request, listener, timeoutMs };
   let refusal: string | undefined;
   for (let count = 1; ; count++) {
-    const answer = await askOnce(terms, { text, schema: toJsonSchema(schema), refusal });
+    const answer = await ask({ text, schema: toJsonSchema(schema), refusal });
     if (answer === undefined) return undefined;
 
     try {
@@ -65,6 +58,28 @@ export async function askUser(asker: Asker, text: string, init: AskUserInit = {}
   }
 }
 
+function findListener(asker: Asker, timeoutMs: number | undefined): ((asked: Asked) => unknown) | undefined {
+  const { agent, onQuestion } = asker;
+  const scope = readScope(asker.scope);
+  const request = readRequest(asker);
+  const { listener, lostAt } = request?.origin ?? {};
+  if (scope && request && listener?.takesQuestions)
+    return (asked) => askOnce({ asker, scope, request, listener, timeoutMs }, asked);
+
+  if (onQuestion !== undefined) {
+    const answer = async (asked: Asked) =>
+      onQuestion({ id: makeId(), from: agent.name, ...asked, signal: signalIn(scope, asker.signal) });
+    return (asked) =>
+      record(scope, asked, () => waitIn(scope, 'person', () => within(answer(asked), timeoutMs ?? Infinity)));
+  }
+
+  const why = lostAt
+    ? `${lostAt} is older than 0.12.0, and passes no question on`
+    : 'no caller has `onQuestion`';
+  asker.hint(`\`askUser\` of ${agent.name} returns \`undefined\`, because ${why}.`);
+  return undefined;
+}
+
 interface AskTerms {
   readonly asker: Asker;
   readonly scope: Scope;
@@ -73,15 +88,23 @@ interface AskTerms {
   readonly timeoutMs: number | undefined;
 }
 
-async function askOnce(terms: AskTerms, asked: Asked): Promise<unknown> {
-  const { journal, step: parent } = terms.scope;
-  if (journal === undefined) return askLive(terms, identify(terms.request, asked), asked);
-  if (terms.listener.readsStored && journal.writer.isDurable) return askStored(terms, journal, asked);
+function askOnce(terms: AskTerms, asked: Asked): Promise<unknown> {
+  const { scope, request, listener } = terms;
+  if (listener.readsStored && scope.journal?.writer.isDurable) return askStored(terms, scope.journal, asked);
+  return record(scope, asked, (stepId) => askLive(terms, stepId ?? identify(request, asked), asked));
+}
 
-  const request = { parent, name: 'question', input: asked, note: { kind: 'approval', name: asked.text } };
-  const recorded = await journal.run(request, async (step) => ({
-    answer: await askLive(terms, step.id, asked),
-  }));
+/** A durable run records the answer. */
+async function record(scope: Scope | undefined, asked: Asked, ask: (stepId?: string) => Promise<unknown>) {
+  if (scope?.journal === undefined) return ask();
+
+  const request = {
+    parent: scope.step,
+    name: 'question',
+    input: asked,
+    note: { kind: 'approval', name: asked.text },
+  };
+  const recorded = await scope.journal.run(request, async (step) => ({ answer: await ask(step.id) }));
   return recorded.answer;
 }
 

@@ -6,6 +6,7 @@ import { type Agent, makeId } from '../../connection/index.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
 import { type Scope, signalIn } from '../scope.ts';
+import type { Waiting } from '../types.ts';
 import { addUser, openListener, takesQuestions } from './open-listener.ts';
 import { canReadStored, followStoredQuestions } from './stored-questions.ts';
 
@@ -43,9 +44,9 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
       onQuestion && { agent, hint, state, sharedKey, onQuestion };
     const readsStored = stored ? await canReadStored(stored) : false;
 
-    const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && key === undefined;
-    const clock = hasClock ? startClock(request.skill, init.quietMs) : undefined;
     const ended = new AbortController();
+    const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && !options.delayMs;
+    const clock = hasClock ? startClock(request.skill, init.quietMs, ended) : undefined;
     const onAsking = () => clock?.restart();
     const own = await openListener(options, { agent, hint, scope, origin, lastingId, readsStored, onAsking });
 
@@ -57,9 +58,16 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
         );
     }
 
+    /** Once a call has been suspended, only the keepers know its deadline. */
+    function onWaiting(waiting: Waiting): unknown {
+      clock?.stop();
+      return options.onWaiting?.(waiting);
+    }
+
     try {
-      const signal = signalIn(undefined, clock?.signal ?? ended.signal, request.signal);
-      return await send(own.origin, { ...request, signal }, { ...options, onAccepted });
+      const signal = signalIn(undefined, ended.signal, request.signal);
+      const followed = key !== undefined && { onAccepted, onWaiting };
+      return await send(own.origin, { ...request, signal }, { ...options, ...followed });
     } finally {
       clock?.stop();
       ended.abort(callEnded);
@@ -83,19 +91,20 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
 /** An abort without a reason would build an exception for each call. */
 const callEnded = new Error('The call has ended.');
 
-function startClock(skill: string, quietMs: number) {
-  const late = new AbortController();
+function startClock(skill: string, quietMs: number, late: AbortController) {
   const what = `${skill} neither finished nor asked a question within ${quietMs} ms.`;
   const facts = { outcome: 'unknown', kind: 'deadline' };
   const expire = () => late.abort(new AmpError('AMP-1505', what, facts, undefined, 'Raise `timeoutMs`.'));
-  let timer = setTimeout(expire, quietMs);
+  let timer: ReturnType<typeof setTimeout> | undefined = setTimeout(expire, quietMs);
 
   return {
-    signal: late.signal,
     restart(): void {
       clearTimeout(timer);
-      timer = setTimeout(expire, quietMs);
+      timer &&= setTimeout(expire, quietMs);
     },
-    stop: () => clearTimeout(timer),
+    stop(): void {
+      clearTimeout(timer);
+      timer = undefined;
+    },
   };
 }

@@ -314,6 +314,18 @@ const deadlines: readonly Row[] = [
     check: failsWithin(60, 61),
   },
   {
+    name: 'a call with a key that hangs without a question fails after a minute, and frees its key',
+    agents: [
+      { name: 'host', skills: { stay: call('book', { seconds: hour }) } },
+      { name: 'booker', on: 2, skills: { book: log('went on', sleep(90)) } },
+    ],
+    script: inTurn(request('stay', { key }), sleep(60)),
+    check(played) {
+      failsWithin(120, 121)(played);
+      expect(played.logs).toEqual([]);
+    },
+  },
+  {
     name: 'a part that hangs fails a minute after the answer to another part',
     agents: [
       lead(hire(['book', 'plan'])),
