@@ -32,6 +32,7 @@ export const longFiles = [
 
 /** They take about three seconds or more, and run in the system tier, where they still share processes. */
 export const slowFiles = [
+  'test/requests/shared-queues.test.ts',
   'test/graph/own-graph.test.ts',
   'apps/deploy/bundle/bundle.test.ts',
   'apps/llm/providers/open-model.test.ts',

@@ -29,12 +29,13 @@ export function renderLlmsText(contents: string): string {
   return `# ampmesh\n\n> ${summary}\n\nllms-full.txt holds the whole manual in one file.\n${sections}`;
 }
 
-/** Turns each TypeScript block that a Python block follows into a pair of tabs. */
+/** Turns each TypeScript block that a Python block follows into a pair of tabs, and likewise blocks with a `[label]`. */
 export function addLanguageTabs(markdown: string): string {
   const body = '((?:(?!```).*\\n)*)```';
   const pair = new RegExp(`^\`\`\`ts\\n${body}\\n\\n\`\`\`python\\n${body}$`, 'gm');
-  return markdown.replaceAll(
-    pair,
-    '::: code-group\n\n```ts [TypeScript]\n$1```\n\n```python [Python]\n$2```\n\n:::',
-  );
+  const labelled = new RegExp(`(?:^\`\`\`\\w+ \\[.+\\]\\n${body}\\n\\n){2,}`, 'gm');
+
+  return markdown
+    .replaceAll(labelled, '::: code-group\n\n$&:::\n\n')
+    .replaceAll(pair, '::: code-group\n\n```ts [TypeScript]\n$1```\n\n```python [Python]\n$2```\n\n:::');
 }

@@ -46,6 +46,13 @@ test('only a TypeScript block that a Python block follows gets tabs', () => {
   );
 });
 
+test('blocks with labels become one group of tabs', () => {
+  const blocks = ['ts [One]', 'python [Two]', 'python [Three]']
+    .map((head) => `\`\`\`${head}\na\n\`\`\`\n\n`)
+    .join('');
+  expect(addLanguageTabs(`${blocks}Text`)).toBe(`::: code-group\n\n${blocks}:::\n\nText`);
+});
+
 test('the sidebar and llms.txt list every page of the manual', () => {
   const { pages } = collectPages(join(import.meta.dirname, '../..'));
   const [contents, ...others] = pages.filter(({ source }) => source.startsWith('docs/'));

@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -24,7 +24,9 @@ const { DESK_PYTHON, DESK_MODEL_URL, DESK_SCREENSHOTS } = process.env;
 
 /** A whole turn takes nine calls. Like a real model, it varies its words. */
 function script({ system, text, results }: Asked): Move {
-  const role = /You are the (\w+)/.exec(system)![1];
+  const role = /You are the (\w+)/.exec(system)?.[1];
+  if (role === undefined) return { words: 'See the Forum.' };
+
   const use = (name: string, input: object) => ({
     words: `The ${role} is calling ${name} now. `,
     tool: { name, input },
@@ -78,9 +80,11 @@ async function launch(
 
 async function kill(name: string): Promise<void> {
   const child = running.get(name)!;
+  running.delete(name);
+  if (child.exitCode !== null) return;
+
   process.kill(-child.pid!, 'SIGKILL');
   await once(child, 'exit');
-  running.delete(name);
 }
 
 function launchAgents(file: string, more: object = {}): Promise<void> {
@@ -188,6 +192,38 @@ test('a framework that loops ends at the budget, with an error', async () => {
   const lines = await type(await openDesk('di'), 'loop');
   expect(lines.at(-1)).toMatch(/^desk .*used up/);
   expect(provider.calls.filter(({ text }) => text.includes('loop'))).toHaveLength(20);
+});
+
+test.each([
+  ['with-ai-sdk.ts', 'gate.ts'],
+  ['with_pydantic_ai.py', 'gate.py'],
+  ['with_langgraph.py', 'gate.ts'],
+  ['with_openai_agents.py', 'gate.py'],
+])('the guide’s %s streams, and %s ends a user’s day after 20 calls', async (adviser, gate) => {
+  // They have the desk's name for their skill, so they get an environment.
+  const environment = adviser.replaceAll(/[\W_]/g, '');
+  const folder = fromRoot('.scratch/frameworks');
+  mkdirSync(folder, { recursive: true });
+  for (const file of [adviser, gate]) {
+    const text = readFileSync(fromRoot(`examples/frameworks/${file}`), 'utf8');
+    expect(readFileSync(fromRoot('docs/frameworks.md'), 'utf8')).toContain(text);
+    writeFileSync(join(folder, file), text.replace('qwen3', 'scripted'));
+  }
+  const files = [adviser, gate].map((file) => join(folder, file));
+  await Promise.all(files.map((file) => launchAgents(file, { AMPMESH_ENVIRONMENT: environment })));
+
+  async function ask(user: string): Promise<string> {
+    const body = { threadId: 't', runId: 'r', messages: [{ id: 'm', role: 'user', content: 'Rome' }] };
+    const route = `POST /skills/chat?protocol=ag-ui&user=${user}&environment=${environment}`;
+    return (await scene.call(0, route, body, { token: scene.tokens.web! })).text();
+  }
+  const replies: string[] = [];
+  for (let count = 0; count < 21; count++) replies.push(await ask('ada'));
+
+  expect(replies[19]).toMatch(/"delta":"See [^}]*"subagentRunId"|"subagentRunId"[^}]*"delta":"See /);
+  expect(replies[20]).toContain('used up today');
+  expect(await ask('bob')).toContain('"result":"See the Forum."');
+  await Promise.all(files.map(kill));
 });
 
 test.runIf(DESK_MODEL_URL)('a real LLM serves a turn', { timeout: 3_000_000 }, async () => {

@@ -34,7 +34,7 @@ async function startOldRelease() {
   const folder = join(mesh.folder, 'old');
   const command = unpackRelease('0.11.0', folder);
   const first = mesh.nodes[0]!;
-  const flags = ['--operator', first.did];
+  const flags = ['--operators', first.did];
   const bootstrap = first.transport.addresses();
   const node = await spawnNode({
     command,
@@ -71,9 +71,9 @@ beforeAll(async () => {
     nodes.addressOf(),
     { name: 'thin', skills },
     {
-      async skill({ id, work }) {
-        await thin.call('partial', { text: 'booking' }, id);
-        return `${work.user} ${await thin.call('askUser', { question: 'Which seat?', schema: { type: 'string' } }, id)}`;
+      async thin(_, { call, frame }) {
+        await call('partial', { text: 'booking' });
+        return `${frame.work.user} ${await call('askUser', { question: 'Which seat?', schema: { type: 'string' } })}`;
       },
     },
   );
@@ -131,7 +131,7 @@ test('a thin caller names the user, gets events and answers, also for a skill wi
     { name: 'page' },
     {
       onQuestion: () => '12A',
-      onEvent: ({ value }) => void (value.delta && texts.push(value.delta)),
+      onEvent: ({ delta }) => void (delta && texts.push(delta)),
     },
   );
   scene.atEnd(() => page.socket.close());

@@ -1,4 +1,4 @@
-/** Compares the CPU time of a call and a coalition with 0.10.0. Both releases run at once, so they share the load. */
+/** Compares the CPU time of a call and a coalition with 0.11.0. Both releases run at once, so they share the load. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,9 +8,9 @@ import { fromRoot } from '../integrations/integration-mesh.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { makeFolder } from '../sources/local-share.ts';
 
-test('a call and a coalition of one part cost at most 1.1 times their CPU time in 0.10.0', async () => {
+test('a call and a coalition of one part cost at most 1.05 times their CPU time in 0.11.0', async () => {
   const folder = makeFolder({});
-  unpackRelease('0.10.0', join(folder, 'release'));
+  unpackRelease('0.11.0', join(folder, 'release'));
 
   async function measure(root: string): Promise<Record<'call' | 'coalition', number>> {
     const home = mkdtempSync(join(folder, 'home-'));
@@ -20,7 +20,7 @@ test('a call and a coalition of one part cost at most 1.1 times their CPU time i
   }
   const [before, now] = await Promise.all([measure(join(folder, 'release')), measure(fromRoot('.'))]);
 
-  console.table({ '0.10.0': before, now });
-  expect(now.call / before.call).toBeLessThanOrEqual(1.1);
-  expect(now.coalition / before.coalition).toBeLessThanOrEqual(1.1);
+  console.table({ '0.11.0': before, now });
+  expect(now.call / before.call).toBeLessThanOrEqual(1.05);
+  expect(now.coalition / before.coalition).toBeLessThanOrEqual(1.05);
 });
