@@ -47,6 +47,8 @@ export function isOutage(error: unknown): boolean {
   return origin === 'llm' || (origin === 'nested' && listCauses(error).some(hasNotStarted));
 }
 
+export const isProviderFault = (status: number) => status >= 400 && !requestStatuses.includes(status);
+
 /**
  * Marks the error of an LLM call as its provider's, unless the request is at fault.
  * @param isOwnCode it comes from the function of `think`, where only an HTTP status or a network error counts
@@ -58,8 +60,7 @@ export function markProviderFailure(error: unknown, isOwnCode: boolean): unknown
   const status = fields.map((one) => one.status ?? one.statusCode).find((one) => typeof one === 'number');
   const isOfNetwork = fields.some(({ code }) => networkCodes.test(String(code)));
 
-  const isProviders =
-    status === undefined ? isOfNetwork || !isOwnCode : status >= 400 && !requestStatuses.includes(status);
+  const isProviders = status === undefined ? isOfNetwork || !isOwnCode : isProviderFault(status);
   return isProviders && originOf(error) === undefined ? markOrigin(error, 'llm') : error;
 }
 

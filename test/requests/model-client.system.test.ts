@@ -16,6 +16,7 @@ const look = skill('look', { readOnly: true });
 const lookUp: Move = { words: 'I look it up. ', tool: { name: 'look', input: { text: 'Rome' } } };
 const provider = createProvider(({ text, results }) => {
   if (text === 'refused') return { words: 'The prompt is too long.', status: 400 };
+  if (text === 'down') return { words: 'The key is wrong.', status: 401 };
   if (text === 'slow') return { words: 'word '.repeat(1_000), wordMs: 100 };
   return results.length === 0 || text === 'loop' ? lookUp : { words: `It is ${results[0]}.` };
 });
@@ -129,6 +130,19 @@ test('a stream that has not asked for its usage is billed, and gets no event wit
 
   expect({ result, tokens: bill?.tokens }).toEqual({ result: lookUp.words, tokens: 100 });
   expect(events.map(({ type }) => type)).toEqual(['SUBAGENT_STARTED', 'SUBAGENT_FINISHED']);
+});
+
+test.each([
+  { text: 'down', init: {}, origin: 'llm' },
+  { text: 'loop', init: { budget: { calls: 1 } }, origin: 'budget' },
+  { text: 'refused', init: {}, origin: undefined },
+])('a framework’s failure at "$text" has the origin $origin', async ({ text, init, origin }) => {
+  const own = skill(`work${workerCount++}`);
+  const handler = withAiSdk('chat', true, { baseURL: providerUrl });
+  await nodes.start(agent(own.name, own.handle(handler)));
+
+  const [end] = await Promise.allSettled([user.call(own, text, init)]);
+  expect(end.status === 'rejected' && end.reason.facts.origin).toBe(origin);
 });
 
 test('LangChain gets a provider’s refusal, which is not billed', async () => {
