@@ -271,3 +271,21 @@ async def test_an_error_names_the_clock(mesh: Mesh, seconds: int) -> None:
     with pytest.raises(AmpError, match="The clock of the machine n1 is 10 minutes") as raised:
         await mesh.user.call(echo, "hello")
     assert raised.value.facts["clock"] in str(raised.value)
+
+
+async def test_a_durable_sleep_keeps_its_length_while_its_clock_steps(mesh: Mesh) -> None:
+    nap: Skill[Any, Any] = Skill("nap", "Sleeps durably", state=State("nap"))
+    sleeper = Agent("sleeper")
+
+    @sleeper.skill(nap)
+    async def sleep_long(_: str) -> str:
+        await sleeper.sleep(180)
+        return "awake"
+
+    await mesh.start_on(1, sleeper)
+    started_at = time.monotonic()
+    running = asyncio.ensure_future(mesh.user.call(nap, "", key="a", timeout=400))
+    await asyncio.sleep(2)
+    await mesh.set_clock(1, 3600)
+    assert await running == "awake"
+    assert 180 <= time.monotonic() - started_at < 185

@@ -59,6 +59,20 @@ test.each([
   }),
 );
 
+test('a durable sleep keeps its length while the clock of its only worker steps ahead', () =>
+  testMesh({ nodes: 4, timeLimitMs }, async (mesh) => {
+    await mesh.deploy(defineSleeper('sleeper'), { replicas: [3] });
+    const startedAt = Date.now();
+    const runs = [8_000, 180_000].map(async (ms) => {
+      await mesh.user.call(nap, String(ms), { key: String(ms), timeoutMs: 600_000 });
+      return Math.round((Date.now() - startedAt) / 4_000) * 4_000;
+    });
+
+    await mesh.sleep(2_000);
+    await mesh.setClock(3, hourMs);
+    expect(await Promise.all(runs)).toEqual([8_000, 180_000]);
+  }));
+
 test('three keepers with the right time serve on, although four other machines are ahead', () =>
   testMesh({ nodes: 7, timeLimitMs }, async (mesh) => {
     const others = [3, 4, 5, 6];

@@ -32,6 +32,24 @@ describe('SystemClock', () => {
   });
 });
 
+it('the system clock counts a step of the wall clock, but no sleep and no drift', () => {
+  const now = { wallMs: 1e12, steadyMs: 0, uptimeMs: 5_000 };
+  const clock = createSystemClock({
+    time: { wallMs: () => now.wallMs, steadyMs: () => now.steadyMs, uptimeMs: () => now.uptimeMs },
+  });
+  const pass = (wallMs: number, steadyMs: number, uptimeMs: number) => {
+    Object.assign(now, {
+      wallMs: now.wallMs + wallMs,
+      steadyMs: now.steadyMs + steadyMs,
+      uptimeMs: now.uptimeMs + uptimeMs,
+    });
+    return clock.steppedMs?.();
+  };
+
+  expect([pass(1_010, 1_000, 1_000), pass(600_000, 0, 600_000), pass(25_000, 0, 0)]).toEqual([0, 0, 25_000]);
+  clock.stop();
+});
+
 describe('SimKernel', () => {
   it('runs events of one moment in the order in which they were made, whatever was cancelled', () => {
     const kernel = new SimKernel({ startMs: 0 });

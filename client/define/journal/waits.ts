@@ -3,7 +3,7 @@
 import { approversMark } from '../../../protocol/decisions/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
-import { type Agent, sleep, waitFor } from '../../connection/index.ts';
+import { type Agent, readSteadyTime, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
 import { deriveId } from '../keyed/texts.ts';
 import { fail } from '../options.ts';
@@ -53,10 +53,11 @@ export function sleepDurably(journal: Journal, parent: Step | undefined, ms: num
   async function sleepFromStart(step: Step): Promise<void> {
     const isLong = ms >= suspendedMsMin[journal.init.mayWait ? 'withoutDeadline' : 'withDeadline'];
     const untilAt = (await recordStart(journal, step, isLong)) + ms;
-    if (untilAt <= Date.now()) return journal.orderIn(parent).awaitOverdue(untilAt);
+    if (untilAt <= readSteadyTime(journal.init.agent)) return journal.orderIn(parent).awaitOverdue(untilAt);
 
-    if (isLong && untilAt - Date.now() > recordedMsMin) journal.wait(step, { untilAt });
-    await sleep(untilAt - Date.now(), signal, (wake) => journal.onSuspended(wake));
+    if (isLong && untilAt - readSteadyTime(journal.init.agent) > recordedMsMin)
+      journal.wait(step, { untilAt });
+    await sleep(untilAt - readSteadyTime(journal.init.agent), signal, (wake) => journal.onSuspended(wake));
   }
 }
 
@@ -97,7 +98,7 @@ export function askDurably(
     const untilAt = answer
       ? (answer.at ?? 0)
       : (await recordStart(journal, step, true)) + (asked.timeoutMs ?? Infinity);
-    if (answer !== undefined || untilAt <= Date.now()) {
+    if (answer !== undefined || untilAt <= readSteadyTime(journal.init.agent)) {
       await journal.orderIn(parent).awaitOverdue(untilAt);
       return answer ?? unanswered;
     }
@@ -113,7 +114,7 @@ export function askDurably(
       if (given !== undefined) return journal.read<PersonAnswer>(given);
     }
 
-    await sleep(untilAt - Date.now(), signal, (wake) => journal.onSuspended(wake));
+    await sleep(untilAt - readSteadyTime(journal.init.agent), signal, (wake) => journal.onSuspended(wake));
     return unanswered;
   }
 }
@@ -161,7 +162,7 @@ async function recordStart(journal: Journal, step: Step, maySuspend: boolean): P
       'A sleep or an approval differs each time that the handler runs. Compute its time or text in `self.step`.',
     );
 
-  const atMs = Date.now();
+  const atMs = readSteadyTime(journal.init.agent);
   journal.addStart(step, `{${head}"value":${atMs}}`);
   await journal.writer.flush();
   return atMs;

@@ -15,6 +15,9 @@ export class ClockOffsets {
   #foundAtStepMs: number | undefined;
   #lastStepMs = 0;
   #isAnyOff = false;
+  #checkedStepMs = 0;
+  /** Called by {@link checkStep}. */
+  onStep: (() => void) | undefined;
 
   constructor(clock: Clock, transport: Transport) {
     this.#clock = clock;
@@ -48,6 +51,19 @@ export class ClockOffsets {
 
     if (Math.abs(this.#errorMs) < clockNoiseMs) this.#errorMs = 0;
     return this.#errorMs;
+  }
+
+  /** The part of this clock's steps that the neighbours' clocks have not made. */
+  get falseStepsMs(): number {
+    return Math.max(0, Math.min(this.errorMs, this.steppedMs));
+  }
+
+  /** Calls `onStep` if the clock has stepped since the last check. Call it before an agent gets work that counts time. */
+  checkStep(): void {
+    const { steppedMs } = this;
+    if (steppedMs === this.#checkedStepMs) return;
+    this.#checkedStepMs = steppedMs;
+    this.onStep?.();
   }
 
   /** The sum of the forward steps of this node's clock. */

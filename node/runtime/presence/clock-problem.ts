@@ -3,8 +3,19 @@ import { clockSubscription, describeOffset } from '../../../protocol/machines/cl
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from './local-agents.ts';
 
+export interface ClockProblem {
+  /** Absent once the problem is over. */
+  readonly problem?: string | undefined;
+  /** What the durable waits of this machine's agents must subtract from its clock. */
+  readonly falseStepsMs?: number | undefined;
+}
+
+export function findClockProblem(core: PeerCore): ClockProblem {
+  return { problem: describeClockProblem(core), falseStepsMs: core.clocks.falseStepsMs || undefined };
+}
+
 /** Returns a sentence about this machine's clock, or else about a neighbour that its clock cuts off. */
-export function describeClockProblem({ clocks, transport, nameOfNode }: PeerCore): string | undefined {
+function describeClockProblem({ clocks, transport, nameOfNode }: PeerCore): string | undefined {
   const { errorMs } = clocks;
   if (errorMs !== 0) return `The clock of this machine is ${describeOffset(errorMs)} its neighbours'.`;
 
@@ -14,11 +25,10 @@ export function describeClockProblem({ clocks, transport, nameOfNode }: PeerCore
   return `The clock of the machine ${nameOfNode(node) ?? node} is ${offset} this machine's.`;
 }
 
-/** Without a problem, the event says that the previous one is over. */
-export function sendClockProblem({ link }: LocalAgent, problem: string | undefined): void {
+export function sendClockProblem({ link }: LocalAgent, found: ClockProblem): void {
   // A guest learns no names of machines.
   if (link?.access?.limits !== undefined) return;
   link?.send(
-    JSON.stringify({ type: 'event', subscription: clockSubscription, event: { kind: 'clock', problem } }),
+    JSON.stringify({ type: 'event', subscription: clockSubscription, event: { kind: 'clock', ...found } }),
   );
 }

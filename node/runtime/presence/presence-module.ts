@@ -5,7 +5,7 @@ import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import type { RosterLocations } from './attachment-lookup.ts';
 import { AttachmentService } from './attachment-service.ts';
-import { describeClockProblem, sendClockProblem } from './clock-problem.ts';
+import { type ClockProblem, findClockProblem, sendClockProblem } from './clock-problem.ts';
 import { type LocalAgent, LocalAgents, type LocalAgentsInit } from './local-agents.ts';
 import { NameLookup } from './name-lookup.ts';
 import { type LivenessListener, NodeLiveness } from './node-liveness.ts';
@@ -39,7 +39,7 @@ export class PresenceModule {
   readonly attachments: AttachmentService;
   readonly #core: PeerCore;
   #names: NameLookup | undefined;
-  #clockProblem: string | undefined;
+  #clockProblem: ClockProblem | undefined;
 
   constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
@@ -47,6 +47,7 @@ export class PresenceModule {
     this.#core = core;
     this.local = new LocalAgents(core, registry, init);
     this.liveness = new NodeLiveness(core, listener);
+    core.clocks.onStep = () => this.checkClocks();
     this.roll = new NodeStatusLog(core);
     this.envelopes = new EnvelopeService(
       { mesh, clock, rng, keys, decoding, clockAheadMsOf: (agent) => this.clockAheadMsOf(agent) },
@@ -67,11 +68,12 @@ export class PresenceModule {
   checkClocks(neighbour?: NodeId): void {
     if (!this.#core.clocks.noteChange(neighbour)) return;
 
-    const problem = describeClockProblem(this.#core);
-    if (problem === this.#clockProblem) return;
+    const found = findClockProblem(this.#core);
+    const known = this.#clockProblem;
+    if (found.problem === known?.problem && found.falseStepsMs === known?.falseStepsMs) return;
 
-    this.#clockProblem = problem;
-    for (const agent of this.local.list()) sendClockProblem(agent, problem);
+    this.#clockProblem = found.problem === undefined ? undefined : found;
+    for (const agent of this.local.list()) sendClockProblem(agent, found);
   }
 
   /** Call it when an agent has connected. */

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ..protocol.wire import AmpError, Message, log
+from ..protocol.wire import AmpError, Message, log, now_ms
 
 # An agent that is not found, does not answer or is too late.
 POSSIBLE_CODES = {"AMP-1406", "AMP-1407", "AMP-1408", "AMP-1430", "AMP-1505", "AMP-1857"}
@@ -15,11 +15,18 @@ class ClockProblem:
 
     def __init__(self) -> None:
         self.text: str | None = None
+        self._false_steps_ms = 0
 
     def hear(self, event: Message) -> None:
-        self.text = event.get("problem")
-        if self.text:
+        """An empty event ends the problem."""
+        before, self.text = self.text, event.get("problem")
+        self._false_steps_ms = event.get("falseStepsMs", 0)
+        if self.text not in (None, before):
             log.warning("%s %s", self.text, ADVICE)
+
+    def read_steady_time(self) -> int:
+        """Unix ms, without the steps of this clock that the neighbours have not made. Durable waits count by it."""
+        return now_ms() - self._false_steps_ms
 
     @contextmanager
     def naming(self) -> Iterator[None]:

@@ -88,7 +88,8 @@ class IdleWatch:
         parents = {one.parent for one in awaited}
         waits = [one.wait or {} for one in awaited if one not in parents]
         is_idle = bool(waits) and all(waits) and journal.writer.is_durable
-        terms = {**_join_waits(waits), "pausesDeadline": is_idle and journal.may_wait}
+        at_ms = journal.connection.clock_problem.read_steady_time()
+        terms = {**_join_waits(waits, at_ms), "pausesDeadline": is_idle and journal.may_wait}
         is_for_tool = not self.expects_replay and any(one.get("isForTool") for one in waits)
         is_needed = any(one.get("holdsCaller") for one in waits)
         holds = self._can_hold and (is_needed or is_for_tool or (is_idle and self._has_timeout(parents)))
@@ -142,8 +143,8 @@ class IdleWatch:
         return time.monotonic() + float(self._journal.attempt.claimed.get("leftMs", math.inf)) / 1000
 
 
-def _join_waits(waits: list[Message]) -> Message:
-    left_ms = min((one.get("untilAt", math.inf) for one in waits), default=math.inf) - now_ms()
+def _join_waits(waits: list[Message], at_ms: int) -> Message:
+    left_ms = min((one.get("untilAt", math.inf) for one in waits), default=math.inf) - at_ms
     approvals = [one["approval"] for one in waits if "approval" in one][:WAITS_MAX]
     while len(approvals) > 1 and len(to_json(approvals)) > APPROVALS_CHARS_MAX:
         approvals.pop()

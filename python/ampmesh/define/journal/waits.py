@@ -6,7 +6,7 @@ from typing import Any
 
 from ...connection.connection import Connection
 from ...decisions.approvals import ask_person
-from ...protocol.wire import Message, now_ms
+from ...protocol.wire import Message
 from ..keyed.texts import derive_id
 from ..lending import freeing_place
 from ..typed import misuse
@@ -59,10 +59,10 @@ async def sleep_durably(journal: Journal, ms: int) -> None:
     async def sleep_from_start(step: Step) -> None:
         is_long = ms >= (SUSPENDED_MS_MIN if journal.may_wait else SUSPENDED_WITH_DEADLINE_MS_MIN)
         until_at = await _record_start(journal, step, is_long) + ms
-        if until_at <= now_ms():
+        if until_at <= journal.connection.clock_problem.read_steady_time():
             return await journal.order_in(step.parent).await_overdue(until_at)
 
-        if is_long and until_at - now_ms() > RECORDED_MS_MIN:
+        if is_long and until_at - journal.connection.clock_problem.read_steady_time() > RECORDED_MS_MIN:
             journal.wait(step, untilAt=until_at)
         await _sleep_until(journal, until_at)
 
@@ -84,7 +84,7 @@ async def ask_durably(journal: Journal, asked: Message, subject: Any, is_for_too
             return answer
 
         until_at = await _record_start(journal, step, True) + asked.get("timeoutMs", math.inf)
-        if until_at <= now_ms():
+        if until_at <= journal.connection.clock_problem.read_steady_time():
             await journal.order_in(step.parent).await_overdue(until_at)
             return UNANSWERED
         if not journal.writer.is_durable:
@@ -115,7 +115,7 @@ async def ask_at_node(connection: Connection, asked: Message) -> Message:
 
 async def _sleep_until(journal: Journal, until_at: float, *ends: asyncio.Future[Any]) -> None:
     """A suspension ends it, also in a task that the handler has not awaited."""
-    seconds = (until_at - now_ms()) / 1000 if until_at < math.inf else None
+    seconds = (until_at - journal.connection.clock_problem.read_steady_time()) / 1000 if until_at < math.inf else None
     await asyncio.wait([journal.suspension, *ends], timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
 
 
@@ -129,7 +129,7 @@ async def _record_start(journal: Journal, step: Step, may_suspend: bool) -> int:
     if may_suspend and sum(head in text[:START_CHARS_MAX] for text in journal.records.values()) >= CHANGES_MAX:
         raise misuse("A sleep or an approval differs each time that the handler runs. Compute it in `agent.step`.")
 
-    at_ms = now_ms()
+    at_ms = journal.connection.clock_problem.read_steady_time()
     journal.add_start(step, f'{{{head}"value":{at_ms}}}')
     await journal.writer.flush()
     return at_ms

@@ -1,0 +1,81 @@
+/** Real nodes measure a step of a clock, and report a neighbour's faults. */
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { spawnNats } from '../../node/local/spawn-nats.ts';
+import type { NodeInit } from '../../node/node-init.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { runCommand } from '../permissions/scene.ts';
+import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
+
+const hourMs = 3_600_000;
+const hasNats = (await listStores()).includes('nats');
+
+/** Starts three nodes whose clocks the test can put ahead. */
+async function startMesh(hasWorkStore = false) {
+  const mesh = nodesInProcess();
+  const nats = hasWorkStore ? await spawnNats(join(mesh.folder, 'nats'), { serverCount: 1 }) : undefined;
+  onTestFinished(() => mesh.stop().finally(() => nats?.stop()));
+
+  const aheadMs = [0, 0, 0];
+  for (const at of aheadMs.keys()) {
+    const time: NodeInit['time'] = {
+      wallMs: () => Date.now() + aheadMs[at]!,
+      steadyMs: () => performance.now(),
+    };
+    await mesh.start({ time, ...(nats && { workStore: `${nats.url}/work` }) });
+  }
+  await until(() =>
+    mesh.nodes.every(
+      ({ transport }) => transport.links.neighbours().filter((one) => one.features).length === 2,
+    ),
+  );
+  return { mesh, aheadMs };
+}
+
+test.each([
+  { log: 'the keepers', hasWorkStore: false, partitions: 0 },
+  ...(hasNats
+    ? [
+        { log: 'a log in NATS', hasWorkStore: true, partitions: 0 },
+        { log: 'a partition', hasWorkStore: true, partitions: 3 },
+      ]
+    : []),
+])(
+  'tasks keep their deadlines while the leader of $log steps an hour ahead',
+  async ({ hasWorkStore, partitions }) => {
+    const { mesh, aheadMs } = await startMesh(hasWorkStore);
+    await untilRedundant(await mesh.attach(0, 'first'), 3);
+    const leader = mesh.nodes.findIndex(({ peer }) => peer.keeping.made?.machine.service !== undefined);
+    // Each node leads a partition, so this takes one that does not lead the shared log.
+    const wrong = (leader + Math.sign(partitions)) % 3;
+    const queue = (await mesh.attach((wrong + 1) % 3, 'user')).queue('chores');
+    if (partitions > 0) {
+      await queue.configure({ partitions });
+      await untilBalanced(queue, 3);
+    }
+
+    const values = Array.from({ length: 30 }, (_, at) => at);
+    const ids = await Promise.all(values.map((value) => queue.add(value, { deadlineMs: hourMs / 2 })));
+    aheadMs[wrong] = hourMs;
+    await until(() =>
+      mesh.nodes[(wrong + 1) % 3]!.transport.links.problems().some(({ kind }) => kind === 'clock'),
+    );
+
+    const worker = queue.serve(({ value }) => value, { concurrency: 10 });
+    onTestFinished(() => worker.stop());
+    expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(values);
+  },
+);
+
+test('`doctor` names a clock that is 25 s off, and the full disk of another machine', async () => {
+  const { mesh, aheadMs } = await startMesh();
+  const doctor = () => runCommand(mesh.nodes[0]!, 'doctor');
+  aheadMs[1] = 25_000;
+  expect(await doctor()).toMatchObject({
+    code: 0,
+    text: expect.stringMatching(/clock of "n1" .* is 2\d seconds ahead/),
+  });
+
+  Object.defineProperty(mesh.nodes[2]!.store, 'isFull', { value: true, configurable: true });
+  expect(await doctor()).toMatchObject({ code: 1, text: expect.stringMatching(/disk of "n2" .* is full/) });
+});
