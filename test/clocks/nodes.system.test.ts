@@ -1,11 +1,17 @@
 /** Real nodes measure a step of a clock, and report a neighbour's faults. */
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
+
+const fullFolders = vi.hoisted(() => new Set<string>());
+vi.mock(import('../../node/local/disk-space.ts'), async (importOriginal) => ({
+  ...(await importOriginal()),
+  isDiskFull: (folder: string) => fullFolders.has(folder),
+}));
 
 const hourMs = 3_600_000;
 const hasNats = (await listStores()).includes('nats');
@@ -76,6 +82,7 @@ test('`doctor` names a clock that is 25 s off, and the full disk of another mach
     text: expect.stringMatching(/clock of "n1" .* is 2\d seconds ahead/),
   });
 
-  Object.defineProperty(mesh.nodes[2]!.store, 'isFull', { value: true, configurable: true });
-  expect(await doctor()).toMatchObject({ code: 1, text: expect.stringMatching(/disk of "n2" .* is full/) });
+  fullFolders.add(join(mesh.folder, 'n2'));
+  await until(async () => /disk of "n2" .* is full/.test((await doctor()).text));
+  expect((await doctor()).code).toBe(1);
 });
