@@ -10,8 +10,8 @@ import { sumWork } from '../../protocol/work/work-report.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 import { release, replicaOf } from '../deploy/sample-reports.ts';
 
-/** What is out of order: the best worker's results, the check's judge, the LLM provider, the shop's bank, or a link. */
-const faultKinds = ['worker', 'check', 'provider', 'dependency', 'partition'] as const;
+/** What is out of order for some time: the check's judge, the LLM provider, the shop's bank, or a link. */
+const faultKinds = ['check', 'provider', 'dependency', 'partition'] as const;
 type FaultKind = (typeof faultKinds)[number];
 
 export interface DayEnd {
@@ -30,7 +30,7 @@ const subjects = ['pump', 'valve', 'fan', 'boiler'];
 
 /** The requester begins a round at this interval, unless the previous one has not ended. */
 const roundMs = 2_000;
-const roundCount = 300;
+const roundCount = 320;
 const upgradeAtMs = 80_000;
 /** The faults begin in this time, by which the workers have a record and the new version has succeeded once. */
 const faultsFromMs = 95_000;
@@ -52,7 +52,7 @@ export function playDay(seed: number, hasFaults: boolean): Promise<DayEnd> {
       if (kind === 'partition') await mesh.split([0, 1], [2]);
       if (kind === 'check') await judging.stop();
 
-      await mesh.user.sleep(20_000 + 160_000 * draw(`${kind} lasts`));
+      await mesh.user.sleep(60_000 + 120_000 * draw(`${kind} lasts`));
       broken.delete(kind);
       if (kind === 'partition') await mesh.heal();
       if (kind === 'check') [judging] = await startJudge();
@@ -60,7 +60,7 @@ export function playDay(seed: number, hasFaults: boolean): Promise<DayEnd> {
 
     const faults = faultKinds.filter((kind) => hasFaults && draw(`${kind} happens`) < 0.7);
     const [bestCount, version, readValues] = await Promise.all([
-      playAwards(mesh, draw, broken),
+      playAwards(mesh, draw, hasFaults),
       playUpgrade(mesh, broken),
       playReports(mesh, draw),
       ...faults.map(playFault),
@@ -69,13 +69,18 @@ export function playDay(seed: number, hasFaults: boolean): Promise<DayEnd> {
   });
 }
 
-async function playAwards(mesh: TestMesh, draw: (what: string) => number, broken: ReadonlySet<FaultKind>) {
+/** The best worker's outage is counted in rounds, because the other faults stop the ratings while they last. */
+async function playAwards(mesh: TestMesh, draw: (what: string) => number, hasFaults: boolean) {
+  const firstWrong = 40 + 20 * draw('worker begins');
+  const isOut = (round: number) =>
+    hasFaults && round >= firstWrong && round < firstWrong + 10 + 30 * draw('worker lasts');
+
   function worker(name: string, share: number) {
     const isRight = (round: string) =>
-      draw(`${name} ${round}`) < share && !(name === 'best' && broken.has('worker'));
+      draw(`${name} ${round}`) < share && !(name === 'best' && isOut(Number(round)));
     return defineAgent({ name, skills: [solve.handle((round) => (isRight(round) ? 'right' : 'wrong'))] });
   }
-  await mesh.startOn(1, worker('best', 0.97), worker('steady', 0.55));
+  await mesh.startOn(1, worker('best', 0.97), worker('steady', 0.65));
 
   // It judges only the form, so the ratings decide the awards.
   const check = async (result: string, _part: unknown, self: Self) =>
@@ -145,7 +150,11 @@ async function playReports(mesh: TestMesh, draw: (what: string) => number) {
 
   for (const [turn, sensor] of [near, far, near].entries()) {
     for (const subject of subjects)
-      await sensor.graph.set(subject, 'state', draw(`${subject} ${turn}`) < 0.5 ? 'on' : 'off');
+      await sensor.graph.set(
+        subject,
+        'state',
+        draw(`${subject} ${turn}`) < (sensor === near ? 0.75 : 0.25) ? 'on' : 'off',
+      );
     await mesh.user.sleep(turn === 0 ? faultsFromMs + faultsSpanMs + 5_000 : 61_000);
   }
 

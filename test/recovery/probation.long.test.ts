@@ -43,10 +43,13 @@ export const agent = defineAgent({ name: '${name}', skills: [skill.handle(async 
   py: (name: string, answer: string, { py, stateVersion, needsObject }: Version) => `
 import asyncio, itertools, os
 from ampmesh import Agent, Skill, State
+from pydantic import BaseModel
+class Order(BaseModel):
+    id: int
 bank = Skill("bank", "Reads a balance")
 state = ${stateVersion ? `State("${name}", {"n": 0}, ${stateVersion > 1 ? 'version=2, migrate=lambda old, _: old' : ''})` : 'None'}
 agent, counter = Agent("${name}"), itertools.count(1)
-@agent.skill(Skill("${name}", "Does ${name}", llm="allow", ${stateVersion ? 'state=state, ' : ''}input=${needsObject ? 'dict' : 'str'}))
+@agent.skill(Skill("${name}", "Does ${name}", llm="allow", ${stateVersion ? 'state=state, ' : ''}input=${needsObject ? 'Order' : 'str'}))
 async def work(_, task):
     is_outage, count = os.path.exists(${JSON.stringify(outageFile)}), next(counter)
     ${py}
