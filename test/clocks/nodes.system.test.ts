@@ -1,4 +1,6 @@
 /** Real nodes measure a step of a clock, and report a neighbour's faults. */
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
@@ -6,12 +8,6 @@ import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
-
-const fullFolders = vi.hoisted(() => new Set<string>());
-vi.mock(import('../../node/local/disk-space.ts'), async (importOriginal) => ({
-  ...(await importOriginal()),
-  isDiskFull: (folder: string) => fullFolders.has(folder),
-}));
 
 const hourMs = 3_600_000;
 const hasNats = (await listStores()).includes('nats');
@@ -36,6 +32,20 @@ async function startMesh(hasWorkStore = false) {
     ),
   );
   return { mesh, aheadMs };
+}
+
+/** Lets the file system report no free block for this folder. */
+function fillDisk(folder: string): void {
+  const { statfsSync } = fs;
+  const spy = vi.spyOn(fs, 'statfsSync').mockImplementation((path) => {
+    const sizes = statfsSync(path);
+    return path === folder ? Object.assign(sizes, { bfree: 0, bavail: 0 }) : sizes;
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
 }
 
 test.each([
@@ -82,7 +92,7 @@ test('`doctor` names a clock that is 25 s off, and the full disk of another mach
     text: expect.stringMatching(/clock of "n1" .* is 2\d seconds ahead/),
   });
 
-  fullFolders.add(join(mesh.folder, 'n2'));
+  fillDisk(join(mesh.folder, 'n2'));
   await until(async () => /disk of "n2" .* is full/.test((await doctor()).text));
   expect((await doctor()).code).toBe(1);
 });
