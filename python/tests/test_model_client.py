@@ -119,6 +119,21 @@ async def test_a_stream_is_not_buffered_and_ends_with_its_request(mesh: Mesh) ->
         assert len(desk.provider.requests) == 2
 
 
+async def test_an_outage_is_the_fault_of_the_provider_but_a_bad_request_is_not(mesh: Mesh) -> None:
+    desk = Desk()
+
+    @desk.agent.skill(once := Skill("once", "Asks an LLM once"))
+    async def ask(_: str) -> str:
+        return await generate(desk.open_client().with_options(max_retries=0), "chat")
+
+    async with providing(mesh, desk.agent) as desk.provider:
+        for status, origin in ((503, "llm"), (400, None)):
+            desk.provider.failures = [status]
+            with raises_code("AMP-1407") as raised:
+                await mesh.user.call(once, "")
+            assert raised.value.facts.get("origin") == origin
+
+
 async def test_the_scripted_llm_of_a_test_answers(mesh: Mesh) -> None:
     mesh.llm = lambda prompt: prompt.upper()
     client = AsyncOpenAI(**mesh.user.model_client())

@@ -59,6 +59,10 @@ def is_outage(error: BaseException) -> bool:
     return origin == "llm" or (origin == "nested" and has_not_started)
 
 
+def is_provider_fault(status: int) -> bool:
+    return status >= 400 and status not in REQUEST_STATUSES
+
+
 def mark_provider_failure(error: BaseException, is_own_code: bool) -> None:
     """Marks the error of an LLM call as its provider's, unless the request is at fault.
 
@@ -71,7 +75,7 @@ def mark_provider_failure(error: BaseException, is_own_code: bool) -> None:
         is_of_httpx = any(base.__name__ == "TransportError" for one in causes for base in type(one).__mro__)
         is_providers = not is_own_code or is_of_httpx or any(isinstance(one, NETWORK_ERRORS) for one in causes)
     else:
-        is_providers = status >= 400 and status not in REQUEST_STATUSES
+        is_providers = is_provider_fault(status)
 
     if is_providers and origin_of(error) is None:
         mark_origin(error, "llm")

@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ..calls.error_origin import mark_origin, origin_of
 from ..protocol.trace_context import read_account
 
 if TYPE_CHECKING:
@@ -34,6 +35,8 @@ class Life:
     on_cancel: list[Callable[[], None]] = field(default_factory=list)
     refusal: Exception | None = None
     """A budget has refused an LLM call of a framework."""
+    is_llm_down: bool = False
+    """The provider has failed the latest such call."""
     has_failed: bool = False
     is_over: bool = False
     rest: "Scope | None" = None
@@ -141,7 +144,9 @@ def raising_refusal(life: Life) -> Iterator[None]:
     """Wraps a handler's own code. A framework may hide that a budget has refused it, and return half an answer."""
     try:
         yield
-    except Exception:
+    except Exception as error:
+        if life.is_llm_down and origin_of(error) is None:
+            mark_origin(error, "llm")
         if life.refusal is None:
             raise
     if life.refusal is not None:
