@@ -1,5 +1,8 @@
 /** Checks a run against the promises of docs/reference/scopes.md. Each exception here is one of that page. */
-import { type Action, chainOf, type History, pathOf } from './history.ts';
+import { checkFailures } from './check-failures.ts';
+import { checkRequests } from './check-requests.ts';
+import type { Step } from './draw-program.ts';
+import { type Action, chainOf, drawnAgentOf, type History, pathOf } from './history.ts';
 
 /** The time for a cancellation, a reply or an error to travel through all levels. */
 const slackMs = 3_000;
@@ -15,6 +18,8 @@ export function checkHistory(history: History): void {
     checkBill(history, action);
   }
   checkAgentBudgets(history);
+  checkFailures(history);
+  checkRequests(history);
 }
 
 /** Work with side effects runs at most once, or its requester learns otherwise. */
@@ -42,17 +47,21 @@ function checkDeadline(history: History, action: Action): void {
   const frozenMs = kind === 'freeze' || (kind === 'cut' && frame.kind === 'keep') ? forMs : 0;
   const lateMs = (endedAt ?? performance.now()) - startedAt - limitMs;
   // A suspended attempt never continues.
-  if (endedAt === undefined && frame.kind === 'keep') return;
+  if (endedAt === undefined && (frame.kind === 'keep' || action.parent?.mayLoseRequest)) return;
+  const isExtended = step.op !== 'cancel' && waitsLong(step);
   if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));
-  else if (lateMs > slackMs + frozenMs && !hasAwaitedPlace(history, action))
+  else if (lateMs > slackMs + frozenMs && !isExtended && !hasAwaitedPlace(history, action))
     history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
 }
+
+/** A default deadline waits for a question, and for a suspended run. */
+const waitsLong = ({ op, of = [] }: Step): boolean => op === 'ask' || op === 'wait' || of.some(waitsLong);
 
 /** After a wait, a handler continues when another one of its agent has left a place. A stream leaves it at its end. */
 function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): boolean {
   const isThen = (atMs = Infinity) => Math.abs(atMs - endedAt!) < 100;
   const rivals = actions.filter(
-    (one) => one.frame.self === frame.self && one.frame !== frame && one.frame.work,
+    (one) => one.frame.self.signal === frame.self.signal && one.frame !== frame && one.frame.work,
   );
   return rivals.some(
     (one) =>
@@ -139,8 +148,9 @@ function checkBill(history: History, action: Action): void {
 }
 
 function checkAgentBudgets(history: History): void {
-  for (const [self, own] of Map.groupBy(history.actions, ({ frame }) => frame.self)) {
-    const budget = history.program.agents[Number(self.name.slice(1))]?.budget ?? Infinity;
-    if (sumOf(own, 'calls') > budget) history.breach('over the budget of an agent', self.name);
+  for (const own of Map.groupBy(history.actions, ({ frame }) => frame.self.signal).values()) {
+    const { frame } = own[0]!;
+    const budget = drawnAgentOf(history, frame)?.budget ?? Infinity;
+    if (sumOf(own, 'calls') > budget) history.breach('over the budget of an agent', frame.self.name);
   }
 }

@@ -37,7 +37,13 @@ export interface Step {
     | 'nop'
     | 'throw'
     | 'work'
-    | 'llm';
+    | 'llm'
+    | 'who'
+    | 'ask'
+    | 'show'
+    | 'wait'
+    | 'queue'
+    | 'lock';
   readonly of?: readonly Step[];
   readonly ms?: number;
   /** The items of a stream, or the LLM calls of `llm`. */
@@ -67,6 +73,11 @@ export interface DrawnAgent {
   readonly hasOnMessage: boolean;
   /** The LLM calls of each replica. */
   readonly budget: number | undefined;
+  /** It writes no `concurrency`. */
+  readonly hasDefaultLimit?: boolean;
+  /** It has `boundSelf`, or in Python uses `task.scope()`. */
+  readonly isScoped?: boolean;
+  readonly isThin?: boolean;
 }
 
 export interface Fault {
@@ -89,6 +100,8 @@ export interface Program {
   readonly agents: readonly DrawnAgent[];
   readonly jobs: readonly { readonly atMs: number; readonly body: Step }[];
   readonly faults: readonly Fault[];
+  /** Each job has a user and a listener of its own. */
+  readonly hasRequests?: boolean;
   readonly clocks?: readonly ClockFault[];
   /** The nodes of the mesh that stand for the agents' machines. @default 1 to 4, of 5 */
   readonly machines?: readonly number[];
@@ -101,7 +114,7 @@ const depthMax = 3;
 const times = <Item>(length: number, make: (at: number) => Item) =>
   Array.from({ length }, (_, at) => make(at));
 
-class Draw {
+export class Draw {
   #state: number;
   readonly #profile: Profile;
   readonly #features: readonly Feature[];

@@ -1,11 +1,12 @@
 /** What happened in one run of a drawn program. */
 import type { Self, SkillWork, Usage } from 'ampmesh/client';
-import type { Fault, Program, Step } from './draw-program.ts';
+import type { DrawnAgent, Fault, Program, Step } from './draw-program.ts';
 
 /** One run of a handler, or of a job of the test's user. */
 export interface Frame {
   readonly id: string;
   readonly kind: 'job' | 'act' | 'read' | 'flow' | 'keep' | 'bid' | 'ballot' | 'offer' | 'check';
+  /** Handlers may have one each. Its `signal` is the same for all of one agent. */
   readonly self: Self;
   /** The action that has requested it. */
   readonly cause?: Action | undefined;
@@ -40,6 +41,11 @@ export interface Action {
   tokens: number;
   /** The bill that it got for the work below it. */
   usage?: Usage;
+  /** The job whose user or answer it has got, or `none`. */
+  seen?: string;
+  shown?: string;
+  /** It runs its inner steps where the manual lets them lose their user and listener. */
+  mayLoseRequest?: boolean;
 }
 
 /** A request for a handler, which travels as its id. */
@@ -53,6 +59,10 @@ export class History {
   readonly program: Program;
   readonly actions: Action[] = [];
   readonly orders = new Map<string, Order>();
+  /** For each job that has failed: the first action that has failed below it. */
+  readonly culprits: Action[] = [];
+  /** The questions and texts that each job's listener has got. They begin with the job that has sent them. */
+  readonly heard: { readonly job: string; readonly text: string }[] = [];
   readonly warnings: string[] = [];
   readonly messages = new Set<string>();
   /** By kind: the first example. */
@@ -74,6 +84,12 @@ export class History {
 /** The action and all that have caused it, the innermost first. */
 export const chainOf = (action: Action | undefined): Action[] =>
   action ? [action, ...chainOf(action.parent)] : [];
+
+export const jobOf = (action: Action) => chainOf(action).at(-1)!.frame.id;
+
+/** A job has none. */
+export const drawnAgentOf = ({ program }: History, { self }: Frame): DrawnAgent | undefined =>
+  program.agents[Number(self.name.slice(1))];
 
 export function pathOf(action: Action): string {
   const steps = chainOf(action).map(({ step }) => step.op);

@@ -1,0 +1,69 @@
+/** A job may fail only if work that it cannot repeat elsewhere has met a lasting fault. */
+import { agentCount, type Fault, type Step } from './draw-program.ts';
+import { type Action, chainOf, type Frame, type History, jobOf, pathOf } from './history.ts';
+
+/** A request ends so soon after its deadline. */
+const slackMs = 2_000;
+/** No work fails for a stall that is shorter than the time after which a machine counts as lost. */
+const shortStallMs = 15_000;
+
+export function checkFailures(history: History): void {
+  for (const culprit of history.culprits) {
+    if (isExcused(history, culprit) || hasWaitedTooLong(history, culprit)) continue;
+    history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${culprit.error}`);
+  }
+}
+
+function isExcused(history: History, culprit: Action): boolean {
+  const fault = history.hardFault;
+  if (fault === undefined) return false;
+
+  // A broadcast is best effort.
+  if (culprit.step.op === 'cast') return true;
+  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs) return false;
+
+  const failed = history.actions.filter(
+    (one) => jobOf(one) === jobOf(culprit) && (one.error || !one.endedAt),
+  );
+  return failed.some((one) => hasNoSubstitute(history, one, fault));
+}
+
+function hasNoSubstitute(
+  { program, orders }: History,
+  { id, step, frame }: Action,
+  { target }: Fault,
+): boolean {
+  const machinesOf = (at: number) => [program.agents[at % agentCount]!.nodes].flat();
+  const isHit = (at: number) => machinesOf(at).includes(target);
+  const indexOf = ({ self }: Frame) => Number(self.name.slice(1));
+
+  // A ballot has 10 s, which is less than its nested work needs to leave a lost machine.
+  if (step.voters !== undefined) return step.voters.some(isHit) || callsOthers(step.of![0]!);
+  if (step.op === 'cast') return true;
+  if (!['call', 'mail', 'stream'].includes(step.op)) return false;
+
+  // An agent does not call itself by name.
+  const to = step.to === indexOf(frame) ? step.to + 1 : step.to;
+  if (to !== undefined && isHit(to) && machinesOf(to).length === 1) return true;
+
+  // The caller cannot know whether a call with side effects has begun on the lost machine.
+  const runs = orders.get(id)?.runs ?? [];
+  const hasMetFault = runs.length === 0 ? to === undefined || isHit(to) : runs.map(indexOf).some(isHit);
+  return hasMetFault && (step.op !== 'call' || step.skill !== 'read');
+}
+
+const callsOthers = ({ op, of }: Step): boolean =>
+  of !== undefined && (!['seq', 'par', 'queue', 'lock'].includes(op) || of.some(callsOthers));
+
+/** A vote or a broadcast ends at its deadline, also if its handler waits behind another call with the same key. */
+function hasWaitedTooLong({ actions }: History, culprit: Action): boolean {
+  if (!['vote', 'bft', 'cast'].includes(culprit.step.op)) return false;
+  const endedAt = culprit.endedAt! - slackMs;
+  const calls = actions.filter(
+    (one) => one.key !== undefined && one.startedAt < endedAt && (one.endedAt ?? Infinity) > endedAt,
+  );
+
+  const isBlocked = ({ key, startedAt }: Action) =>
+    calls.some((one) => one.key === key && one.startedAt < startedAt);
+  return calls.some((one) => chainOf(one.parent).includes(culprit) && isBlocked(one));
+}

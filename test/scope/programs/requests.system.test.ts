@@ -1,0 +1,44 @@
+/**
+ * No request's work runs under another request's user, budget, listener or journal, in TypeScript, thin and Python agents.
+ * The long tier, or `AMPMESH_TEST_SEEDS=300`, plays that many seeds in each.
+ */
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { playRowsInPython } from '../../python/play-rows.ts';
+import { isGate, isLong, readFirstSeed } from '../../tiers.ts';
+import { checkHistory } from './check-history.ts';
+import { drawProgram, profiles } from './draw-program.ts';
+import { withRequests, withThinAgents } from './draw-requests.ts';
+import { playProgram } from './play-program.ts';
+import { readHistory, type WrittenHistory } from './read-history.ts';
+
+const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 300 : isGate ? 2 : 12));
+const rows = Array.from({ length }, (_, at) => {
+  const seed = readFirstSeed(10_000) + at;
+  const program = withRequests(drawProgram(seed, profiles[seed % profiles.length]!));
+  return { name: `seed ${seed}, ${program.profile}`, program };
+});
+
+describe.each([
+  ['TypeScript', rows],
+  ['thin', rows.map((row) => ({ ...row, program: withThinAgents(row.program) }))],
+])('%s', (_, own) => {
+  test.each(own.map(({ name, program }) => [name, program] as const))('%s', async (_, program) => {
+    const { breaches, actions } = await playProgram(program);
+    expect(Object.fromEntries(breaches)).toEqual({});
+    expect(actions.length).toBeGreaterThan(1);
+  });
+});
+
+describe('Python', () => {
+  const checked = rows.map((row) => ({
+    ...row,
+    check(written: WrittenHistory): void {
+      const history = readHistory(row.program, written);
+      checkHistory(history);
+      expect(Object.fromEntries(history.breaches)).toEqual({});
+      expect(history.actions.length).toBeGreaterThan(1);
+    },
+  }));
+  playRowsInPython(join(import.meta.dirname, 'play_programs.py'), checked);
+});
