@@ -339,6 +339,13 @@ async def test_the_reader_of_a_stream_can_call_back_through_a_third_agent(mesh: 
     assert [await mesh.user.call(front, "") async for _ in mesh.user.stream(rows, "")] == ["ok"] * 40
 
 
+async def test_a_second_stream_inside_the_loop_of_the_first_names_the_deadlock(mesh: Mesh) -> None:
+    await mesh.start(make_store([10] * 40))
+    with pytest.raises(AmpError, match="a paused stream holds the place"):
+        async for _ in mesh.user.stream(rows, ""):
+            await anext(mesh.user.stream(rows, "", timeout=20))
+
+
 class Desk:
     """A durable lead gives a budget of 5 calls to a planner. Its booker waits, and then asks an LLM 30 times."""
 

@@ -81,6 +81,8 @@ class Limiter:
         self.is_chosen = is_chosen
         """The program has given the limit, so it may rely on it."""
         self.stalls = StallWatch(lambda: bool(self._resuming) and not is_chosen, self._resume_newest)
+        self.paused_count = 0
+        """The streams that wait for their readers."""
         self.loans: dict[object, list[Loan]] = {}
         """By the place that is lent."""
         self.is_shared = is_shared
@@ -246,8 +248,25 @@ class Limiter:
             raise Refusal("overloaded", "its queue is full")
         ahead = self._sum_queued_seconds(0) + min(usual.held, self._usual.held)
         check_time(ahead / self.concurrency, SHARE_ON_ARRIVAL)
-        await self.acquire(claim)
+
+        seconds = SHARE_AT_ITS_TURN * (ends_at - arrived_at) if waits else math.inf
+        timer = (
+            asyncio.get_running_loop().call_later(seconds, self._refuse_if_paused, claim)
+            if seconds < math.inf
+            else None
+        )
+        try:
+            await self.acquire(claim)
+        finally:
+            if timer is not None:
+                timer.cancel()
         check_time(time.monotonic() - arrived_at, SHARE_AT_ITS_TURN, margin if self._queue else 1)
+
+    def _refuse_if_paused(self, claim: Claim) -> None:
+        """The work can no longer start in time. Its caller may be the reader for which the stream waits."""
+        for turn in [turn for turn, one in self._queue.items() if one is claim] if self.paused_count else []:
+            reason = "a paused stream holds the place. Read that stream to its end first, or raise `concurrency`"
+            self._refuse(turn, Refusal("overloaded", reason))
 
     def note_start(self, claim: Claim) -> None:
         claim.is_used = True

@@ -54,12 +54,20 @@ async def lending_to_listeners() -> AsyncIterator[None]:
 async def lending_to_reader(reader: str) -> AsyncIterator[None]:
     """Wraps a stream's wait for its reader, which may wait for another skill that shares the handler's places."""
     place = _read_place()
-    if place is None or not place.limiter.is_shared:
+    if place is None:
         yield
         return
-    with place.lending(reader, STALLED_STREAM_SECONDS):
-        async with freeing_place():
+
+    place.limiter.paused_count += 1
+    try:
+        if not place.limiter.is_shared:
             yield
+            return
+        with place.lending(reader, STALLED_STREAM_SECONDS):
+            async with freeing_place():
+                yield
+    finally:
+        place.limiter.paused_count -= 1
 
 
 @asynccontextmanager

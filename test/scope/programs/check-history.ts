@@ -101,14 +101,17 @@ function checkBudget(history: History, action: Action): void {
   const { budget } = action.step;
   if (budget === undefined) return;
 
-  // A call with a key never waits for an account. Once that has closed or is lost, only its agent's budget limits it.
+  // A budget moves only between the replicas of one agent.
+  const hasMoved = history.actions.some(({ id, frame }) => id === action.id && frame.id !== action.frame.id);
+
+  // A call with a key waits only briefly for an account. Once that has closed or is lost, only its agent's budget limits it.
   function mayOutlive(spender: Action): boolean {
     const chain = chainOf(spender);
     const below = chain.slice(
       0,
       chain.findIndex(({ id }) => id === action.id),
     );
-    const isOrphan = history.hardFault !== undefined || action.endedAt! < spender.idleAt!;
+    const isOrphan = history.hardFault !== undefined || hasMoved || action.endedAt! < spender.idleAt!;
     return isOrphan && below.some(({ step }) => step.op === 'keyed');
   }
   // A replacement of a lost winner starts afresh, and so has a budget of its own.
