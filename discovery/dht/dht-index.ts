@@ -227,7 +227,8 @@ export class DhtIndex
 
   #announce(entry: OpenedEntry, atMs: number, staysHere = false): readonly DhtIndexEffect[] {
     if (entry.capability.body.audience !== 'mesh') return ignore('private');
-    this.#put(this.#own, ownBucket, entry, atMs);
+    // Storing a record takes time in proportion to its bucket, and a node may have thousands.
+    this.#put(this.#own, entry.capability.body.agent, entry, atMs);
     const isPlaced =
       (!staysHere && this.#announcer.recordCount < this.placedMax) || this.#announcer.has(entry);
     return isPlaced ? this.#announcer.announce(entry, atMs) : [];
