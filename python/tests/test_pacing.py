@@ -113,6 +113,7 @@ def send(value: BaseModel) -> str:
 def test_pydantic_alone_sends_and_refuses_the_same(at: int, monkeypatch: pytest.MonkeyPatch) -> None:
     quickly = send(VALUES[at])
     monkeypatch.setattr(models, "_is_plain", lambda _: False)
+    monkeypatch.setattr(models, "is_plain_json", lambda _: False)
     assert quickly == send(VALUES[at])
 
 
@@ -120,3 +121,16 @@ def test_a_plain_model_takes_no_step_for_each_element(monkeypatch: pytest.Monkey
     monkeypatch.delattr(models, "_find_difference")
     table = Table(numbers=[0.5] * 1000, rows=[Row(note="a")])
     assert models.parse("It", Table, models.dump("It", Table, table, is_for_call=True)) == table
+
+
+@pytest.mark.parametrize("cargo", [*CARGOES[:-1], 1e16, 1.0, 5e-324, "\ud800", [{"a": [0.5, 1]}, None]], ids=ascii)
+def test_pydantic_alone_receives_the_same(cargo: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def receive() -> str:
+        try:
+            return ascii(models.parse("It", Table, {"cargo": cargo}))
+        except AmpError as error:
+            return str(error)
+
+    quickly = receive()
+    monkeypatch.setattr(models, "is_plain_json", lambda _: False)
+    assert quickly == receive()

@@ -10,6 +10,7 @@ import type { Clock, Transport } from '../../../protocol/ports.ts';
 export class ClockOffsets {
   readonly #clock: Clock;
   readonly #transport: Transport;
+  readonly #isServer: (node: NodeId) => boolean;
   #errorMs = 0;
   /** The clock's `steppedMs` when the error was last found. Unset once a measurement has changed. */
   #foundAtStepMs: number | undefined;
@@ -19,7 +20,9 @@ export class ClockOffsets {
   /** Called by {@link checkStep}. */
   onStep: (() => void) | undefined;
 
-  constructor(clock: Clock, transport: Transport) {
+  /** @param isServer A fleet has many serve-only machines, which may influence nothing. Their clocks get no vote. */
+  constructor(clock: Clock, transport: Transport, isServer: (node: NodeId) => boolean) {
+    this.#isServer = isServer;
     this.#clock = clock;
     this.#transport = transport;
   }
@@ -39,13 +42,14 @@ export class ClockOffsets {
     const { steppedMs } = this;
     if (steppedMs === this.#foundAtStepMs) return this.#errorMs;
 
-    const measuredMs = this.#listErrorsMs(this.#transport.peers());
+    const peers = this.#transport.peers();
+    const measuredMs = this.#listErrorsMs(peers.filter((node) => !this.#isServer(node)));
     // A node that has lost all neighbours remembers what they have said.
     const errorsMs = measuredMs.length > 0 ? measuredMs : [this.#errorMs];
     // Where the clocks are evenly split, as in a mesh of two nodes, the time goes on as it did before any step.
     const beforeMs = this.#errorMs + steppedMs - this.#lastStepMs;
     this.#errorMs = chooseMedian([0, ...errorsMs], beforeMs);
-    this.#isAnyOff = errorsMs.some((ms) => ms !== 0);
+    this.#isAnyOff = [this.#errorMs, ...this.#listErrorsMs(peers)].some((ms) => ms !== 0);
     this.#foundAtStepMs = steppedMs;
     this.#lastStepMs = steppedMs;
 

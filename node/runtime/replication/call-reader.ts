@@ -63,9 +63,13 @@ export function createCallReader(
   const callers = new Map<string, Caller & { readonly signer: string | undefined }>();
   const permits = new Set<string>();
 
-  /** A node dates its agents' records with its own clock, which may be behind. */
-  function readTimeMs(node: string): number {
-    return core.clock.nowMs() + Math.min(-leaderClock.clockErrorMs(), core.clocks.aheadMsOf(node));
+  const readTimeMs = () => core.clock.nowMs() - leaderClock.clockErrorMs();
+
+  /** A node dates its agents' records with its own clock. That may be behind, but a node can also claim so falsely. */
+  function hasExpired({ node, expiresAt }: Caller['attachment']): boolean {
+    const behindMs = -core.clocks.aheadMsOf(node) - leaderClock.clockErrorMs();
+    const allowedMs = limits.clockSkewMs + Math.min(Math.max(0, behindMs), limits.attachmentLifetimeMs);
+    return expiresAt + allowedMs < readTimeMs();
   }
 
   function readCaller(text: string) {
@@ -76,9 +80,7 @@ export function createCallReader(
     if (callers.size >= rememberedMax) callers.clear();
     const { attachment, credential } = caller;
     const signer =
-      credential === true
-        ? attachment.node
-        : identities.verify(attachment.agent, credential, readTimeMs(attachment.node));
+      credential === true ? attachment.node : identities.verify(attachment.agent, credential, readTimeMs());
     callers.set(text, { ...caller, signer });
     return callers.get(text);
   }
@@ -102,7 +104,7 @@ export function createCallReader(
     if (
       caller === undefined ||
       (caller.attachment.node !== node && !mayForward(node)) ||
-      caller.attachment.expiresAt + limits.clockSkewMs < readTimeMs(caller.attachment.node)
+      hasExpired(caller.attachment)
     )
       return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
     const json = readJsonObject(text);
