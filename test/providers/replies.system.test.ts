@@ -175,11 +175,12 @@ describe('with a second server', () => {
   });
 
   test.for([...coded, 'yaml-0'])(
-    'a request of %s that ends one server does not reach the other',
+    'a request of %s without a schema goes to the other server after a closed connection',
     async (name) => {
       onBoth(({ response }) => response.destroy());
       await expect(ask(name, `Crash for ${name}`)).rejects.toThrow(/ECONNRESET|stopped while/);
-      expect([server, second].filter(({ calls }) => calls.length > 0)).toHaveLength(1);
+      expect([server, second].filter(({ calls }) => calls.length > 0)).toHaveLength(2);
+      expect(server.calls.length + second.calls.length).toBeLessThanOrEqual(4);
     },
   );
 });
