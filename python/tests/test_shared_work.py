@@ -5,6 +5,7 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import nullcontext
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from fakes import raises_code
@@ -236,6 +237,20 @@ async def test_a_given_limit_stays_exclusive_beside_a_slow_handler(mesh: Mesh) -
     await mesh.start(desk, records)
     await asyncio.gather(mesh.user.call(front, "caller"), mesh.user.call(front, "slow"))
     assert events == ["slow", "caller"]
+
+
+async def test_a_failure_counts_before_its_place_is_offered_to_other_replicas(mesh: Mesh) -> None:
+    desk = Agent("desk")
+    seen: list[bool] = []
+
+    @desk.skill(front)
+    async def fail(_: str) -> str:
+        raise ValueError("broken")
+
+    await mesh.start(desk)
+    watcher = Mock(note_free=lambda: seen.append(desk._connection.workload.is_failing(front.name)))
+    desk._typed[0].limiter.watchers.append(watcher)
+    assert (await end_of(mesh.user.call(front, "")), seen[0]) == ("AMP-1407", True)
 
 
 def make_store(table: list[int]) -> Agent:

@@ -73,6 +73,10 @@ async def lending_to_reader(reader: str) -> AsyncIterator[None]:
 @asynccontextmanager
 async def freeing_place_for(request: Request) -> AsyncIterator[Request]:
     """Frees the place during a call. Under a limit that the program has given, a stream's loop body regains it."""
+    if read_scope() is None:
+        yield request
+        return
+
     place, on_item = _read_place(), request.on_item
     if on_item is None or place is None or not place.limiter.is_chosen:
         async with freeing_place():

@@ -121,10 +121,9 @@ def in_scope(scope: Scope | None) -> Iterator[None]:
 @contextmanager
 def living(scope: Scope) -> Iterator[None]:
     """Wraps a handler from its start to its end."""
-    life = scope.life
+    life, token = scope.life, _running.set(scope)
     try:
-        with in_scope(scope):
-            yield
+        yield
     except asyncio.CancelledError:
         life.is_cancelled = True
         for listener in [*life.on_cancel]:
@@ -134,6 +133,7 @@ def living(scope: Scope) -> Iterator[None]:
         life.has_failed = True
         raise
     finally:
+        _running.reset(token)
         life.is_over = True
         if life.has_failed and read_account(scope.tracestate):
             life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, is_leftover=True)
@@ -156,7 +156,10 @@ def raising_refusal(life: Life) -> Iterator[None]:
 @contextmanager
 def waiting_in_scope(is_costly: bool = False) -> Iterator[None]:
     """Wraps each wait of a method of the agent. A costly one, for an LLM or a person, ends an unwanted reply."""
-    scope = read_scope() or Scope()
+    if (scope := read_scope()) is None:
+        yield
+        return
+
     on_cost = scope.on_cost if is_costly else None
     wait = object()
 

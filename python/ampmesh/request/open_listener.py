@@ -37,7 +37,7 @@ class RequestOptions:
     def check_request(self) -> None:
         if self.user is not None and not (isinstance(self.user, str) and USER_ID.fullmatch(self.user)):
             raise misuse("`user` takes an id of up to 64 letters, digits and _.:@-.", "frameworks")
-        if not all(one is None or callable(one) for one in (self.on_event, self.on_question)):
+        if self.is_listening and not all(one is None or callable(one) for one in (self.on_event, self.on_question)):
             raise misuse("`on_event` and `on_question` take functions.", "frameworks")
 
 
