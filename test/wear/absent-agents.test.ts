@@ -1,5 +1,6 @@
 /** Agents that have left use no quota, and cost nothing, in virtual time. */
 import { describe, expect, test } from 'vitest';
+import { timers } from '../../discovery/gossip/gossip-index-io.ts';
 import { findRefusedSkills } from '../../node/maintenance/lifetime-limits.ts';
 import type { MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import { createSimMesh, type TestAgent } from '../mesh/sim-mesh.ts';
@@ -47,6 +48,21 @@ describe('records', () => {
     restart(mesh, 'pod', 3);
     mesh.run(60_000);
     expect(mesh.peers[1]!.capabilities.capabilitiesOf(agent.did)).toHaveLength(recordCount);
+  });
+
+  test('after a sleep of a day, only those of connected agents return', () => {
+    const mesh = createSimMesh(1);
+    const agents = [mesh.join(0, 'awake', 'Sorts parcels'), mesh.join(0, 'gone', 'Sorts letters')];
+    agents[1]!.disconnect();
+
+    const peer = mesh.peers[0]!;
+    peer.capabilities.step({
+      type: 'timer-fired',
+      timer: timers.expiry,
+      atMs: peer.nowMs() + 25 * 3_600_000,
+    });
+    mesh.run(100);
+    expect(agents.map(({ did }) => peer.capabilities.capabilitiesOf(did).length)).toEqual([1, 0]);
   });
 
   test('a token counts only its connected agents, and `doctor` names one that was refused', () => {

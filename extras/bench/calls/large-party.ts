@@ -28,16 +28,19 @@ const makeBytes = () => new Uint8Array(Buffer.concat([randomBytes(8), sampleByte
 /** Both return a call, which resolves with the length that has arrived. */
 async function joinMesh(node: NodeAddress): Promise<() => Promise<number>> {
   const input = z.object({ data: z.union([z.string(), z.instanceof(Uint8Array)]) });
-  const measure = defineSkill({ name: 'measure', description: 'Measures a value', input, output: z.int() });
+  const output = z.object({ length: z.int() });
+  const measure = defineSkill({ name: 'measure', description: 'Measures a value', input, output });
   const talk = defineSkill({ name: 'talk', description: 'Streams words', stream: true });
-  const skills = isWorker ? [measure.handle(({ data }) => data.length), talk.handle(() => items)] : [];
+  const skills = isWorker
+    ? [measure.handle(({ data }) => ({ length: data.length })), talk.handle(() => items)]
+    : [];
   const connect = async () => ({ nodes: [node], key: await createAgentKey() });
   const [self] = await startAgents([defineAgent({ name: isWorker ? 'worker' : 'caller', skills })], {
     connect,
   });
 
   if (load === 'stream') return async () => (await Array.fromAsync(self!.stream(talk, 'go'))).length;
-  return () => self!.call(measure, { data: load === 'text' ? makeText() : makeBytes() });
+  return async () => (await self!.call(measure, { data: load === 'text' ? makeText() : makeBytes() })).length;
 }
 
 /** Text travels as JSON, and bytes as they are. A stream is one message for each item, without flow control. */
