@@ -210,6 +210,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const mailbox = this.#mailboxes.get(agent);
     if (mailbox === undefined) return ignore('unknown-agent');
     mailbox.disconnect();
+    if (mailbox.entries.size === 0) this.#mailboxes.delete(agent);
     return [];
   }
 

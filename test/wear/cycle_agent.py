@@ -1,0 +1,177 @@
+"""The twin of `cycle-agent.ts`. It also answers the orders of `probe.ts`."""
+
+import asyncio
+import collections
+import gc
+import json
+import os
+import random
+import sys
+import time
+import tracemalloc
+import uuid
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any
+
+from ampmesh import Agent, AmpError, Skill, State, Task
+
+ahead = 0.0
+real_time, real_monotonic, real_time_ns = time.time, time.monotonic, time.time_ns
+time.time = lambda: real_time() + ahead
+time.monotonic = lambda: real_monotonic() + ahead
+time.time_ns = lambda: real_time_ns() + int(ahead * 1e9)
+
+init = json.loads(os.environ["AGENT"])
+
+
+def define(name: str, **more: Any) -> Any:
+    return Skill(name, f"The skill {name}", concurrency=200, **more)
+
+
+def create(name: str) -> Agent:
+    return Agent(name, node=init["url"], token=init["token"])
+
+
+def fresh() -> str:
+    return uuid.uuid4().hex[:8]
+
+
+echo, fail, hang, talk = define("echo"), define("fail"), define("hang"), define("talk", stream=True)
+chat = define("chat", state=State("conversation", {"turns": 0}), replay="strict")
+agent = create(init["name"])
+
+
+@agent.on_ballot
+async def answer(ballot: Any) -> str:
+    if init["name"] == "worker" and ballot.question.startswith("Slow"):
+        await asyncio.sleep(1.5)
+    return "yes"
+
+
+async def repeat_text(text: str) -> str:
+    return text
+
+
+async def break_down(text: str) -> str:
+    raise ValueError("It broke.")
+
+
+async def wait(text: str) -> str:
+    return await asyncio.sleep(600, "")
+
+
+async def speak(text: str) -> AsyncIterator[str]:
+    for item in "abc":
+        yield item
+    if text == "fail":
+        raise ValueError("It broke.")
+    await asyncio.sleep(600)
+
+
+async def count_turn(text: str, task: Task) -> str:
+    task.state["turns"] += 1
+    return "done"
+
+
+if init["name"] == "worker":
+    for skill, handler in [(echo, repeat_text), (fail, break_down), (hang, wait), (talk, speak), (chat, count_turn)]:
+        agent.skill(skill)(handler)
+
+
+async def form(skill: Any, **more: Any) -> None:
+    await agent.form_coalition(f"Goal {fresh()}", {"a": echo.with_input("x"), "b": skill.with_input("x")}, **more)
+
+
+async def vote(word: str, **more: Any) -> None:
+    await agent.decide(f"{word} {fresh()}?", ["yes", "no"], voters=[init["name"], "worker"], rule="unanimity", **more)
+
+
+async def read(text: str) -> None:
+    async for _ in agent.stream(talk, text):
+        if text != "fail":
+            break
+
+
+async def visit(is_serving: bool) -> None:
+    guest = create(f"job-{fresh()}")
+    if is_serving:
+        guest.skill(define("serve"))(repeat_text)
+    async with guest:
+        await guest.call(echo, "x")
+
+
+CYCLES: dict[str, Callable[[], Awaitable[object]]] = {
+    "call": lambda: agent.call(echo, "x"),
+    "call-large": lambda: agent.call(echo, 36_000 * fresh()),
+    "call-fails": lambda: agent.call(fail, "x"),
+    "call-late": lambda: agent.call(hang, "x", timeout=0.15),
+    "call-cancelled": lambda: asyncio.wait_for(agent.call(hang, "x"), 0.1),
+    "call-nobody": lambda: agent.call(define("nobody"), "x", timeout=0.1),
+    "stream-left": lambda: read("x"),
+    "stream-fails": lambda: read("fail"),
+    "coalition": lambda: form(echo),
+    "coalition-fails": lambda: form(fail),
+    "coalition-late": lambda: form(hang, timeout=1),
+    "coalition-cancelled": lambda: asyncio.wait_for(form(hang), 0.7),
+    "vote": lambda: vote("Go"),
+    "vote-late": lambda: vote("Slow", timeout=1),
+    "keyed": lambda: agent.call(chat, "x", key=f"key{random.randrange(4)}"),
+    "set": lambda: agent.graph.set("pump", "state", fresh()),
+    "visit": lambda: visit(False),
+    "visit-serving": lambda: visit(True),
+}
+
+
+async def repeat(cycle: str, count: int, at_once: int) -> dict[str, int]:
+    outcomes: collections.Counter[str] = collections.Counter()
+    turns = iter(range(count))
+
+    async def run_in_turn() -> None:
+        for _ in turns:
+            try:
+                await CYCLES[cycle]()
+                outcomes["ok"] += 1
+            except AmpError as error:
+                outcomes[error.code] += 1
+            except asyncio.TimeoutError:
+                outcomes["TimeoutError"] += 1
+
+    await asyncio.gather(*(run_in_turn() for _ in range(at_once)))
+    return outcomes
+
+
+def sample() -> dict[str, Any]:
+    gc.collect()
+    entries: collections.Counter[str] = collections.Counter()
+    timers = 0
+    for owner in gc.get_objects():
+        timers += isinstance(owner, asyncio.TimerHandle) and not owner.cancelled()
+        if isinstance(owner, type) or not str(type(owner).__module__).startswith("ampmesh"):
+            continue
+        entries[f"objects of {type(owner).__name__}"] += 1
+        for field, value in list(getattr(owner, "__dict__", {}).items()):
+            if isinstance(value, dict | set | list | collections.deque):
+                entries[f"{type(owner).__name__}.{field}"] += len(value)
+    totals = {"heap": tracemalloc.get_traced_memory()[0], "timers": timers + len(asyncio.all_tasks())}
+    return {"totals": totals, "entries": entries}
+
+
+async def obey(order: dict[str, Any]) -> object:
+    global ahead
+    if order["op"] == "run":
+        return await repeat(order["cycle"], order["count"], order["atOnce"])
+    if order["op"] == "age":
+        ahead += order["ms"] / 1000
+        return {}
+    return sample()
+
+
+async def main() -> None:
+    async with agent:
+        tracemalloc.start()
+        print("{}", flush=True)
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            print(json.dumps(await obey(json.loads(line))), flush=True)
+
+
+asyncio.run(main())
