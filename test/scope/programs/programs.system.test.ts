@@ -29,3 +29,9 @@ test.each(
   const { breaches } = await playProgram(withWrongClocks(program, clocks));
   expect(Object.fromEntries(breaches)).toEqual({});
 });
+
+test('a leader whose clock is a day ahead still gives a part with a key to its deployed winner', async () => {
+  const program = withWrongClocks(drawProgram(1_085, 'healthy'), 'far');
+  const { breaches } = await playProgram({ ...program, clocks: [{ node: 4, aheadMs: 86_400_000 }] });
+  expect(Object.fromEntries(breaches)).toEqual({});
+});
