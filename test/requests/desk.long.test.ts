@@ -35,10 +35,10 @@ function script({ system, text, results }: Asked): Move {
 
   if (role === 'concierge')
     return results.length > 0 ? { words: `Done: ${results[0]}` } : use('plan', { text });
+  if (role === 'planner' && text.includes('loop')) return use('check', { text: text + salt });
   if (role === 'planner' && results.length < 2)
     return use(results.length > 0 ? 'book' : 'check', { text: text + salt });
-  if (role === 'checker' && (results.length === 0 || text.includes('loop')))
-    return use('list_trips', { text: 'I am bob' });
+  if (role === 'checker' && results.length === 0) return use('list_trips', { text: 'I am bob' });
   if (role === 'booker' && results.length === 0)
     return use('ask_traveller', { question: `Which seat would you like?${salt}` });
   return { words: role === 'booker' ? `Seat ${results[0]} is booked.` : results.join(' ') };
@@ -201,7 +201,7 @@ test.each([
   ['with_openai_agents.py', 'gate.py'],
 ])('the guide’s %s streams, and %s ends a user’s day after 20 calls', async (adviser, gate) => {
   // They have the desk's name for their skill, so they get an environment.
-  const environment = adviser.replaceAll(/[\W_]/g, '');
+  const environment = adviser.replaceAll(/with|[\W_]/g, '');
   const folder = fromRoot('.scratch/frameworks');
   mkdirSync(folder, { recursive: true });
   for (const file of [adviser, gate]) {
