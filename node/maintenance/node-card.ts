@@ -8,7 +8,7 @@ import type { NodeCard } from '../adapters/peers/index.ts';
 import { listFeatures } from '../gateway/features.ts';
 
 /** The version in package.json; `test/cluster/upgrade.test.ts` keeps the two equal. */
-export const release = '0.11.0';
+export const release = '0.12.0';
 
 export function cardOf(name: string, embedder?: string, sharedRules?: string): NodeCard {
   const rules = sharedRules === undefined ? [] : [`${sharedRulesFeature}${sharedRules}`];

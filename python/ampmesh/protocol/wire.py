@@ -72,7 +72,7 @@ def as_text(content: Any) -> str:
 
 
 def mask_secrets(text: str) -> str:
-    """The counterpart of client/connection/mask-secrets.ts."""
+    """The counterpart of client/mask-secrets.ts."""
     names = os.environ.get("AMPMESH_SECRETS", "").split(",")
     lines = {line: name for name in names for line in os.environ.get(name, "").splitlines()}
     for line in sorted(lines, key=len, reverse=True):
