@@ -5,13 +5,13 @@ study.measure("seconds", time.time() - began)
 """
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, SupportsFloat
 
 from .define.typed import misuse
 
-__all__ = ["count", "measure", "script_llm", "settings"]
+__all__ = ["count", "measure", "sample", "script_llm", "settings"]
 
 
 @dataclass
@@ -19,7 +19,7 @@ class _Study:
     given: dict[str, Any] = field(default_factory=dict)
     defaults: dict[str, Any] = field(default_factory=dict)
     record: Callable[[str, str, float], None] = lambda *_: None
-    script: Callable[[str], str] | None = None
+    script: Callable[[str], str | Mapping[str, Any]] | None = None
     script_seconds: float = 0
 
 
@@ -46,8 +46,16 @@ def count(name: str, amount: SupportsFloat = 1) -> None:
     _record("count", name, amount)
 
 
-def script_llm(answer: Callable[[str], str], *, seconds: float = 2) -> None:
-    """In a scenario, let a regular function answer each prompt of `agent.llm` after `seconds` of virtual time."""
+def sample(name: str, value: SupportsFloat) -> None:
+    """Add one observation. A run reports the mean of all observations of all agents."""
+    _record("sample", name, value)
+
+
+def script_llm(answer: Callable[[str], str | Mapping[str, Any]], *, seconds: float = 2) -> None:
+    """In a scenario, let a regular function answer each prompt of `agent.llm` after `seconds` of virtual time.
+
+    It returns a text, or a dict with `text` and optionally `tokens` and `cost`.
+    """
     if not callable(answer) or seconds < 0:
         raise misuse("`script_llm` takes a function from a prompt to a text, and `seconds` of 0 or more.")
 

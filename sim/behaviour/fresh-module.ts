@@ -28,6 +28,8 @@ export class FreshModule {
   #exports: Exports = {};
   /** Whether the module exports defined agents instead of a function. */
   exportsAgents = false;
+  /** Names the defined agent whose code has failed at a node. */
+  nameAgent: (index: number) => string | undefined = () => undefined;
   /** The first forbidden call. It fails the run even if the module catches the error. */
   #refused: AmpError | undefined;
 
@@ -144,7 +146,8 @@ export class FreshModule {
   fail(agent: number, error: unknown): never {
     try {
       if (error instanceof CallFailure) throw error;
-      throw this.#refused ?? this.#describe(agent === noAgent ? this.#program.path : `a${agent}`, error);
+      const who = agent === noAgent ? this.#program.path : (this.nameAgent(agent) ?? `a${agent}`);
+      throw this.#refused ?? this.#describe(who, error);
     } finally {
       leaveAgent();
     }
@@ -163,7 +166,7 @@ export class FreshModule {
     const { message, stack } = (typeof error === 'object' && error !== null ? error : {}) as Partial<Error>;
     // An error that the client library raised in a callback has no frame of user code.
     const place = this.#places.find(stack) ?? this.#program.path;
-    const what = `The ${this.#kind} of ${who} threw: ${message ?? String(error)} (${place}).`;
+    const what = `The ${this.exportsAgents ? 'code' : this.#kind} of ${who} threw: ${message ?? String(error)} (${place}).`;
     return new AmpError('AMP-1907', what, { agent: who, place }, error);
   }
 }

@@ -14,7 +14,15 @@ type MachineFault = FaultEntry & {
   readonly to?: readonly number[];
   readonly oneWay?: boolean;
   readonly delayMs?: number;
+  readonly aheadMs?: number;
 };
+
+interface FaultTargets {
+  readonly kernel: SimKernel;
+  readonly machines: MachineFaults;
+  /** Moves the clock of a machine's node and agents. 0 corrects it. */
+  readonly setClock: (index: number, aheadMs: number) => void;
+}
 
 interface FaultyScenario {
   readonly peers: number;
@@ -23,6 +31,7 @@ interface FaultyScenario {
   readonly phases: { readonly bootMs: number };
 }
 
+const yearMs = 366 * 86_400_000;
 const indexes = optional({ type: 'list', of: integer(0, 1_000_000) });
 const common = { peers: indexes, peerShare: optional(share), ...faultTimes };
 
@@ -31,6 +40,7 @@ export const machineFaultCases = {
   freeze: common,
   cut: { ...common, to: indexes, oneWay: optional({ type: 'boolean' }) },
   'slow-disk': { ...common, delayMs: required(number(0, 60_000)) },
+  clock: { ...common, aheadMs: required(integer(-yearMs, yearMs)) },
 };
 
 export const isMachineFault = ({ kind }: FaultEntry) => Object.hasOwn(machineFaultCases, kind);
@@ -50,11 +60,11 @@ export function checkMachineFaults({ peers, mode = 'full', faults = [] }: Faulty
 
 /** Call it at the start of a run. Returns a function that ends all faults, except that crashed agents stay down. */
 export function scheduleMachineFaults(
-  kernel: SimKernel,
-  machines: MachineFaults,
+  targets: FaultTargets,
   { peers, faults = [], phases }: FaultyScenario,
   random: RandomStream,
 ): () => void {
+  const { kernel, machines } = targets;
   const startMs = kernel.nowMs();
   const all = Array.from({ length: peers }, (_, index) => index);
   const endings = new Set<() => void>();
@@ -84,7 +94,7 @@ export function scheduleMachineFaults(
         .shuffle([...all])
         .slice(0, Math.round(peerShare * peers));
     // A machine can fail only after it has started.
-    during(fault, Math.max(fromMs, phases.bootMs), () => beginFault(machines, fault, chosen, all));
+    during(fault, Math.max(fromMs, phases.bootMs), () => beginFault(targets, fault, chosen, all));
   }
 
   return () => {
@@ -100,7 +110,7 @@ function closeIslands(machines: MachineFaults, peers: number, { count }: FaultEn
 
 /** Returns a function that ends the fault. */
 function beginFault(
-  machines: MachineFaults,
+  { machines, setClock }: FaultTargets,
   fault: MachineFault,
   chosen: readonly number[],
   all: readonly number[],
@@ -112,6 +122,7 @@ function beginFault(
     for (const index of chosen) {
       if (fault.kind === 'crash') machines[isOn ? 'crash' : 'restart'](index);
       else if (fault.kind === 'freeze') machines[isOn ? 'freeze' : 'thaw'](index);
+      else if (fault.kind === 'clock') setClock(index, isOn ? fault.aheadMs! : 0);
       else machines.slowDisk(index, isOn ? fault.delayMs! : 0);
     }
   }

@@ -150,6 +150,7 @@ function runInside(
   const { peers, phases, faults = [] } = scenario;
   const witnesses: Witness[] = [ledger];
   const witness = joinWitnesses(witnesses);
+  const skewsMs = drawSkewsMs(peers, scenario.skewMs ?? 0, random.split('skew'));
   const world = new PeerWorld({
     seed,
     peerCount: peers,
@@ -161,7 +162,7 @@ function runInside(
       random.split('faults'),
     ),
     hasMachineFaults: faults.some((fault) => isMachineFault(fault) || fault.kind === 'islands'),
-    skewsMs: drawSkewsMs(peers, scenario.skewMs ?? 0, random.split('skew')),
+    skewsMs,
     isSovereign: (scenario.movesPerSecond ?? 0) > 0,
     ...(own?.describeAgents() ?? { behaviour: helpfulAgent }),
     witness,
@@ -176,8 +177,13 @@ function runInside(
     },
   });
   const startMs = world.nowMs;
+  function setClock(index: number, aheadMs: number): void {
+    world.setClock(index, (skewsMs[index] ?? 0) + aheadMs);
+    own?.setClock(index, aheadMs);
+  }
+  const { kernel, machines } = world;
   const endFaults =
-    world.machines && scheduleMachineFaults(world.kernel, world.machines, scenario, random.split('machines'));
+    machines && scheduleMachineFaults({ kernel, machines, setClock }, scenario, random.split('machines'));
   ledger.watch(world);
   const log = init.withLog === false ? undefined : new PeerLog(world);
   if (init.log !== undefined) ledger.follow = (words) => init.log!.add(world.nowMs, words);
@@ -238,6 +244,7 @@ function runInside(
     ...(isCut && { notes: [...(summary.notes ?? []), cutNote] }),
     ...log?.result(timeline?.result()),
   };
+  own?.noteEnd();
   endFaults?.();
   for (const { index } of world.places) bootIfDown(world, index);
   if (scenario.behaviour !== undefined || isCut || faults.some(isMachineFault)) calmDown(world, checks);

@@ -6,4 +6,5 @@
  * host.start(0, {});
  * world.run(60_000);
  */
-export { ProgramHost, programFeatures } from './program-host.ts';
+export { DefinedAgents } from './defined-agents.ts';
+export { ProgramHost } from './program-host.ts';

@@ -1,5 +1,6 @@
 /** What the Python process asks of the simulator. This format is private, and changes with `python/ampmesh/virtual`. */
 import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
+import type { AgentEvent } from '../../protocol/programs/study.ts';
 
 /** `id` names the receiver of the events that follow from the action. */
 export type NetworkAction =
@@ -15,7 +16,8 @@ export type NetworkAction =
 export type ProgramAction =
   | { type: 'loaded'; settings: BehaviourSettings }
   | { type: 'input'; kind: 'file' | 'variable'; name: string }
-  | { type: 'measure' | 'count'; name: string; value: number }
+  | { type: 'measure' | 'count' | 'sample'; name: string; value: number }
+  | { type: 'agents'; node: number; event: AgentEvent }
   | { type: 'log'; name: string; text: string; isWarning: boolean }
   | { type: 'fail'; code: 'AMP-1905' | 'AMP-1907'; what: string };
 
@@ -31,5 +33,5 @@ export type TestAction =
   | ({ type: 'fault' } & TestFault)
   | { type: 'approval'; id: number; verdict: 'approve' | 'deny' };
 
-/** Gets the terms of the run first, and then the index of each machine that starts. */
+/** Gets the terms of the run first, and then the index of each machine that starts, or the setting of a clock. */
 export const mainReceiver = 0;

@@ -81,7 +81,7 @@ export class LockStep<Other> {
         return this.#reply(id, transferMs, () => this.#transfer(action));
       case 'llm': {
         const thought = this.#init.world.thinker.askInForm(this.#loop.current, action.model, action);
-        return this.#reply(id, thought.answerMs, thought.finish);
+        return this.#reply(id, thought.answerMs, thought.finishWithCost);
       }
       default:
         return this.#init.act(action, this.#loop.current);

@@ -3,13 +3,14 @@ import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { listFeatures } from '../../node/gateway/features.ts';
 import { findPython } from '../../node/local/find-python.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourSettings, fitSettings } from '../../protocol/programs/behaviour.ts';
 import { type BehaviourProgram, badBehaviour, type OutsideReader } from '../behaviour/index.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
 import type { Witness } from '../peers/sim-agent.ts';
-import { programFeatures } from '../programs/index.ts';
+import { DefinedAgents } from '../programs/index.ts';
 import { mainReceiver, type ProgramAction } from './actions.ts';
 import { LockStep } from './lock-step.ts';
 import { Pipe } from './pipe.ts';
@@ -30,6 +31,7 @@ export class PythonHost {
   readonly crashed: (place: number) => void;
   /** Whether an agent has connected to another node than that of its machine. */
   readonly hasMoved: () => boolean;
+  readonly defined = new DefinedAgents();
   readonly #init: PythonHostInit;
   readonly #pipe: Pipe;
   readonly #steps: LockStep<ProgramAction>;
@@ -37,7 +39,7 @@ export class PythonHost {
 
   /** Loads the file. @throws AmpError AMP-1905, AMP-1907 */
   constructor(init: PythonHostInit) {
-    const { program, world, seed, settings = {}, witness = {}, features = programFeatures } = init;
+    const { program, world, seed, settings = {}, witness = {}, features = listFeatures() } = init;
     this.#init = init;
     this.#pipe = startProcess(program, seed);
     this.#steps = new LockStep({
@@ -67,6 +69,11 @@ export class PythonHost {
     this.#steps.send(mainReceiver, index);
   }
 
+  /** Sets the wall clock of a machine's agents. Their timers are not affected. */
+  setClock(node: number, aheadMs: number): void {
+    this.#steps.send(mainReceiver, { node, aheadMs });
+  }
+
   /** Merges `given` over the settings that the file declares. @throws AmpError AMP-1506 */
   fit(given: BehaviourSettings = {}): BehaviourSettings {
     const fitted = fitSettings(this.#defaults, given);
@@ -94,6 +101,10 @@ export class PythonHost {
         return world.measureFor(machine, action.name, action.value);
       case 'count':
         return world.countFor(machine, action.name, action.value);
+      case 'sample':
+        return world.sampleFor(machine, action.name, action.value);
+      case 'agents':
+        return this.defined.note(action.node, action.event);
       case 'log':
         return witness?.logged?.(machine, action.name, action.text, action.isWarning);
       case 'fail':

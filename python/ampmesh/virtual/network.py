@@ -6,7 +6,7 @@ import contextvars
 import io
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO
@@ -19,6 +19,8 @@ from ..connection.node import Node
 from ..define.typed import misuse
 from ..protocol.wire import AmpError, Message
 from .world import World
+
+COMPLETIONS_ROUTE = "/v1/chat/completions"
 
 
 class Socket:
@@ -68,14 +70,16 @@ class VirtualNode(Node):
             reply = self._transfer(route, body)
         elif route == "/shared-models":
             reply = json.dumps([{"name": "default"}]).encode()
-        elif route == "/v1/chat/completions":
-            reply = json.dumps(self._complete(json.loads(body or b""))).encode()
+        elif route == COMPLETIONS_ROUTE:
+            reply = self._complete(json.loads(body or b"")).body
         else:
             advice = "`ask`, `search`, `sources`, `documents` and `board` need real nodes."
             self.world.refuse(f"The request {method} {route}", advice)
         yield io.BytesIO(reply)
 
     async def post(self, path: str, body: bytes, headers: dict[str, str]) -> Response:
+        if path == COMPLETIONS_ROUTE:
+            return await asyncio.to_thread(self._complete, json.loads(body))
         return Response(200, {}, await asyncio.to_thread(self.fetch, "POST", path, body))
 
     def _transfer(self, path: str, body: bytes | None) -> bytes:
@@ -86,15 +90,16 @@ class VirtualNode(Node):
             raise AmpError(code, f"The node answers {reply['status']} for {path}.")
         return base64.b64decode(reply["data"])
 
-    def _complete(self, request: Message) -> Message:
+    def _complete(self, request: Message) -> Response:
         texts = {one["role"]: one["content"] for one in request["messages"]}
         prompt = texts.get("user", "")
 
         if script := study._current.script:
             time.sleep(study._current.script_seconds)
-            answer: Message = {"text": script(prompt)}
-            if not isinstance(answer["text"], str):
-                raise misuse(f"The function of `script_llm` must return a text, not {answer['text']!r}.")
+            given = script(prompt)
+            answer: Message = dict(given) if isinstance(given, Mapping) else {"text": given}
+            if not isinstance(answer.get("text"), str):
+                raise misuse(f"The function of `script_llm` must return a text, not {given!r}.")
         else:
             asked = {"model": request["model"], "prompt": prompt, "system": texts.get("system", "")}
             if "response_format" in request:
@@ -103,7 +108,9 @@ class VirtualNode(Node):
 
         reason = "length" if answer.get("isCutOff") else "stop"
         choice = {"message": {"content": answer["text"]}, "finish_reason": reason}
-        return {"choices": [choice], "usage": {"total_tokens": answer.get("tokenCount")}}
+        bill = {"tokens": answer.get("tokens", answer.get("tokenCount")), "cost": answer.get("cost")}
+        reply = {"choices": [choice], "usage": {"total_tokens": bill["tokens"]}}
+        return Response(200, {"x-ampmesh-bill": json.dumps(bill)}, json.dumps(reply).encode())
 
 
 def list_nodes(world: World) -> list[Node]:

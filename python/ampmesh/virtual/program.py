@@ -119,7 +119,11 @@ class Program:
         while True:
             turn = Turn()
             self._world.receivers[MAIN_RECEIVER] = turn.wake
-            self._start_machine(self._world.wait(turn))
+            event = self._world.wait(turn)
+            if isinstance(event, int):
+                self._start_machine(event)
+            else:
+                self._world.clocks_ahead_ms[event["node"]] = event["aheadMs"]
 
     def _start_machine(self, index: int) -> None:
         agents = self._agents[index :: len(self._nodes)]
@@ -127,9 +131,18 @@ class Program:
             forget_life(agent)
             agent._find = partial(self._list_near, index, FAILOVER_NODES if agent._failover else 1)
 
+        starting = [agent for agent in agents if "on_start" in agent._handlers]
+        self._note(index, kind="placed", names=[one.name for one in agents], starting=[one.name for one in starting])
+
+        def note_finished(name: str, _: object) -> None:
+            self._note(index, kind="finished", name=name)
+
         async def serve() -> None:
             processes = {agent: Process(index, agent.name) for agent in agents}
             await start_processes(AsyncExitStack(), processes, WARM_UP_SECONDS)
+            for agent in starting:
+                if agent._starting is not None:
+                    agent._starting.add_done_callback(partial(note_finished, agent.name))
             await asyncio.Future[Any]()
 
         def run() -> None:
@@ -147,9 +160,16 @@ class Program:
         return [nodes[(first + step) % len(nodes)] for step in range(min(count, len(nodes)))]
 
     def _record(self, kind: str, name: str, value: float) -> None:
-        if running_process.get().machine == NO_MACHINE:
+        process = running_process.get()
+        if process.machine == NO_MACHINE:
             raise misuse(f"Call `{kind}` in a handler of an agent.")
         self._world.act(kind, name=name, value=value)
+        if kind == "measure":
+            self._note(process.machine, kind="measured", name=process.name, metric=name, value=value)
+
+    def _note(self, machine: int, **event: Any) -> None:
+        """Reports an `AgentEvent` of protocol/programs/study.ts."""
+        self._world.act("agents", node=machine, event=event)
 
     def _fail(self, error: BaseException) -> NoReturn:
         if isinstance(error, AmpError) and error.code in ("AMP-1905", "AMP-1907"):

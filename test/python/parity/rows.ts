@@ -261,6 +261,8 @@ export const withoutRow = {
     'agent',
     'log',
     'measure',
+    'count',
+    'sample',
     'run',
     'serve',
     'start',
