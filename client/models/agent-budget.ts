@@ -27,6 +27,9 @@ export interface AgentBudget {
   readonly steps?: number;
 }
 
+/** A chain is counted like a job, under the id that its caller gives. */
+export type BudgetPeriod = NonNullable<AgentBudget['per']> | 'chain';
+
 export interface BudgetAccount {
   /**
    * Reserves budget for a call, so that concurrent calls cannot overspend.
@@ -42,14 +45,17 @@ interface Reservation {
   settle(used?: Spending): void;
 }
 
-export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {
+export function openBudgetAccount(
+  budget: Omit<AgentBudget, 'per'> & { readonly per?: BudgetPeriod },
+  kept: { usage: Rows; journal: Rows },
+): BudgetAccount {
   const { per = 'day' } = budget;
-  const rows = per === 'job' ? kept.journal : kept.usage;
+  const rows = per === 'job' || per === 'chain' ? kept.journal : kept.usage;
   const reserved = new Set<{ readonly key: string; readonly needed: Spending }>();
 
   return {
     reserve(callContext, needed) {
-      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, ever: 'ever' }[per]}`;
+      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, chain: callContext.id, ever: 'ever' }[per]}`;
       const spent = (): Spending => rows.load(key) ?? {};
       const gone = [...reserved]
         .filter((one) => one.key === key)

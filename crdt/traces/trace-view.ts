@@ -8,6 +8,7 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import { compareText, utf8 } from '../../protocol/bytes.ts';
+import { chainForm } from '../../protocol/calls/index.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import { keyBytesMax } from '../frames/update-parser.ts';
@@ -22,6 +23,8 @@ export interface TraceBody {
   readonly amount: number;
   readonly halfLifeMs: number;
   readonly at: number;
+  /** That of the last deposit. Releases before 0.12.0 ignore it. */
+  readonly chain?: string;
 }
 
 /** The combined strength of all authors' traces of one kind at one location. */
@@ -95,7 +98,7 @@ export class TraceView {
     this.identityOf = identityOf;
     this.hasOwnRule = rule !== undefined;
     this.strengthAt = rule
-      ? ({ at, ...trace }, nowMs) => rule({ ...trace, ageMs: Math.max(0, nowMs - at) })
+      ? ({ at, chain: _, ...trace }, nowMs) => rule({ ...trace, ageMs: Math.max(0, nowMs - at) })
       : strengthAt;
   }
 
@@ -167,11 +170,11 @@ export class TraceView {
   }
 
   /** When a trace last got a deposit, by its author's clock. */
-  depositedAt({ location, kind }: Sensed): number {
-    return this.marksAt(location).reduce(
-      (at, { body }) => (body.kind === kind ? Math.max(at, body.at) : at),
-      0,
-    );
+  findLatestDeposit({ location, kind }: Sensed): Pick<TraceBody, 'at' | 'chain'> {
+    let latest: Pick<TraceBody, 'at' | 'chain'> = { at: 0 };
+    for (const { body } of this.marksAt(location))
+      if (body.kind === kind && body.at > latest.at) latest = body;
+    return { at: latest.at, ...(latest.chain && { chain: latest.chain }) };
   }
 
   /** The locations that begin with `prefix` and come after `after`, in order. */
@@ -196,7 +199,7 @@ export class TraceView {
   }
 
   /** Returns the edit for a deposit: the remainder of the author's own trace plus the new amount, clamped. */
-  deposit(author: Did, deposit: Deposit, nowMs: number): Checked<Edit> {
+  deposit(author: Did, deposit: Deposit, nowMs: number, chain?: string): Checked<Edit> {
     const { location, kind, amount, halfLifeMs } = deposit;
     const key = traceKey(location, kind);
     const overBytes = utf8(key).length - keyBytesMax;
@@ -218,7 +221,7 @@ export class TraceView {
     }
     const left = old === undefined ? 0 : this.strengthAt(old, nowMs);
     const sum = Math.max(-traceAmountMax, Math.min(traceAmountMax, left + amount));
-    const body: TraceBody = { location, kind, amount: sum, halfLifeMs, at: nowMs };
+    const body: TraceBody = { location, kind, amount: sum, halfLifeMs, at: nowMs, ...(chain && { chain }) };
     if (readTrace({ ...body }, nowMs) === undefined) return refuse('AMP-1705', 'The deposit is malformed.');
     return accept({ key, value: { ...body } });
   }
@@ -318,7 +321,7 @@ export function traceKey(location: string, kind: string): string {
 function readTrace(value: EntryValue | undefined, frameAt: number): TraceBody | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array)
     return undefined;
-  const { location, kind, amount, halfLifeMs, at } = value as Partial<TraceBody>;
+  const { location, kind, amount, halfLifeMs, at, chain } = value as Partial<TraceBody>;
   const isWhole =
     typeof location === 'string' &&
     location.length > 0 &&
@@ -332,5 +335,6 @@ function readTrace(value: EntryValue | undefined, frameAt: number): TraceBody | 
     halfLifeMs <= halfLifeMaxMs &&
     typeof at === 'number' &&
     at >= 0;
-  return isWhole ? { location, kind, amount, halfLifeMs, at: Math.min(at, frameAt) } : undefined;
+  const cause = typeof chain === 'string' && chainForm.test(chain) && { chain };
+  return isWhole ? { location, kind, amount, halfLifeMs, at: Math.min(at, frameAt), ...cause } : undefined;
 }

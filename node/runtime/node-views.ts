@@ -1,8 +1,8 @@
 /** The status reports that a node serves over HTTP and to the CLI. Field names are stable. */
 
 import type { Did } from '../../protocol/brand.ts';
-import { describeReactionAlarm, reactionAlarm } from '../../protocol/models/thinking.ts';
 import type { MeshPeer } from './mesh-peer.ts';
+import { listLoopWarnings } from './messaging/index.ts';
 
 export interface NodeViewInit {
   readonly name: string;
@@ -32,10 +32,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
       const online = peer.local.listOnline();
       const avoided = peer.listAvoidedWorkers();
       const records = peer.listSkillRecords();
-      // An agent repeats its alarm once in each period.
-      const looping = online.filter(
-        ({ reactionAlarmAt = -Infinity }) => peer.nowMs() - reactionAlarmAt < 2 * reactionAlarm.ms,
-      );
+      const warnings = listLoopWarnings(online, peer.nowMs());
       return {
         name: init.name,
         did: init.did,
@@ -56,7 +53,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
           records: records.slice(0, statusRecordsMax),
           recordCount: records.length,
         }),
-        ...(looping.length > 0 && { warnings: looping.map(({ name }) => describeReactionAlarm(name)) }),
+        ...(warnings.length > 0 && { warnings }),
       };
     },
     peers: () => surroundings().connections,

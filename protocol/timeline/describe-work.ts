@@ -85,7 +85,9 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
     case 'usage':
       return event.usage ? [describeUsage(event.usage, requester)] : [];
     case 'reactions': {
-      const what = `has reacted with ${reactionAlarm.calls} LLM calls in ten minutes`;
+      const what = event.text
+        ? `may be in a loop of ${event.text}`
+        : `has reacted with ${reactionAlarm.calls} LLM calls in ten minutes`;
       return [{ kind: 'outcome', who: requester, what, detail: 'no budget stops it', isFault: true }];
     }
     // A later release may log other steps.

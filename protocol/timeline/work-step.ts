@@ -61,7 +61,7 @@ export const workStepFields = {
     'reactions',
     'checks',
   ]),
-  /** The goal in the step `goal`, and otherwise the name of a part. */
+  /** The goal in the step `goal`, the agents of a loop in `reactions`, and otherwise the name of a part. */
   text: z.string().max(stepTextMax).optional(),
   /** The best bids, the best first. */
   bids: z.array(reportedBid).max(listedMax).optional(),

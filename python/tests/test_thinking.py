@@ -106,16 +106,16 @@ async def test_a_budget_covers_nested_work_of_a_described_part(mesh: Mesh) -> No
 
 
 @pytest.mark.parametrize(("budget", "calls", "warns"), [(None, 120, True), ({"calls": 110}, 110, False)])
-async def test_reactions_stop_or_warn(mesh: Mesh, caplog: Any, budget: Any, calls: int, warns: bool) -> None:
+async def test_unchained_reactions_stop_or_warn(mesh: Mesh, caplog: Any, budget: Any, calls: int, warns: bool) -> None:
     provider = Provider(mesh)
     critic = Agent("critic", budget=budget)
 
-    @critic.on_claim
+    @critic.on("proposal")
     async def check(_: object) -> None:
         await asyncio.gather(*(critic.llm("1 no") for _ in range(120)), return_exceptions=True)
 
     await mesh.start(critic)
-    await mesh.user.graph.claim("Use one database")
+    await mesh.user.send("proposal", to=critic.did, content="Use one database")
     await asyncio.sleep(10)
     assert (provider.billed, "in a loop" in caplog.text) == (calls, warns)
 

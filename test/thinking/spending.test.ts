@@ -146,12 +146,12 @@ function runLoop(more: Partial<AgentDefinition>, ms: number) {
 }
 
 test('a loop of reactions stops under a budget', async () => {
-  expect(await runLoop({ budget: { calls: 105 } }, 500)).toEqual({ calls: 210, warningCount: 0 });
+  expect(await runLoop({ budget: { calls: 105 } }, 500)).toEqual({ calls: 210, warningCount: 1 });
 });
 
 test.each([
-  [500, 2],
-  [6_200, 0],
+  [500, 1],
+  [6_200, 1],
 ])('without a budget, a call every %i ms gives %i warnings', async (ms, warningCount) => {
   const result = await runLoop({}, ms);
   expect(result.calls).toBeGreaterThanOrEqual(240);

@@ -4,6 +4,7 @@ export type { CallService, EndedCall } from './call-service.ts';
 export { withRecordedMessages } from './job-records.ts';
 export { listAvoided } from './list-health.ts';
 export { livenessFilter } from './liveness-subscriptions.ts';
+export { listLoopWarnings } from './loop-warnings.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';
 export { type Moderation, releasesMax, removalsMax } from './moderation-service.ts';

@@ -10,7 +10,8 @@ export function logWork(
   report: EdgeMessageOf<'report_work'>,
 ): void {
   const { did: agent, link } = reporter;
-  if (report.step === 'reactions') reporter.reactionAlarmAt = core.clock.nowMs();
+  if (report.step === 'reactions')
+    reporter.loop = { atMs: core.clock.nowMs(), circle: /^[\w.~, -]+$/.exec(report.text ?? '')?.[0] };
 
   // The event would tell a guest the name of any agent.
   if (link?.access?.limits !== undefined) return;

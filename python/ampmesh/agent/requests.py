@@ -16,6 +16,7 @@ from ..decisions.vote_machines import spread_voters
 from ..decisions.votes import Decision, Rule, summarize_vote
 from ..define.auction.coalition import Parts, form_coalition
 from ..define.calling import APPROVAL_SECONDS, SUBMITTED_SECONDS, CallInit, CallOptions
+from ..define.chains import describe_next_event
 from ..define.directory import AgentRef, Peer, find_by_meaning, resolve
 from ..define.framework_tool import to_tool
 from ..define.journal.inner_records import open_inner_records
@@ -32,6 +33,7 @@ from ..define.skills import discover
 from ..define.typed import In, Out, Skill, Topic, dump, misuse
 from ..graph.graph import Graph, Traces
 from ..graph.memory import Memory
+from ..protocol.chain import CHAIN_MARK
 from ..protocol.environment import qualify_topic
 from ..protocol.wire import AmpError, Content, Message
 from ..queue.queues import Queue
@@ -171,7 +173,8 @@ class AgentRequests(AgentBase):
         if not isinstance(topic, Topic):
             raise misuse("`publish` takes a Topic.")
         content = dump(f"A message of the topic {topic.name}", topic.schema, message)
-        await self.send("proposal", content=content, ext={"amp/topic": qualify_topic(topic.name)})
+        cause = describe_next_event(self._connection.name, CHAIN_MARK)
+        await self.send("proposal", content=content, ext={"amp/topic": qualify_topic(topic.name), **cause})
 
     @overload
     async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str: ...

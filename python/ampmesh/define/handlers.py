@@ -11,11 +11,13 @@ from ..connection.instances import is_own_turn
 from ..connection.topic_gaps import TopicGap, TopicSubscription, warn_of_gap
 from ..decisions.votes import Ballot
 from ..graph.beliefs import BeliefChange, BeliefWatch
-from ..graph.claims import Claim
+from ..graph.claims import Claim, chain_of_claim
 from ..graph.graph import Graph, Trace, check_location, check_predicate, watch_claims, watch_traces
+from ..protocol.chain import CHAIN_MARK, Chain, write_chain
 from ..protocol.environment import qualify_topic
 from ..protocol.wire import Message
 from ..work.offers import Offer
+from .chains import chain_of_event
 from .followers import Follower, RecordBatch
 from .run_handler import handling
 from .running import call
@@ -195,15 +197,19 @@ class Handlers:
 
         def on_claim(kind: str, claim: Claim) -> None:
             if function := self._handlers.get(f"on_{kind}"):
-                self._react(connection, f"on_{kind}", claim.id, judge if kind == "claim" else function, lambda: claim)
+                handler = judge if kind == "claim" else function
+                self._react(connection, f"on_{kind}", claim.id, handler, lambda: claim, chain_of_claim(claim))
 
         def deliver(topic: Topic[Any], function: Callable[[Any], Any]) -> Callable[[Message], object]:
             def read(event: Message) -> Any:
                 return parse(f"A message of the topic {topic.name}", topic.schema, event["message"]["content"])
 
-            return lambda event: self._react(
-                connection, "on_topic", event["message"]["id"], function, lambda: read(event)
-            )
+            def react(event: Message) -> object:
+                id, ext = event["message"]["id"], event["message"].get("ext", {})
+                chain = chain_of_event(ext.get(CHAIN_MARK), id)
+                return self._react(connection, "on_topic", id, function, lambda: read(event), chain)
+
+            return react
 
         def on_gap(gap: TopicGap) -> None:
             self._react(connection, "on_gap", gap.topic, self._handlers.get("on_gap", warn_of_gap), lambda: gap)
@@ -214,8 +220,8 @@ class Handlers:
             await TopicSubscription(connection, deliver(topic, function), on_gap).start(qualify_topic(topic.name))
 
     def _start(self, connection: Connection) -> None:
-        def deliver(function: Callable[[Trace], Any]) -> Callable[[Trace], object]:
-            return lambda trace: self._react(connection, "on_trace", trace.location, function, lambda: trace)
+        def deliver(function: Callable[[Trace], Any]) -> Callable[[Trace, Chain | None], object]:
+            return lambda one, chain: self._react(connection, "on_trace", one.location, function, lambda: one, chain)
 
         for prefix, function in self._trace_listeners:
             connection.spawn(watch_traces(connection, prefix, deliver(function), "on_trace" in self._run_once))
@@ -228,7 +234,7 @@ class Handlers:
     ) -> None:
         async def handle(change: BeliefChange) -> None:
             async with connection.workload.hold():
-                await run_reaction(function, change)
+                await run_reaction(function, change, chain_of_claim(change.belief.claim) if change.belief else None)
 
         async def deliver(change: BeliefChange) -> None:
             await asyncio.wait([connection.spawn(handle(change))])
@@ -240,19 +246,25 @@ class Handlers:
             await (function() if inspect.iscoroutinefunction(function) else call(lambda _: function(), None))
 
     def _react(
-        self, connection: Connection, kind: str, event: str, function: Callable[[Any], Any], read: Callable[[], Any]
+        self,
+        connection: Connection,
+        kind: str,
+        event: str,
+        function: Callable[[Any], Any],
+        read: Callable[[], Any],
+        chain: Chain | None = None,
     ) -> asyncio.Task[None]:
         """Runs a handler for an event that every replica sees."""
 
         async def handle() -> None:
             async with connection.workload.hold():
                 if kind not in self._run_once or await is_own_turn(connection, event):
-                    await run_reaction(function, read())
+                    await run_reaction(function, read(), chain)
 
         return connection.spawn(handle())
 
 
-async def run_reaction(function: Callable[[Any], Any], event: Any) -> None:
+async def run_reaction(function: Callable[[Any], Any], event: Any, chain: Chain | None = None) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
-    with handling(Scope(is_reaction=True)):
+    with handling(Scope(tracestate=write_chain(chain, None), is_reaction=True)):
         await call(function, event)

@@ -37,6 +37,8 @@ class Life:
     """A budget has refused an LLM call of a framework."""
     is_llm_down: bool = False
     """The provider has failed the latest such call."""
+    has_called_llm: bool = False
+    """It counts for the width of its chain."""
     has_failed: bool = False
     is_over: bool = False
     rest: "Scope | None" = None
@@ -49,7 +51,7 @@ class Scope:
     """By `time.monotonic`. Without it, the handler's calls keep their own deadlines."""
     traceparent: str | None = None
     tracestate: str | None = None
-    """It names the account, if there is one."""
+    """It names the account and the chain, if there are any."""
     sender: str | None = None
     is_reaction: bool = False
     """The handler reacts to an event, so nobody waits for it."""

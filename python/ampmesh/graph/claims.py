@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from ..connection.connection import Connection
+from ..protocol.chain import Chain, begin_chain, parse_chain
 from ..protocol.wire import Message
 
 Status = Literal["hypothesis", "fact", "disputed", "contested", "retracted"]
@@ -38,7 +39,15 @@ def to_claim(known: Message) -> Claim:
     details = {name: body.get(name) for name in ("subject", "predicate", "value")}
     head = {name: known[name] for name in ("id", "author", "status", "support", "dispute")}
     optional: Message = {name: known.get(name) for name in ("lacks", "similarity", "score")}
-    return Claim(text=body["text"], **head, **details, **optional)
+    claim = Claim(text=body["text"], **head, **details, **optional)
+    if "chain" in body:
+        # It is no field, so programs do not see it.
+        object.__setattr__(claim, "_chain", body["chain"])
+    return claim
+
+
+def chain_of_claim(claim: Claim) -> Chain:
+    return parse_chain(getattr(claim, "_chain", None)) or begin_chain(claim.id)
 
 
 def note_if_expiring(connection: Connection, known: Message) -> None:

@@ -1,0 +1,35 @@
+"""Passes a handler's chain on to the events that it causes, as client/define/chains.ts does."""
+
+import itertools
+
+from ..protocol.chain import Chain, begin_chain, parse_chain, read_chain
+from .scope import Scope, read_scope
+
+# A call with such a delay is scheduled work, such as a job that submits itself each minute.
+SCHEDULED_SECONDS = 1
+
+_submitted = itertools.count()
+
+
+def describe_next_event(agent: str, field: str = "chain") -> dict[str, str]:
+    """The field for an event that the running handler causes. Outside a chain there is none."""
+    scope = read_scope()
+    chain = read_chain(scope.tracestate) if scope else None
+    return {field: str(chain.extend(agent))} if chain else {}
+
+
+def chain_of_event(carried: object, id: str) -> Chain:
+    """`id` identifies the event, in case it carries no chain."""
+    return parse_chain(carried) or begin_chain(id)
+
+
+def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: float | None) -> Chain | None:
+    """An awaited call stays in its caller's chain. A submitted one is an event."""
+    chain = read_chain(scope.tracestate) if scope else None
+    if not is_submitted:
+        return chain
+    if scope is None or (delay or 0) >= SCHEDULED_SECONDS:
+        return None
+
+    # Its worker cannot tell it from an awaited call, so the sender begins the chain.
+    return chain.extend(agent) if chain else begin_chain(f"{scope.traceparent} {next(_submitted)}")

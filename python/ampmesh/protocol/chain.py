@@ -1,0 +1,59 @@
+"""One event and all that follows from it. protocol/calls/chain.ts describes the text that events and work carry."""
+
+import hashlib
+import re
+from dataclasses import dataclass
+
+FEATURE = "chains"
+CHAIN_MARK = "amp/chain"
+ENTRY_START = "ampmesh-chain="
+FORM = re.compile(r"[0-9a-f]{16}/\d{1,9}(/[\w.~-]{1,24}){0,6}", re.ASCII)
+CIRCLE_MAX = 6
+DEPTH_MAX = 999_999_999
+TRACESTATE_LENGTH_MAX = 512
+
+
+@dataclass(frozen=True)
+class Chain:
+    id: str
+    depth: int = 1
+    circle: tuple[str, ...] = ()
+    """The agents that have caused the latest events, each once, the latest last."""
+
+    def __str__(self) -> str:
+        return "/".join([self.id, str(self.depth), *self.circle])
+
+    def extend(self, agent: str) -> "Chain":
+        """The chain of an event that this agent causes. Those before its previous turn are not part of its circle."""
+        name = re.sub(r"[^\w.~-]", "_", agent, flags=re.ASCII)[:24]
+        since = self.circle[self.circle.index(name) + 1 :] if name in self.circle else self.circle
+        return Chain(self.id, min(self.depth + 1, DEPTH_MAX), (*since, name)[-CIRCLE_MAX:])
+
+
+def begin_chain(event: str) -> Chain:
+    """`event` identifies the first event, so all who react to it agree on the chain's id."""
+    return Chain(hashlib.sha256(event.encode(errors="replace")).hexdigest()[:16])
+
+
+def parse_chain(text: object) -> Chain | None:
+    if not isinstance(text, str) or not FORM.fullmatch(text):
+        return None
+    id, depth, *circle = text.split("/")
+    return Chain(id, int(depth), tuple(circle))
+
+
+def read_chain(tracestate: str | None) -> Chain | None:
+    entries = (one.strip() for one in (tracestate or "").split(","))
+    return parse_chain(next((one.removeprefix(ENTRY_START) for one in entries if one.startswith(ENTRY_START)), None))
+
+
+def write_chain(chain: Chain | None, tracestate: str | None) -> str | None:
+    """Replaces or removes the entry. If it does not fit beside the others, the chain ends here."""
+    rest = tracestate
+    if isinstance(tracestate, str) and ENTRY_START in tracestate:
+        rest = ",".join(one for one in tracestate.split(",") if not one.strip().startswith(ENTRY_START)) or None
+    if chain is None:
+        return rest
+
+    whole = f"{f'{rest},' if rest else ''}{ENTRY_START}{chain}"
+    return whole if len(whole) <= TRACESTATE_LENGTH_MAX else rest

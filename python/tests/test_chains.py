@@ -1,0 +1,141 @@
+"""Loops of reactions, in virtual time. test/chains has the same cases for TypeScript."""
+
+import asyncio
+import itertools
+import json
+import random
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ampmesh import Agent, AmpError, Skill, State, Topic
+from ampmesh.protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
+from ampmesh.testing import Mesh
+
+TEXTS = json.loads((Path(__file__).parents[2] / "test/chains/texts.json").read_text(encoding="utf-8"))
+KINDS = ["topic", "claim", "belief", "trace", "submit"]
+Member = tuple[str, str]
+"""A name, and the kind of event that wakes it."""
+
+in_mesh = pytest.mark.mesh(nodes=2, seed=1, timeout=100_000)
+_events = itertools.count()
+
+
+class Provider:
+    def __init__(self, mesh: Mesh, seconds: float) -> None:
+        self.calls = 0
+        self._seconds = seconds
+        mesh.llm = self.answer
+
+    async def answer(self, _: str) -> str:
+        self.calls += 1
+        return await asyncio.sleep(self._seconds, "draft")
+
+
+def inbox_of(name: str) -> Skill[str, str]:
+    return Skill(name, f"Works for {name}", state=State(name))
+
+
+async def wake(agent: Agent, member: Member) -> None:
+    name, kind = member
+    text = f"{name} {next(_events)}"
+    if kind == "topic":
+        await agent.publish(Topic(name), text)
+    elif kind == "claim":
+        await agent.graph.claim(text)
+    elif kind == "belief":
+        await agent.graph.set("report", name, text)
+    elif kind == "trace":
+        await agent.traces.deposit(f"{name}/draft")
+    else:
+        await agent.submit(inbox_of(name), text, key="report")
+
+
+def make_member(agent: Agent, member: Member, following: Member) -> Agent:
+    name, kind = member
+
+    async def react(event: Any) -> str:
+        if kind != "claim" or event.text.startswith(f"{name} "):
+            # In a test mesh, a reaction that meets a spent budget would fail the test.
+            with suppress(AmpError):
+                await agent.llm(name)
+                await wake(agent, following)
+        return "is done"
+
+    registrations: dict[str, Callable[[], Callable[[Callable[[Any], Awaitable[str]]], object]]] = {
+        "topic": lambda: agent.on_topic(Topic(name)),
+        "claim": lambda: agent.on_claim,
+        "belief": lambda: agent.on_belief(name),
+        "trace": lambda: agent.on_trace(f"{name}/"),
+        "submit": lambda: agent.skill(inbox_of(name)),
+    }
+    registrations[kind]()(react)
+    return agent
+
+
+async def start_circle(mesh: Mesh, seed: int, prefix: str, budget: Any) -> tuple[list[Member], Provider, float]:
+    chance = random.Random(seed)
+    kinds = [KINDS[seed % len(KINDS)], *chance.choices(KINDS, k=chance.randint(1, 4))]
+    members = [(f"{prefix}{seed}-{at}", kind) for at, kind in enumerate(kinds)]
+    pairs = zip(members, [*members[1:], members[0]], strict=True)
+    seconds = chance.choice([0.1, 1, 4, 30])
+
+    provider = Provider(mesh, seconds)
+    await mesh.start(*(make_member(Agent(one[0], budget=budget), one, following) for one, following in pairs))
+    return members, provider, seconds
+
+
+def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
+    first = Chain("0123456789abcdef")
+    assert all(str(begin_chain(event)) == text for event, text in TEXTS["begun"])
+    assert all(parse_chain(text) is None for text in TEXTS["unreadable"])
+    for before, agent, after in TEXTS["extended"]:
+        chain = parse_chain(before)
+        assert chain and str(chain.extend(agent)) == after
+    for before, after in TEXTS["written"]:
+        assert (write_chain(first, before), read_chain(after)) == (after, first)
+
+
+@in_mesh
+@pytest.mark.parametrize("seed", range(5))
+async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed: int) -> None:
+    members, provider, seconds = await start_circle(mesh, seed, "free", None)
+    await wake(mesh.user, members[0])
+    for _ in range(200):
+        if provider.calls >= 21:
+            break
+        await asyncio.sleep(seconds / 2 + 0.2)
+
+    assert f"The reactions of {', '.join(name for name, _ in members)} keep" in caplog.text
+
+
+@in_mesh
+@pytest.mark.parametrize("seed", range(5))
+async def test_a_circle_stops_at_its_budget_and_the_next_one_runs(mesh: Mesh, seed: int) -> None:
+    members, provider, seconds = await start_circle(mesh, seed, "bound", {"calls": 2, "per": "chain"})
+    for count in (1, 2):
+        await wake(mesh.user, members[0])
+        await asyncio.sleep((2 * len(members) + 2) * (seconds + 2))
+        assert provider.calls == count * 2 * len(members)
+
+
+@in_mesh
+async def test_a_loop_that_doubles_warns_early(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+    provider, member = Provider(mesh, 10), ("all", "topic")
+    await mesh.start(*(make_member(Agent(name), member, member) for name in ("ann", "ben", "cy")))
+    await wake(mesh.user, member)
+    await asyncio.sleep(35)
+    assert (provider.calls, "in a loop" in caplog.text) == (45, True)
+
+
+@in_mesh
+async def test_separate_events_cause_no_warning(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+    provider, member = Provider(mesh, 0.1), ("reader", "topic")
+    await mesh.start(make_member(Agent("reader"), member, ("nobody", "topic")))
+    for _ in range(110):
+        await wake(mesh.user, member)
+    await asyncio.sleep(5)
+    assert (provider.calls, "in a loop" in caplog.text) == (110, False)
