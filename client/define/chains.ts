@@ -41,8 +41,9 @@ export function chainOfCall(
 ): Chain | undefined {
   const chain = readChain(scope?.tracestate);
   if (!isSubmitted) return chain;
-  if (scope === undefined || delayMs >= scheduledMs) return undefined;
+  if (scope === undefined) return undefined;
+  if (chain !== undefined && delayMs < scheduledMs) return extendChain(chain, agent);
 
   // Its worker cannot tell it from an awaited call, so the sender begins the chain.
-  return chain ? extendChain(chain, agent) : beginChain(`${scope.traceparent} ${++submittedCount}`);
+  return beginChain(`${scope.traceparent} ${++submittedCount}`);
 }

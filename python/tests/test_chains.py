@@ -17,6 +17,7 @@ from ampmesh.testing import Mesh
 
 TEXTS = json.loads((Path(__file__).parents[2] / "test/chains/texts.json").read_text(encoding="utf-8"))
 KINDS = ["topic", "claim", "belief", "trace", "submit"]
+BEGIN = Skill("begin", "Wakes the first member")
 Member = tuple[str, str]
 """A name, and the kind of event that wakes it."""
 
@@ -84,7 +85,14 @@ async def start_circle(mesh: Mesh, seed: int, prefix: str, budget: Any) -> tuple
     seconds = chance.choice([0.1, 1, 4, 30])
 
     provider = Provider(mesh, seconds)
-    await mesh.start(*(make_member(Agent(one[0], budget=budget), one, following) for one, following in pairs))
+    desk = Agent("desk")
+
+    @desk.skill(BEGIN)
+    async def begin(_: str) -> str:
+        await wake(desk, members[0])
+        return "has begun"
+
+    await mesh.start(desk, *(make_member(Agent(one[0], budget=budget), one, following) for one, following in pairs))
     return members, provider, seconds
 
 
@@ -103,7 +111,7 @@ def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
 @pytest.mark.parametrize("seed", range(5))
 async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "free", None)
-    await wake(mesh.user, members[0])
+    await mesh.user.call(BEGIN, "")
     for _ in range(200):
         if provider.calls >= 21:
             break
@@ -117,7 +125,7 @@ async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed
 async def test_a_circle_stops_at_its_budget_and_the_next_one_runs(mesh: Mesh, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "bound", {"calls": 2, "per": "chain"})
     for count in (1, 2):
-        await wake(mesh.user, members[0])
+        await mesh.user.call(BEGIN, "")
         await asyncio.sleep((2 * len(members) + 2) * (seconds + 2))
         assert provider.calls == count * 2 * len(members)
 

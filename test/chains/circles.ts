@@ -13,6 +13,7 @@ export interface Member {
 }
 
 const rewrite = defineSkill({ name: 'rewrite', description: 'Rewrites a draft' });
+export const begin = defineSkill({ name: 'begin', description: 'Wakes the first member' });
 const inboxOf = (name: string) => defineSkill({ name, description: `Works for ${name}`, state: { name } });
 let eventCount = 0;
 
@@ -56,12 +57,15 @@ export function defineMember(
   return defineAgent({ name, ...handlers[kind], ...(budget && { budget }) });
 }
 
-/** Each member calls the LLM, and then wakes the next. */
+/** Each member calls the LLM, and then wakes the next. A call of `begin` wakes the first. */
 export function defineCircle(
   members: readonly Member[],
   budget?: AgentDefinition['budget'],
 ): AgentDefinition[] {
-  const skills = [rewrite.handle((text, self) => self.llm(text))];
+  const skills = [
+    rewrite.handle((text, self) => self.llm(text)),
+    begin.handle((_, self) => wake(self, members[0]!).then(() => 'begun')),
+  ];
   const circle = members.map((member, at) => {
     async function act(self: Self): Promise<void> {
       await (member.delegates ? self.call(rewrite, member.name) : self.llm(member.name));

@@ -5,7 +5,7 @@ import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { isLong } from '../tiers.ts';
-import { defineCircle, defineMember, eventKinds, type Member, wake } from './circles.ts';
+import { begin, defineCircle, defineMember, eventKinds, type Member, wake } from './circles.ts';
 
 interface Seen {
   calls: number;
@@ -45,7 +45,7 @@ const circles = Array.from({ length: isLong ? 100 : 5 }, (_, seed) => {
 test.for(circles)('a circle of $kinds with calls of $llmMs ms warns', async ({ members, llmMs }) => {
   const { warnings } = await observe(llmMs, async (mesh, seen) => {
     await mesh.start(...defineCircle(members));
-    await wake(mesh.user, members[0]!);
+    await mesh.user.call(begin, '');
     await mesh.until(() => seen.calls >= 30, 40 * (llmMs + 3_000));
   });
 
@@ -68,7 +68,7 @@ test.for(circles)(
     const { warnings } = await observe(llmMs, async (mesh, seen) => {
       await mesh.start(...defineCircle(members, { calls: 3, per: 'chain' }));
       for (const round of [1, 2]) {
-        await wake(mesh.user, members[0]!);
+        await mesh.user.call(begin, '');
         await mesh.sleep((expected + 3) * (llmMs + 2_000));
         expect(seen.calls).toBe(round * expected);
       }
@@ -155,14 +155,14 @@ test('a job that submits itself for the next minute begins a new chain, and its 
     await self.submit(poll, '', { key: 'news', delayMs: 60_000 });
     return 'done';
   });
-  const begin = defineTopic('begin');
-  const topics = [begin.handle((_, self) => self.submit(poll, '', { key: 'news' }))];
+  const news = defineTopic('news');
+  const topics = [news.handle((_, self) => self.submit(poll, '', { key: 'news' }))];
 
   const seen = await observe(100, async (mesh, { warnings }) => {
     await mesh.start(
       defineAgent({ name: 'poller', skills: [handler], topics, budget: { calls: 1, per: 'chain' } }),
     );
-    await mesh.user.publish(begin, '');
+    await mesh.user.publish(news, '');
     await mesh.sleep(3.5 * 60_000);
     expect(warnings).toEqual([]);
   });

@@ -28,8 +28,10 @@ def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: fl
     chain = read_chain(scope.tracestate) if scope else None
     if not is_submitted:
         return chain
-    if scope is None or (delay or 0) >= SCHEDULED_SECONDS:
+    if scope is None:
         return None
+    if chain and (delay or 0) < SCHEDULED_SECONDS:
+        return chain.extend(agent)
 
     # Its worker cannot tell it from an awaited call, so the sender begins the chain.
-    return chain.extend(agent) if chain else begin_chain(f"{scope.traceparent} {next(_submitted)}")
+    return begin_chain(f"{scope.traceparent} {next(_submitted)}")
