@@ -129,9 +129,10 @@ test('a reaction that hands out thirty tasks, and has each result revised twice,
         await self.llm('Plan.');
         for (let at = 0; at < 30; at++) await self.publish(tasks!, '');
       }),
-      results!.handle((text, self) =>
-        self.llm('Review.').then(() => text.length < 3 && self.publish(tasks!, text)),
-      ),
+      results!.handle(async (text, self) => {
+        await self.llm('Review.');
+        if (text.length < 3) await self.publish(tasks!, text);
+      }),
     ],
   });
   const work = tasks!.handle((text, self) =>

@@ -128,7 +128,7 @@ test.each([
 test('a trace is dated by the latest deposit of its kind', () => {
   const { view, deposit } = createField();
   for (const more of [{ at: 20 }, { at: 10, by: 'ben' }, { at: 30, kind: 'wet' }]) deposit(more);
-  expect(view.sense('hall', 30).map((trace) => view.depositedAt(trace))).toEqual([20, 30]);
+  expect(view.sense('hall', 30).map((trace) => view.findLatestDeposit(trace).at)).toEqual([20, 30]);
 });
 
 test('a custom rule replaces the fading, and never gets a negative age', () => {
