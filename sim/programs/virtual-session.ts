@@ -133,7 +133,8 @@ export class VirtualSession {
         seq,
         features: this.#init.features && [
           ...this.#init.features,
-          ...peer.agents.listJoinFeatures(agent, this.#join.features),
+          // Tests also simulate the nodes of earlier releases, which lack this method.
+          ...(peer.agents.listJoinFeatures?.(agent, this.#join.features) ?? []),
         ],
       }),
     );
