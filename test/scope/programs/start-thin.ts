@@ -19,6 +19,9 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   const callbacks = new Map<string, Frame>();
   const { signal: stopped } = new AbortController();
 
+  /** The handlers whose LLM call is under way. */
+  const thinking = new WeakSet<HandlerContext>();
+
   /** The methods that the interpreter uses. Each names its handler in `within`. */
   function selfIn(context: HandlerContext): Self {
     let thought: Promise<unknown> = Promise.resolve();
@@ -40,7 +43,10 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
 
     async function think(prompt: string): Promise<void> {
       await ask('think');
-      const { tokens } = await answer({ prompt, signal: context.signal });
+      thinking.add(context);
+      const { tokens } = await answer({ prompt, signal: context.signal }).finally(() =>
+        thinking.delete(context),
+      );
       await ask('endThought', { spent: { tokens } });
     }
 
@@ -95,6 +101,17 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
       for await (const item of output) await context.call('emit', { item });
     };
   }
+
+  // A reply with an error would say that the LLM call has failed, although another branch has.
+  for (const [key, handler] of Object.entries(handlers))
+    handlers[key] = async (value, context) => {
+      try {
+        return await handler(value, context);
+      } catch (error) {
+        if (thinking.has(context)) await Promise.allSettled([context.call('endThought', {})]);
+        throw error;
+      }
+    };
 
   const skills = served.map(({ skill: { name, description, stream, idempotent, llm } }) => ({
     name,
