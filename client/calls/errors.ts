@@ -84,8 +84,11 @@ export function failureOf(
 ): AmpError {
   const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
-  const todo =
-    machine === undefined ? advice[kind] : 'Check that machine, or start a replica on another one.';
+  const lacksUser = kind === 'denied' && message.includes('`user`');
+  const usual = lacksUser
+    ? 'Name the user with `user` or `--user`, as docs/frameworks.md shows.'
+    : advice[kind];
+  const todo = machine === undefined ? usual : 'Check that machine, or start a replica on another one.';
   const facts = {
     outcome,
     kind,

@@ -45,9 +45,22 @@ const subscriber: AgentSubscriber = {
 
 function update(isRunning: boolean): void {
   const question = questions[answers.length];
-  if (question && !isRunning) show('question', question.metadata?.from, question.message ?? '');
+  if (question && !isRunning) {
+    if (question.metadata?.refusal) show('error', 'desk', question.metadata.refusal);
+    show('question', question.metadata?.from, question.message ?? '');
+  }
   send.disabled = isRunning;
   stop.disabled = !isRunning && question === undefined;
+}
+
+/** A question may want a number, a boolean or other JSON. If the text is none, the asker says so and asks again. */
+function readAnswer({ responseSchema }: Interrupt, text: string): unknown {
+  if (responseSchema?.type === 'string') return text;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
 }
 
 async function run(): Promise<void> {
@@ -66,7 +79,8 @@ form.onsubmit = async (event) => {
   input.value = '';
   show('own', user, content);
 
-  if (question) answers.push({ interruptId: question.id, status: 'resolved', payload: content });
+  if (question)
+    answers.push({ interruptId: question.id, status: 'resolved', payload: readAnswer(question, content) });
   else {
     messageId = crypto.randomUUID();
     agent.addMessage({ id: messageId, role: 'user', content });

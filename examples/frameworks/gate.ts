@@ -1,27 +1,40 @@
-// Each user may cause 20 LLM calls a day.
+// Each user may cause 20 LLM calls a day, and 8 in one turn.
 import { defineAgent, defineSkill, type Usage } from 'ampmesh';
+import * as z from 'zod';
 
 const usersFrom = ['web'];
-const state = { name: 'spending', initial: { calls: 0 } };
+const amount = z.object({ calls: z.int() });
 const advise = defineSkill({ name: 'advise', description: 'Gives travel advice' });
-const chat = defineSkill({ name: 'chat', description: 'Opens a turn', usersFrom });
-const spend = defineSkill({ name: 'spend', description: 'Runs a turn', state, usersFrom });
-
-const openTurn = chat.handle((text, self) => {
-  const today = new Date().toISOString().slice(0, 10);
-  return self.call(spend, text, { key: today });
+const chat = defineSkill({ name: 'chat', description: 'Runs a turn', usersFrom });
+const take = defineSkill({
+  name: 'take',
+  description: 'Takes LLM calls from a budget',
+  input: amount,
+  output: amount,
+  state: { name: 'allowance', initial: { left: 20 } },
+  usersFrom,
 });
 
-const runTurn = spend.handle(async (text, self, { state }) => {
-  const calls = 20 - state.calls;
-  if (calls <= 0) return 'You have used up today’s budget.';
+const taking = take.handle((wanted, _self, { state }) => {
+  const calls = Math.min(wanted.calls, state.left);
+  state.left -= calls;
+  return { calls };
+});
 
+const runTurn = chat.handle(async (text, self) => {
+  const key = new Date().toISOString().slice(0, 10);
+  const { calls } = await self.call(take, { calls: 8 }, { key });
+  if (calls === 0) return 'You have used up today’s budget.';
+
+  let unused = 0;
   const onUsage = (bill: Usage) => {
-    state.calls += bill.calls;
+    unused = calls - bill.calls;
   };
-  // A handler that throws would not store its state.
-  const answering = self.call(advise, text, { budget: { calls }, onUsage });
-  return answering.catch((error: Error) => `No answer: ${error.message}`);
+  try {
+    return await self.call(advise, text, { budget: { calls }, onUsage });
+  } finally {
+    await self.call(take, { calls: -unused }, { key });
+  }
 });
 
-export const gate = defineAgent({ name: 'gate', boundSelf: true, skills: [openTurn, runTurn] });
+export const gate = defineAgent({ name: 'gate', boundSelf: true, skills: [runTurn, taking] });

@@ -80,6 +80,22 @@ test('the reader of a stream can call back through a third agent', () =>
     expect(checked).toHaveLength(40);
   }));
 
+test('a second stream inside the loop gets a free place, or an error that names the paused one', () =>
+  inMesh(async (mesh) => {
+    async function walk(to: string): Promise<void> {
+      for await (const _ of mesh.user.stream(list, '', { to })) {
+        await Array.fromAsync(mesh.user.stream(list, '', { to, timeoutMs: 10_000 }));
+        break;
+      }
+    }
+    await mesh.start(
+      ...[1, 2].map((concurrency) => agent(`store${concurrency}`, listing(40), { concurrency })),
+    );
+
+    await walk('store2');
+    await expect(walk('store1')).rejects.toThrow('a paused stream holds the place');
+  }));
+
 test.each([
   { options: {}, callCount: 120, doneMin: 120, peak: 120 },
   { options: { concurrency: 2 }, callCount: 20, doneMin: 10, peak: 2 },

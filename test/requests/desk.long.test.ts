@@ -4,6 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +26,7 @@ const { DESK_PYTHON, DESK_MODEL_URL, DESK_SCREENSHOTS } = process.env;
 /** A whole turn takes nine calls. Like a real model, it varies its words. */
 function script({ system, text, results }: Asked): Move {
   const role = /You are the (\w+)/.exec(system)?.[1];
-  if (role === undefined) return { words: 'See the Forum.' };
+  if (role === undefined) return { words: 'See the Forum.', ...(text === 'slowly' && { wordMs: 20_000 }) };
 
   const use = (name: string, input: object) => ({
     words: `The ${role} is calling ${name} now. `,
@@ -212,17 +213,27 @@ test.each([
   const files = [adviser, gate].map((file) => join(folder, file));
   await Promise.all(files.map((file) => launchAgents(file, { AMPMESH_ENVIRONMENT: environment })));
 
-  async function ask(user: string): Promise<string> {
-    const body = { threadId: 't', runId: 'r', messages: [{ id: 'm', role: 'user', content: 'Rome' }] };
+  function post(user: string, content: string): Promise<Response> {
+    const body = { threadId: randomUUID(), runId: 'r', messages: [{ id: 'm', role: 'user', content }] };
     const route = `POST /skills/chat?protocol=ag-ui&user=${user}&environment=${environment}`;
-    return (await scene.call(0, route, body, { token: scene.tokens.web! })).text();
+    return scene.call(0, route, body, { token: scene.tokens.web! });
   }
+  const ask = async (user: string) => (await post(user, 'Rome')).text();
   const replies: string[] = [];
   for (let count = 0; count < 21; count++) replies.push(await ask('ada'));
 
   expect(replies[19]).toMatch(/"delta":"See [^}]*"subagentRunId"|"subagentRunId"[^}]*"delta":"See /);
   expect(replies[20]).toContain('used up today');
   expect(await ask('bob')).toContain('"result":"See the Forum."');
+
+  // Each stopped turn costs the eight calls that it took.
+  for (let count = 0; count < 3; count++) {
+    const before = provider.calls.length;
+    const response = await post('sam', 'slowly');
+    await until(() => provider.calls.length > before);
+    await response.body?.cancel();
+  }
+  expect(await ask('sam')).toContain('used up today');
   await Promise.all(files.map(kill));
 });
 

@@ -19,6 +19,7 @@ function open(mayEnter = true) {
   const serve = serveTraces({
     core: {
       clock: { nowMs: () => Date.now() },
+      clocks: { graphTimeMs: () => Date.now() },
       timers: {
         apply: (_: string, { dueAtMs }: { dueAtMs: number }, run: () => void) =>
           setTimeout(run, dueAtMs - Date.now()),
