@@ -9,7 +9,7 @@ const stop = document.querySelector<HTMLButtonElement>('#stop')!;
 
 const user = new URLSearchParams(location.search).get('user') ?? 'ada';
 // biome-ignore lint/suspicious/noDocumentCookie: the example has no login
-document.cookie = `user=${user}`;
+document.cookie = `user=${encodeURIComponent(user)}`;
 document.querySelector('#user')!.textContent = user;
 
 const agent = new HttpAgent({ url: '/chat' });

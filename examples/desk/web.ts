@@ -11,7 +11,7 @@ const entryPoints = [`${import.meta.dirname}/page.ts`];
 const script = buildSync({ entryPoints, bundle: true, format: 'esm', write: false }).outputFiles[0]!.text;
 
 /** A cookie stands in for your login. Never take the user from the browser's word in a real product. */
-const readUser = ({ headers }: IncomingMessage) => /\buser=(\w+)/.exec(headers.cookie ?? '')?.[1];
+const readUser = ({ headers }: IncomingMessage) => /(?:^|;\s*)user=([^;]+)/.exec(headers.cookie ?? '')?.[1];
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
   const { pathname, searchParams } = new URL(request.url!, NODE_URL);
@@ -30,7 +30,7 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
   const path = isStop ? `chat/calls/${encodeURIComponent(searchParams.get('message') ?? '')}` : 'chat';
   const query = new URLSearchParams({
     protocol: 'ag-ui',
-    user,
+    user: decodeURIComponent(user),
     ...(isStop && { key: searchParams.get('thread') ?? '' }),
   });
   const reply = await fetch(`${NODE_URL}/skills/${path}?${query}`, {

@@ -26,6 +26,8 @@ class Provider:
         """A stream waits for it after its first word."""
         self.may_finish.set()
         self.has_lost_client = asyncio.Event()
+        self.breaks_off = False
+        """A stream ends after its first word, as if that were all."""
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
@@ -47,6 +49,8 @@ class Provider:
         for event in events:
             data = event if isinstance(event, str) else json.dumps(event)
             writer.write(f"data: {data}\n\n".encode())
+            if WORDS[0] in data and self.breaks_off:
+                return
             if WORDS[0] not in data or self.may_finish.is_set():
                 continue
 

@@ -87,6 +87,12 @@ async def test_each_kind_of_call_is_billed_shown_limited_and_recorded(mesh: Mesh
             await mesh.user.call(front, every_kind, budget={"calls": 3})
         assert ("AMP-2102" in str(raised.value), len(desk.provider.requests)) == (True, 3)
 
+        desk.provider.breaks_off = True
+        with raises_code("AMP-1407") as raised:
+            await mesh.user.call(front, "chat stream")
+        assert "broke off" in str(raised.value)
+        desk.provider.breaks_off = False
+
         desk.provider.requests.clear()
         suspended = asyncio.Event()
         calling = asyncio.ensure_future(mesh.user.call(turn, every_kind, key="a", on_waiting=lambda _: suspended.set()))

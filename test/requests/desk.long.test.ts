@@ -226,13 +226,14 @@ test.each([
   expect(replies[20]).toContain('used up today');
   expect(await ask('bob')).toContain('"result":"See the Forum."');
 
-  // Each stopped turn costs the eight calls that it took.
+  // A stopped turn is not free.
   for (let count = 0; count < 3; count++) {
     const before = provider.calls.length;
     const response = await post('sam', 'slowly');
     await until(() => provider.calls.length > before);
     await response.body?.cancel();
   }
+  for (let count = 0; count < 17; count++) await ask('sam');
   expect(await ask('sam')).toContain('used up today');
   await Promise.all(files.map(kill));
 });

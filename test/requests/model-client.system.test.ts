@@ -17,6 +17,7 @@ const lookUp: Move = { words: 'I look it up. ', tool: { name: 'look', input: { t
 const provider = createProvider(({ text, results }) => {
   if (text === 'refused') return { words: 'The prompt is too long.', status: 400 };
   if (text === 'down') return { words: 'The key is wrong.', status: 401 };
+  if (text === 'broken') return { words: 'So far you have', breaksOff: true };
   if (text === 'slow') return { words: 'word '.repeat(1_000), wordMs: 100 };
   return results.length === 0 || text === 'loop' ? lookUp : { words: `It is ${results[0]}.` };
 });
@@ -103,6 +104,16 @@ describe.each(apis)('the AI SDK with the $api API (streamed: $isStreamed)', ({ a
     expect((await asking).result).toBe('cancelled');
     await until(() => provider.calls[0]!.isCut);
   });
+});
+
+test.for([
+  ['chat', true],
+  ['chat', false],
+  ['responses', true],
+] as const)('a stream of the %s API that breaks off is no answer (shared: %s)', async ([api, isShared]) => {
+  const access = isShared ? {} : { baseURL: providerUrl, apiKey: 'own' };
+  const { result, bill } = await ask(withAiSdk(api, true, access), 'broken');
+  expect([result, bill?.calls]).toEqual([expect.stringMatching(/^AMP-1407 /), 1]);
 });
 
 test('the agent’s own budget limits a framework too', async () => {

@@ -20,6 +20,8 @@ export interface Move {
   /** The time for each word. */
   readonly wordMs?: number;
   readonly status?: number;
+  /** A stream ends after its first word, as if that were all. */
+  readonly breaksOff?: boolean;
 }
 
 export interface ProviderCall extends Asked {
@@ -57,6 +59,7 @@ export function createProvider(script: (asked: Asked) => Move) {
       if (isWord) await sleep(move.wordMs ?? 5);
       if (body.stream)
         response.write(`${event.type ? `event: ${event.type}\n` : ''}data: ${JSON.stringify(event)}\n\n`);
+      if (isWord && move.breaksOff) return response.end();
     }
     call.isEnded = !call.isCut;
     return response.end(body.stream ? reply.end : JSON.stringify(reply.whole));
