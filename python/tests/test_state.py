@@ -173,7 +173,7 @@ async def test_delays_idempotency_keys_long_sleeps_trials_and_versions(mesh: Mes
     for once in "aabbcd":
         total = await call(add, Number(n=1), key="ada", idempotency_key=once)
     assert total.n == 4
-    assert next(newer._connection.workload.report("newer"))["failed"] > 0
+    assert next(one for one in newer._connection.workload.report("newer") if one["name"] == "add")["failed"] > 0
 
     assert await call(grow, "0", key="ada") == "[4, 0]"
     with pytest.raises(AmpError, match="version 2"):

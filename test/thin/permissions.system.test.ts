@@ -162,7 +162,7 @@ test('the quota of approvals counts for the real address, and a client that keep
   expect(await report()).toMatch(/approvals.*127\.0\.0\.7/);
 });
 
-test('the files of large inputs count for the real address', async () => {
+test('large inputs use none of the quota for files', async () => {
   await typescript({ name: 'scale', skills: [weigh.handle(() => 'heavy')] });
   const { call } = await thin({ name: 'uploader' }, {}, { localAddress: '127.0.0.8' });
   const upload = () =>
@@ -170,7 +170,8 @@ test('the files of large inputs count for the real address', async () => {
 
   let count = 0;
   while (count < 30 && (await upload()) === 'allowed') count += 1;
-  expect(await report()).toMatch(/files.*127\.0\.0\.8/);
+  expect(count).toBe(30);
+  expect(await report()).not.toContain('127.0.0.8');
 });
 
 test('a node without the library refuses the subprotocol', async () => {
