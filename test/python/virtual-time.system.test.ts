@@ -42,10 +42,20 @@ async function runPytest(...targets: string[]): Promise<void> {
   expect(ended.code, ended.stdout).toBeUndefined();
 }
 
-test.each(['auction', 'beliefs', 'checks', 'claims', 'endurance', 'handler_ends', 'thinking', 'topic_gaps'])(
-  'pytest passes test_%s.py',
-  (name) => runPytest(`test_${name}.py`),
-);
+test.each([
+  'auction',
+  'belief_faults',
+  'beliefs',
+  'chains',
+  'checks',
+  'claims',
+  'endurance',
+  'field_names',
+  'handler_ends',
+  'recovery',
+  'thinking',
+  'topic_gaps',
+])('pytest passes test_%s.py', (name) => runPytest(`test_${name}.py`));
 
 test.runIf(isGate).each(placesInGate)('pytest passes %s', (name) => runPytest(`test_places.py::${name}`));
 
