@@ -133,7 +133,8 @@ test('large values pass in both directions between this release and a node of 0.
   for (const [near, far] of [nodes, nodes.toReversed()]) {
     const listFiles = () => globSync('n0/blobs/*', { cwd: mesh.folder });
     const before = listFiles();
-    const [caller, serving] = [await start(user, near!), await start(worker, far!)];
+    const caller = await start(user, near!);
+    const serving = await start(worker, far!);
     await until(async () => (await caller.agent.listAgents([serving.did]))[0]?.capabilities.length === 2);
     await callInBurst(caller, 'typescript');
     expect(listFiles()).toEqual(before);

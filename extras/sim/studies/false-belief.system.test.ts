@@ -14,7 +14,8 @@ function run(checkShare: number) {
 }
 
 test('a team that only conforms adopts every false claim, and one that checks does not, for the same calls', () => {
-  const [conforming, checking] = [run(0), run(1)];
+  const conforming = run(0);
+  const checking = run(1);
 
   expect(conforming.metrics).toMatchObject({ falseBeliefs: 1, falseVoices: 1, llmCalls: 120 });
   expect(checking.metrics.llmCalls).toBe(120);

@@ -8,7 +8,8 @@ const tokensPerCall = 40;
 const turnMs = 4_000;
 
 const questions = Array.from({ length: settings.questions }, (_, at) => {
-  const [a, b] = [23 + at, 47 + 2 * at];
+  const a = 23 + at;
+  const b = 47 + 2 * at;
   return { subject: `${a} times ${b}`, right: a * b, wrong: a * b + 10 };
 });
 type Question = (typeof questions)[number];

@@ -145,7 +145,8 @@ test.each([false, true])(
 );
 
 test('after a sleep, and behind a NAT, an unanswered ping starts a dial', () => {
-  const [woken, hidden] = [watchOne(), watchOne({ isHidden: true })];
+  const woken = watchOne();
+  const hidden = watchOne({ isHidden: true });
   for (const { open } of [woken, hidden]) open('outbound');
   woken.doubtAll();
   woken.runFor(2);
