@@ -1,4 +1,4 @@
-/** Three machines of release 0.10.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
+/** Three machines of release 0.11.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -21,12 +21,12 @@ const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.10.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
+test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const old = unpackRelease('0.10.0', join(mesh.folder, 'old'));
+  const old = unpackRelease('0.11.0', join(mesh.folder, 'old'));
   const commands = machines.map(() => old);
   for (const command of commands) await mesh.start({ command });
 
@@ -70,7 +70,7 @@ test('a cluster of 0.10.0 is upgraded node by node and one node goes back, and n
   }
   await Promise.all(machines.map(startClerk));
 
-  const oldClient = { client: join(mesh.folder, 'old/client/index.ts') };
+  const oldClient = { client: join(mesh.folder, 'old/client.ts') };
   const workers = await Promise.all([
     startProgram('old-worker', mesh.nodes[1]!, oldClient),
     startProgram('new-worker', mesh.nodes[2]!),
@@ -155,7 +155,7 @@ test('a cluster of 0.10.0 is upgraded node by node and one node goes back, and n
     changed = Promise.withResolvers();
     await untilAllAdvance();
     expect(JSON.parse(await run(at, 'doctor', '--peers', '2', '--json'))).toMatchObject({
-      release: command === old ? '0.10.0' : readPackageInfo().version,
+      release: command === old ? '0.11.0' : readPackageInfo().version,
       toleratedLosses: { queues: 1 },
     });
   }

@@ -22,7 +22,7 @@ const voters = ['scout-0', 'scout-1', 'scout-2', 'scout-3', 'scout-4'] as const;
 export async function startTeamwork(nodes: readonly Address[], oldRelease: string) {
   const readers = await Promise.all([
     startScout(voters[0], nodes[0]!, fromRoot('client.ts')),
-    startScout(voters[1], nodes[1]!, join(oldRelease, 'client/index.ts')),
+    startScout(voters[1], nodes[1]!, join(oldRelease, 'client.ts')),
     startScout(voters[2], nodes[2]!, fromRoot('client.ts')),
   ]);
   const scouts = [
