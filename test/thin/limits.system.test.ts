@@ -20,6 +20,9 @@ let canary: JoinedThin;
 const skillOf = (name: string) => ({ name, description: `Can ${name} an order`, readOnly: true });
 const thin = (name: string, more: Frame = {}, handlers: ThinHandlers = {}) =>
   joinThin({ url: node.agentUrl, token: node.agentToken }, { name, ...more }, handlers);
+/** A node gives no calls to an agent that has stopped answering pings. This one never answers them, so it gets all. */
+const thinWithoutPongs = (name: string, more: Frame, handlers: ThinHandlers = {}) =>
+  joinThin({ url: node.agentUrl, token: node.agentToken }, { name, ...more }, handlers, { autoPong: false });
 const never = () => new Promise(() => undefined);
 const liveMiB = async () => (await measureNode(node, join(mesh.folder, 'n0'))).liveBytes / 2 ** 20;
 const listErrors = ({ client }: JoinedThin) =>
@@ -138,7 +141,7 @@ test("citing another agent's call neither answers, cancels nor joins it", async 
 
 test('a worker that stops reading makes its node hold a bounded amount, and its callers are refused', async () => {
   const hoard = defineSkill(skillOf('hoard'));
-  const agent = await thin('deaf', { skills: [skillOf('hoard')] });
+  const agent = await thinWithoutPongs('deaf', { skills: [skillOf('hoard')] });
   agent.socket.pause();
   const before = await liveMiB();
 
@@ -175,7 +178,11 @@ test('a requester that stops reading is disconnected', async () => {
 
 test('a burst of large calls does not disconnect a worker that reads', async () => {
   const size = defineSkill(skillOf('size'));
-  const agent = await thin('sizer', { skills: [skillOf('size')] }, { size: (text) => `${text.length}` });
+  const agent = await thinWithoutPongs(
+    'sizer',
+    { skills: [skillOf('size')] },
+    { size: (text) => `${text.length}` },
+  );
   agent.socket.pause();
   const before = await liveMiB();
   const calls = Array.from({ length: 15 }, (_, at) => sender.call(size, `${at % 10}`.repeat(900_000)));
