@@ -50,6 +50,30 @@ afterAll(async () => {
 const callOf = (method: string, value?: unknown, more?: Frame) =>
   JSON.stringify({ type: 'call', id: 'bad', method, value, ...more });
 
+// This runs first, because the other tests leave tens of MiB that the node frees only later.
+test('agents that vanish leave their libraries to the garbage collector', async () => {
+  async function round(name: string): Promise<void> {
+    let resume: string | undefined;
+    for (let at = 0; at < 60; at += 1) {
+      const agent = await thin(name, {
+        resume,
+        skills: [skillOf('vanish')],
+        topics: ['news'],
+        traces: ['dock/'],
+      });
+      resume = agent.welcome.resume;
+      await agent.call('think');
+      agent.socket.terminate();
+    }
+  }
+
+  await round('warm');
+  const before = await liveMiB();
+  await round('ghost');
+  // The node may still be closing the last connections.
+  await expect.poll(async () => (await liveMiB()) - before, { timeout: 10_000 }).toBeLessThan(3);
+});
+
 test('each bad frame gets an error with its code, and the connection survives', async () => {
   const cases: readonly [code: string, frame: string | Buffer][] = [
     ['AMP-1001', 'hello'],
@@ -208,25 +232,3 @@ test.each([false, true])(
     });
   },
 );
-
-test('agents that vanish leave their libraries to the garbage collector', async () => {
-  async function round(name: string): Promise<void> {
-    let resume: string | undefined;
-    for (let at = 0; at < 60; at += 1) {
-      const agent = await thin(name, {
-        resume,
-        skills: [skillOf('vanish')],
-        topics: ['news'],
-        traces: ['dock/'],
-      });
-      resume = agent.welcome.resume;
-      await agent.call('think');
-      agent.socket.terminate();
-    }
-  }
-
-  await round('warm');
-  const before = await liveMiB();
-  await round('ghost');
-  expect((await liveMiB()) - before).toBeLessThan(3);
-});
