@@ -112,7 +112,8 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
   test('a path that drops large packets gives way to a relay, and `doctor` names the cure', async () => {
     const { add } = await openNetwork();
     await add('relay');
-    const [east, west] = [await add('east'), await add('west')];
+    const east = await add('east');
+    const west = await add('west');
     const [call] = await startCallers(east, west);
     for (const [at, { host }] of [west, east].entries())
       host.sh(`nft 'add table ip hole; add chain ip hole in { type filter hook prerouting priority -300; }

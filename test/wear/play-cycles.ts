@@ -58,7 +58,8 @@ export async function playCycles({ cycles, language, settings, jumpsMs }: WearIn
     return mesh.sampleAll();
   }
 
-  const [before, after] = [await playRound(1), await playRound(3)];
+  const before = await playRound(1);
+  const after = await playRound(3);
   for (const [name, { totals, entries }] of after) {
     const earlier = before.get(name)!;
     const growth = Object.entries(totals).map(([key, value]) => [key, value - earlier.totals[key]!] as const);
