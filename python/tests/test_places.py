@@ -189,6 +189,20 @@ async def test_no_durable_call_is_lost_in_an_upgrade(mesh: Mesh) -> None:
     assert (await ending)[0] == {"ok": 80}
 
 
+async def test_a_voter_that_begins_to_drain_after_the_invitation_still_casts_its_ballot(mesh: Mesh) -> None:
+    judge = Agent("judge")
+    judge.on_ballot(lambda _: "yes")
+    await mesh.start(judge)
+
+    def drain_after_invitation(message: dict[str, Any]) -> None:
+        if message["type"] == "invite":
+            asyncio.get_running_loop().call_soon(connection.workload.draining.set)
+
+    connection = judge._connection
+    connection.listeners.add(drain_after_invitation)
+    assert (await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge"])).outcome == "yes"
+
+
 async def test_an_idle_replica_retires_at_once(mesh: Mesh) -> None:
     await mesh.start(worker := Pool().make("w"))
     await mesh.user.call(report, "0")

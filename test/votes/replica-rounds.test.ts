@@ -57,3 +57,29 @@ test('a replica that is silent until the deadline is replaced once, for half of 
 test('a replica that dissents is not replaced', async () => {
   expect(await vote(['no', 'yes'])).toMatchObject({ outcome: 'undecided', left: ['yes'] });
 });
+
+test('a voter that begins to stop after it has accepted the invitation still casts its ballot', async () => {
+  const { outcome, ms } = await playMesh({ nodes: 1 }, async (mesh) => {
+    mesh.boot(0);
+    const busyJudge = defineAgent({
+      name: 'judge',
+      onBallot: () => 'yes',
+      async onMessage({ type }) {
+        if (type !== 'invite') return;
+        await sleep(0);
+        void judge.stop(60_000);
+        await sleep(50_000);
+      },
+    });
+    const judge = await mesh.start(busyJudge, 0);
+    const chair = await mesh.start(defineAgent({ name: 'chair' }), 0);
+    await sleep(1_000);
+
+    const startedAt = Date.now();
+    const result = await chair.decide({ question: 'Restart?', options: ['yes', 'no'], voters: ['judge'] });
+    return { outcome: result.outcome, ms: Date.now() - startedAt };
+  });
+
+  expect(outcome).toBe('yes');
+  expect(ms).toBeLessThan(1_000);
+});
