@@ -6,11 +6,13 @@ import {
   formatChain,
   parseChain,
   readChain,
+  writeChain,
 } from '../../protocol/calls/index.ts';
-import type { Scope } from './scope.ts';
+import type { TaskChains } from '../queue/index.ts';
+import { endScope, neverAborted, openScope, readScope, runInScope, type Scope } from './scope.ts';
 import type { GraphClaim } from './types.ts';
 
-/** A call with such a delay is scheduled work, such as a job that submits itself each minute. */
+/** A call or a task with such a delay is scheduled work, such as a job that submits itself each minute. */
 const scheduledMs = 1_000;
 
 const claimChains = new WeakMap<GraphClaim, unknown>();
@@ -46,4 +48,24 @@ export function chainOfCall(
 
   // Its worker cannot tell it from an awaited call, so the sender begins the chain.
   return beginChain(`${scope.traceparent} ${++submittedCount}`);
+}
+
+/** A task of a queue is an event. Its worker gets a scope that holds only the chain. */
+export function openTaskChains(agent: string): TaskChains {
+  return {
+    describeNext: (delayMs = 0) =>
+      delayMs < scheduledMs ? describeNextEvent(readScope(), agent) : undefined,
+    async run(queue, { id, chain }, work) {
+      // A handler that serves a queue keeps its own deadline and account.
+      if (readScope() !== undefined) return work();
+
+      const tracestate = writeChain(chainOfEvent(chain, `${queue} ${id}`), undefined);
+      const scope = openScope({ signal: neverAborted(), traceparent: undefined, tracestate });
+      try {
+        return await runInScope(scope, work);
+      } finally {
+        endScope(scope, false);
+      }
+    },
+  };
 }

@@ -15,12 +15,14 @@ import { maskSecrets } from '../mask-secrets.ts';
 import { type CheckpointInit, whileKeepingState } from './durable-state.ts';
 import type { QueueLink } from './queue-link.ts';
 import type { QueuedTask, ServeQueueInit, SuspendTerms } from './queue-types.ts';
+import type { TaskChains } from './task-chains.ts';
 
 export type TaskReport<Verb extends ReportVerb = ReportVerb> = QueueWith<Verb>['tasks'][number];
 
 export interface AttemptParts<Value, State> extends Omit<ServeQueueInit, 'onProblem'> {
   readonly link: QueueLink;
   readonly work: (task: QueuedTask<Value, State>) => unknown;
+  readonly chains: TaskChains | undefined;
   readonly report: <Verb extends ReportVerb>(verb: Verb, said: TaskReport<Verb>) => Promise<ReportAnswer>;
   /** The work has ended; its report may still be on its way. */
   readonly onWorked: () => void;
@@ -140,7 +142,7 @@ export class Attempt<Value, State> {
   }
 
   async #work(): Promise<unknown> {
-    const { link, work, checkpointMs: everyMs, onProblem } = this.#parts;
+    const { link, work, chains, checkpointMs: everyMs, onProblem } = this.#parts;
     const {
       id,
       owner,
@@ -221,9 +223,13 @@ export class Attempt<Value, State> {
       return result;
     }
     const save = (state: State, init: CheckpointInit) => this.#save(state, init);
-    return whileKeepingState({ first, save, everyMs, onProblem }, (kept) =>
-      Promise.race([work(Object.assign(kept, task)), this.#outcome.promise]),
-    );
+    return whileKeepingState({ first, save, everyMs, onProblem }, (kept) => {
+      const run = () => work(Object.assign(kept, task));
+      return Promise.race([
+        chains ? chains.run(link.name!, this.#claimed, run) : run(),
+        this.#outcome.promise,
+      ]);
+    });
   }
 
   async #save(state: State, { label, files }: CheckpointInit): Promise<void> {

@@ -13,3 +13,4 @@ export type {
   SuspendTerms,
 } from './queue-types.ts';
 export { serveQueue } from './serve-queue.ts';
+export { setTaskChains, type TaskChains } from './task-chains.ts';

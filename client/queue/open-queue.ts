@@ -2,6 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import {
   isMeshQueue,
+  isStateQueue,
   type QueueVerb,
   type QueueWith,
   queueLimits,
@@ -16,6 +17,9 @@ import { createBatches } from './batches.ts';
 import { type QueueAgent, type QueueInit, QueueLink } from './queue-link.ts';
 import type { AddTaskInit, Queue } from './queue-types.ts';
 import { serveQueue } from './serve-queue.ts';
+import { findTaskChains } from './task-chains.ts';
+
+type NewTasks = QueueWith<'add'>['tasks'];
 
 /** `addAll` has at most this many tasks in memory and in flight. */
 const addedAtOnce = 2_000;
@@ -26,7 +30,8 @@ export function openQueue<Value, Result>(
   init?: QueueInit,
 ): Queue<Value, Result> {
   const link = new QueueLink(agent, name, init);
-  const send = createBatches((tasks: QueueWith<'add'>['tasks']) => link.call('add', { tasks }));
+  const chains = isMeshQueue(name) || isStateQueue(name) ? undefined : findTaskChains(agent);
+  const send = createBatches((tasks: NewTasks) => addTasks(link, tasks));
   const awaitEnd = createEndWaiter(link);
   let packing: Promise<unknown> = Promise.resolve();
 
@@ -36,11 +41,12 @@ export function openQueue<Value, Result>(
 
   async function add(value: Value, init: AddTaskInit = {}): Promise<string> {
     const { files, id = makeId(), ...terms } = init;
+    const chain = chains?.describeNext(terms.delayMs);
     // A long value is uploaded first; tasks that are added after it wait for that.
     const packed = link.pack(value, files);
     packing = Promise.allSettled([packing, packed]).then(() => undefined);
     await packing;
-    await send(checkedPart('add', { id, ...terms, ...(await packed) }));
+    await send(checkedPart('add', { id, ...terms, ...(chain && { chain }), ...(await packed) }));
     if (!isMeshQueue(name)) await noteUncountedWork(agent);
     return id;
   }
@@ -80,7 +86,7 @@ export function openQueue<Value, Result>(
         if (some.push(add(value, terms)) === addedAtOnce) ids.push(...(await Promise.all(some.splice(0))));
       return [...ids, ...(await Promise.all(some))];
     },
-    serve: (work, serveInit) => serveQueue(link, work, serveInit),
+    serve: (work, serveInit) => serveQueue(link, work, serveInit, chains),
     async result(id, { signal } = {}) {
       const ended = await awaitEnd(checkedPart('add', { id }).id, signal);
       const { state, reason } = ended;
@@ -104,4 +110,15 @@ export function openQueue<Value, Result>(
     configure: (settings) => ask('configure', settings),
     stats: () => ask('stats', {}),
   };
+}
+
+/** A node or a leader of release 0.11.0 refuses the field `chain`. The tasks then begin new chains. */
+async function addTasks(link: QueueLink, tasks: NewTasks) {
+  try {
+    return await link.call('add', { tasks });
+  } catch (error) {
+    const isRefused = error instanceof AmpError && error.code === 'AMP-1009';
+    if (!isRefused || tasks.every(({ chain }) => chain === undefined)) throw error;
+    return link.call('add', { tasks: tasks.map(({ chain: _, ...task }) => task) });
+  }
 }

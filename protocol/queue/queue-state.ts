@@ -224,7 +224,7 @@ export class QueueStateMachine {
   }
 
   protected describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
-    const { id, owner, fencing, progress, notes, key, keys, addedAt } = task;
+    const { id, owner, fencing, progress, notes, key, keys, addedAt, chain } = task;
     const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
     const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
     return {
@@ -236,6 +236,7 @@ export class QueueStateMachine {
       key,
       keys,
       addedAt,
+      chain,
       keyState: isStateQueue(this.name) ? this.rows.readState(key!) : undefined,
       ...this.rows.readPayload(id, 'input'),
       leaseMs: this.#leaseMsOf(task),

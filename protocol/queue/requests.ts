@@ -5,6 +5,7 @@
 
 import * as z from 'zod';
 import { utf8 } from '../bytes.ts';
+import { chainForm } from '../calls/index.ts';
 import { matchSchema } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import { selectorCharsMax } from '../machines/index.ts';
@@ -151,6 +152,8 @@ export const queueRequests = {
   add: batch({
     id: word.optional(),
     delayMs,
+    /** The chain of events that has caused the task. */
+    chain: z.string().regex(chainForm).optional(),
     ...callTerms,
     ...terms,
     ...constraints,

@@ -3,6 +3,7 @@
 import asyncio
 import itertools
 import json
+import os
 import random
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -16,7 +17,8 @@ from ampmesh.protocol.chain import Chain, begin_chain, parse_chain, read_chain, 
 from ampmesh.testing import Mesh
 
 TEXTS = json.loads((Path(__file__).parents[2] / "test/chains/texts.json").read_text(encoding="utf-8"))
-KINDS = ["topic", "claim", "belief", "trace", "submit"]
+KINDS = ["topic", "claim", "belief", "trace", "submit", "task"]
+SEEDS = range(int(os.environ.get("AMPMESH_TEST_SEEDS", len(KINDS))))
 BEGIN = Skill("begin", "Wakes the first member")
 Member = tuple[str, str]
 """A name, and the kind of event that wakes it."""
@@ -51,6 +53,8 @@ async def wake(agent: Agent, member: Member) -> None:
         await agent.graph.set("report", name, text)
     elif kind == "trace":
         await agent.traces.deposit(f"{name}/draft")
+    elif kind == "task":
+        await agent.queue(name).add(text)
     else:
         await agent.submit(inbox_of(name), text, key="report")
 
@@ -72,6 +76,7 @@ def make_member(agent: Agent, member: Member, following: Member) -> Agent:
         "belief": lambda: agent.on_belief(name),
         "trace": lambda: agent.on_trace(f"{name}/"),
         "submit": lambda: agent.skill(inbox_of(name)),
+        "task": lambda: agent.serves(name),
     }
     registrations[kind]()(react)
     return agent
@@ -108,7 +113,7 @@ def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
 
 
 @in_mesh
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "free", None)
     await mesh.user.call(BEGIN, "")
@@ -121,7 +126,7 @@ async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed
 
 
 @in_mesh
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_a_circle_stops_at_its_budget_and_the_next_one_runs(mesh: Mesh, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "bound", {"calls": 2, "per": "chain"})
     for count in (1, 2):

@@ -1,7 +1,7 @@
 /** Generates agents that answer each other forever. `python/tests/test_chains.py` plays the same kinds of events. */
 import { type AgentDefinition, AmpError, defineAgent, defineSkill, defineTopic, type Self } from 'ampmesh';
 
-export const eventKinds = ['topic', 'claim', 'belief', 'trace', 'submit'] as const;
+export const eventKinds = ['topic', 'claim', 'belief', 'trace', 'submit', 'task'] as const;
 export type EventKind = (typeof eventKinds)[number];
 
 export interface Member {
@@ -30,6 +30,8 @@ export function wake(self: Self, { name, kind }: Member): Promise<unknown> {
       return self.traces.deposit(`${name}/draft`);
     case 'submit':
       return self.submit(inboxOf(name), text, { key: 'report' });
+    case 'task':
+      return self.agent.queue(name).add(text);
   }
 }
 
@@ -53,6 +55,7 @@ export function defineMember(
     belief: { onBelief: { [name]: react } },
     trace: { onTrace: { [`${name}/`]: react } },
     submit: { skills: [inboxOf(name).handle((text, self) => react(text, self).then(() => 'done'))] },
+    task: { onStart: (self) => void self.agent.queue(name).serve((task) => react(task, self)) },
   };
   return defineAgent({ name, ...handlers[kind], ...(budget && { budget }) });
 }

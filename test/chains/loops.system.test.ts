@@ -32,7 +32,7 @@ async function observe(llmMs: number, play: (mesh: TestMesh, seen: Seen) => Prom
   return seen;
 }
 
-const circles = Array.from({ length: isLong ? 100 : 5 }, (_, seed) => {
+const circles = Array.from({ length: isLong ? 100 : eventKinds.length }, (_, seed) => {
   const random = RandomStream.fromSeed(seed);
   const pick = <Item>(items: readonly Item[]) => items[Math.floor(random.unit() * items.length)]!;
   const members = Array.from({ length: pick([2, 3, 4, 5]) }, (_, at): Member => {

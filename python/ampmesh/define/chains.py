@@ -1,11 +1,13 @@
 """Passes a handler's chain on to the events that it causes, as client/define/chains.ts does."""
 
 import itertools
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from ..protocol.chain import Chain, begin_chain, parse_chain, read_chain
-from .scope import Scope, read_scope
+from ..protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
+from .scope import Scope, in_scope, read_scope
 
-# A call with such a delay is scheduled work, such as a job that submits itself each minute.
+# A call or a task with such a delay is scheduled work, such as a job that submits itself each minute.
 SCHEDULED_SECONDS = 1
 
 _submitted = itertools.count()
@@ -35,3 +37,14 @@ def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: fl
 
     # Its worker cannot tell it from an awaited call, so the sender begins the chain.
     return begin_chain(f"{scope.traceparent} {next(_submitted)}")
+
+
+@contextmanager
+def in_chain_of_task(carried: object, queue: str, id: str) -> Iterator[None]:
+    """A task of a queue is an event. Its worker gets a scope that holds only the chain."""
+    scope = Scope(tracestate=write_chain(chain_of_event(carried, f"{queue} {id}"), None))
+    try:
+        with in_scope(scope):
+            yield
+    finally:
+        scope.life.is_over = True

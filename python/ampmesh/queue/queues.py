@@ -13,6 +13,7 @@ from typing import Any
 from ..calls.values import to_plain_json
 from ..connection.connection import Connection
 from ..connection.node import File
+from ..define.chains import SCHEDULED_SECONDS, describe_next_event, in_chain_of_task
 from ..define.keyed.texts import QUEUE_PREFIX
 from ..define.running import call
 from ..protocol.wire import AmpError, Message, log, new_id, reason_of
@@ -93,10 +94,21 @@ class Queue:
         terms = {"id": id, "priority": priority, "delayMs": delay and round(delay * 1000), "key": key, "tries": tries}
         constraints = {"after": after, "keys": keys, "on": on}
         task = {name: term for name, term in {**terms, **constraints}.items() if term is not None}
-        await self._call("add", {"tasks": [{**task, **await self._pack(value)}]})
+        is_event = (delay or 0) < SCHEDULED_SECONDS and not self.name.startswith("@")
+        cause = describe_next_event(self._connection.name) if is_event else {}
+        await self._add({**task, **await self._pack(value)}, cause)
         if self._on_added:
             await self._on_added()
         return id
+
+    async def _add(self, task: Message, cause: dict[str, str]) -> None:
+        try:
+            await self._call("add", {"tasks": [{**task, **cause}]})
+        except AmpError as error:
+            if error.code != "AMP-1009" or not cause:
+                raise
+            # A node or a leader of release 0.11.0 refuses the field `chain`. The task then begins a new chain.
+            await self._call("add", {"tasks": [task]})
 
     async def result(self, id: str) -> Any:
         """Wait for a task's result. Raises `AmpError` if the task is dead, cancelled or unknown."""
@@ -126,7 +138,8 @@ class Queue:
         task = QueuedTask(claimed["id"], await self._unpack(claimed), claimed["fencing"], files)
         seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
         with self._connection.workload.track(f"queue {self.name}"):
-            result = await asyncio.wait_for(call(function, task, task.cancelled), seconds)
+            with in_chain_of_task(claimed.get("chain"), self.name, task.id):
+                result = await asyncio.wait_for(call(function, task, task.cancelled), seconds)
             try:
                 return await self._pack(result)
             except AmpError as error:
