@@ -20,6 +20,7 @@ export interface Manual {
 }
 
 export const contentsPage = 'docs/README.md';
+const firstScreenMark = '<!-- The site shows the first screen of the README here. -->';
 
 const fencedBlock = /^ *(?<fence>`{3,})[^`\n]*\n[\s\S]*?^ *\k<fence>$/gm;
 /** Code comes first, so that nothing inside it counts as a link or a comment. */
@@ -45,6 +46,16 @@ function toSitePath(source: string): string {
   return `${path.replaceAll('.', '-')}.md`;
 }
 
+/** The site begins with the README's picture, commands and program, which end with its second block of commands. */
+function readStartPage(root: string): string {
+  return readFileSync(join(root, contentsPage), 'utf8').replace(firstScreenMark, () => {
+    const readme = readFileSync(join(root, 'README.md'), 'utf8');
+    const [firstScreen] = /^<img [\s\S]+?^```ts\n[\s\S]+?^```sh\n[\s\S]+?^```$/m.exec(readme)!;
+    // A heading would become a group of the sidebar.
+    return firstScreen.replace('src="docs/', 'src="').replace(/^## (.+)$/m, '**$1**');
+  });
+}
+
 /** Shows a source file as a block of code, and a folder as a list of its files. */
 function readAsMarkdown(root: string, source: string): string {
   const path = join(root, source);
@@ -53,7 +64,7 @@ function readAsMarkdown(root: string, source: string): string {
     return `# ${source}\n\n${items.join('\n')}\n`;
   }
 
-  const text = readFileSync(path, 'utf8');
+  const text = source === contentsPage ? readStartPage(root) : readFileSync(path, 'utf8');
   if (source.endsWith('.md'))
     return text.replaceAll(/^<img src="(.+?)".*? alt="(.*?)">$/gm, (_, file, alt) => `![${alt}](${file})`);
 

@@ -63,3 +63,11 @@ test('the sidebar and llms.txt list every page of the manual', () => {
   expect(others.map(({ path }) => `/${path}`).filter((link) => !links.includes(link))).toEqual([]);
   expect(links.filter((link) => !llmsText.includes(`](.${link})`))).toEqual([]);
 });
+
+test("the start page has the README's picture, program and commands before its contents", () => {
+  const { pages } = collectPages(join(import.meta.dirname, '../..'));
+  const [firstScreen] = pages[0]!.text.split('\n## ');
+
+  for (const part of ['](./bids-and-vote.png)', 'npm ci && npm start', 'self.formCoalition', 'agent dev'])
+    expect(firstScreen).toContain(part);
+});
