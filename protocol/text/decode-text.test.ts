@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import iconv from 'iconv-lite';
 import { expect, test } from 'vitest';
-import { decodeText } from './index.ts';
+import { decodeSavedAscii, decodeText } from './index.ts';
 
 test.each([
   ['windows-1252', 'name: büro\nmesh: lab\n'],
@@ -23,3 +23,11 @@ test('binary data is not text', () => {
   expect(decodeText(gzipSync('tea'))).toBeNull();
   expect(decodeText(Buffer.from('%PDF-1.4\n'))).toBeNull();
 });
+
+test.each(['utf-8', 'utf-16le', 'utf-16be'])(
+  'a token in %s is read with and without a byte order mark',
+  (encoding) => {
+    for (const addBOM of [true, false])
+      expect(decodeSavedAscii(iconv.encode('x7-Qa_token\r\n', encoding, { addBOM }))).toBe('x7-Qa_token\r\n');
+  },
+);

@@ -1,4 +1,5 @@
 /** What a bundler keeps of `ampmesh` and `ampmesh/client` for an agent that uses only the core. */
+import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import * as client from '../../client.ts';
@@ -19,6 +20,21 @@ test('a plain agent’s browser bundle has no application code', async () => {
   expect(plain).toContain('client/define/define-agent.ts');
   expect(plain.filter(isApplication)).toEqual([]);
   expect((await listBundled('ask')).some(isApplication)).toBe(true);
+});
+
+test('a plain agent’s browser bundle has at most 330 kB gzipped', async () => {
+  const { outputFiles } = await build({
+    stdin: {
+      contents: "export { defineAgent, defineSkill, startAgents } from 'ampmesh';",
+      resolveDir: import.meta.dirname,
+    },
+    bundle: true,
+    minify: true,
+    write: false,
+    format: 'esm',
+    platform: 'browser',
+  });
+  expect(gzipSync(outputFiles[0]!.contents).length).toBeLessThanOrEqual(330_000);
 });
 
 test('the root exports at most 25 values, which `ampmesh/client` has too', () => {
