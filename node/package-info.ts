@@ -8,6 +8,8 @@ export interface PackageInfo {
   readonly root: string;
   readonly version: string;
   readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
   /** Includes the libraries that the build bundles. */
   readonly devDependencies?: Readonly<Record<string, string>>;
 }

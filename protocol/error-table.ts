@@ -249,7 +249,7 @@ export const errorTable = {
   },
   'AMP-1508': {
     name: 'no-extras',
-    todo: 'Restore the folder `extras/`, or install the published package, which includes it.',
+    todo: 'Restore the folder `extras/`, or install the package `ampmesh`, which has every part.',
   },
   'AMP-1520': { name: 'git-failed', todo: 'Fix what git reports, and try again.' },
   'AMP-1521': {

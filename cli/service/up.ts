@@ -12,6 +12,7 @@ import { ownProgram, setTitle } from '../../node/local/own-command.ts';
 import { isPrivateAddress } from '../../node/local/private-address.ts';
 import { removalMarkOf } from '../../node/local/removal-mark.ts';
 import { hasNetworkHome, markHostUp } from '../../node/local/shared-home.ts';
+import { listAbsentLibraries, writeInstallCommand } from '../../node/optional-libraries.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
@@ -297,11 +298,24 @@ function printResult(
   };
   print(`${name} ${what[how]}.`, startup, ...describeReach(addresses, how), ...notices);
   if (how === 'kept') return;
+  printAbsentLibraries();
   print('', 'Next:');
   if (how === 'created') print(`${command('ampmesh', 'invite')}          # a link for one more machine`);
   print(
     `${command('ampmesh', 'add', 'FOLDER')}      # share a folder, or run an agent file`,
     command('ampmesh', 'status'),
+  );
+}
+
+function printAbsentLibraries(): void {
+  const absent = listAbsentLibraries();
+  if (absent.length === 0) return;
+
+  const install = writeInstallCommand(absent.map(({ name }) => name));
+  print(
+    '',
+    ...absent.map(({ what }) => what),
+    `Install those that you need, and restart the service: ${install}`,
   );
 }
 

@@ -113,7 +113,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1507':
     'A call to an LLM failed. If you are replaying recorded LLM calls, this call may be missing from the recording.',
   'AMP-1508':
-    'A demo, a benchmark or a built-in scenario was requested, but the folder `extras/` was deleted.',
+    'A demo, a benchmark or a built-in scenario was requested, but the folder `extras/` was deleted. Or a command needs a library that `ampmesh-slim` leaves out. The message then has the command that installs it.',
   'AMP-1520': 'Git could not be started, failed, or cannot use a repository or a bundle.',
   'AMP-1521': 'The owner of a shared folder did not reply, or could not do what was asked.',
   'AMP-1522':

@@ -3,6 +3,7 @@
  * entry point has every name of `ampmesh`, so a bundle's files import it instead. Lines keep their numbers.
  */
 import type { Location, Plugin } from 'esbuild';
+import { requireLibrary } from '../../../node/internal.ts';
 import type { BundleFile } from './archive.ts';
 
 const sourceFile = /\.m?[jt]s$/;
@@ -37,6 +38,7 @@ async function findRootImport(text: string): Promise<Location | undefined> {
     },
   };
 
+  requireLibrary('esbuild');
   const { build } = await import('esbuild');
   const built = await build({
     stdin: { contents: text, loader: 'ts' },

@@ -15,6 +15,7 @@ import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { optionalLibraries } from '../../../node/optional-libraries.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { toCommand } from './installed-releases.ts';
@@ -156,7 +157,9 @@ function* findDependencies(folder: string): Generator<[name: string, folder: str
     peerDependencies = {},
     peerDependenciesMeta = {},
   } = readManifest(folder);
-  const peers = Object.keys(peerDependencies).filter((name) => !peerDependenciesMeta[name]?.optional);
+  // The native libraries are optional peers of `ampmesh-slim`, and the hosts get those that are installed.
+  const isWanted = (name: string) => !peerDependenciesMeta[name]?.optional || name in optionalLibraries;
+  const peers = Object.keys(peerDependencies).filter(isWanted);
   const searched = createRequire(join(folder, 'package.json')).resolve.paths('library')!;
 
   for (const name of [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers]) {
