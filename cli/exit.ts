@@ -1,5 +1,6 @@
 /** How every command ends: exit codes that scripts can rely on, and errors on stderr. */
 
+import { readLatestClockProblem } from '../client/connection/clock-problem.ts';
 import { describeFullDisk } from '../node/local/disk-space.ts';
 import { homeFolder } from '../node/local/home-folder.ts';
 import { AmpError } from '../protocol/errors.ts';
@@ -28,12 +29,20 @@ export function exitCodeOf(error: unknown): number {
   return error.code.startsWith('AMP-15') || error.code === 'AMP-2601' ? exitCodes.usage : exitCodes.failure;
 }
 
+/** Call it after a command has failed. A wrong clock shows as many different errors, such as an unknown agent. */
+export function noteClockProblem(error?: unknown): void {
+  const problem = readLatestClockProblem();
+  if (problem === undefined || (error instanceof AmpError && error.facts.clock !== undefined)) return;
+  note(block(`A wrong clock may be the cause. ${problem.clock} ${problem.advice}`));
+}
+
 /** Prints an error: as text on stderr, or as JSON on stdout. */
 export function reportError(error: unknown, isJson: boolean): void {
   const message = error instanceof Error ? error.message : String(error);
-  if (isJson && error instanceof AmpError)
-    print(json({ error: { code: error.code, message, facts: error.facts } }));
-  else if (isJson) print(json({ error: { message } }));
+  if (isJson && error instanceof AmpError) {
+    const facts = { clock: readLatestClockProblem()?.clock, ...error.facts };
+    print(json({ error: { code: error.code, message, facts } }));
+  } else if (isJson) print(json({ error: { message } }));
   // A full disk shows as many different errors, such as a node that is not running.
   const full =
     exitCodeOf(error) === exitCodes.usage ? undefined : describeFullDisk(homeFolder(), homeFolder('node'));

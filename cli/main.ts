@@ -6,7 +6,7 @@ import { markStarting } from '../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../node/package-info.ts';
 import { suggest } from '../protocol/formatting/suggest.ts';
 import { commandGroups, commandModules, mainCommands } from './commands/index.ts';
-import { exitCodeOf, exitCodes, reportError } from './exit.ts';
+import { exitCodeOf, exitCodes, noteClockProblem, reportError } from './exit.ts';
 import { joinRepeatedLists } from './repeated-lists.ts';
 import { note } from './screen.ts';
 
@@ -29,12 +29,14 @@ export async function main(args: readonly string[]): Promise<void> {
     const described = args[0] === 'help' && args.length > 2 ? findCommand(program, args.slice(1)) : undefined;
     if (described !== undefined) return described.outputHelp();
     await program.parseAsync([...args], { from: 'user' });
+    if (process.exitCode && args[0] !== 'doctor') noteClockProblem();
   } catch (error) {
     if (error instanceof CommanderError) {
       process.exitCode = error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
       return;
     }
     reportError(error, args.includes('--json'));
+    noteClockProblem(error);
     process.exitCode = exitCodeOf(error);
   }
 }

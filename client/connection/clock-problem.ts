@@ -14,19 +14,44 @@ const possibleCodes: readonly ErrorCode[] = [
 ];
 const advice = 'Correct that clock. `ampmesh doctor` shows all clocks.';
 
-const problems = new WeakMap<Agent, { readonly text: string; readonly falseStepsMs: number }>();
+interface ClockProblem {
+  readonly text: string;
+  readonly falseStepsMs: number;
+  readonly behindMs: number;
+}
 
-/** Call it right after connecting. `onProblem` gets a line for the user whenever a clock has gone wrong. */
-export function watchClockProblem(agent: Agent, onProblem: (line: string) => void): void {
+const problems = new WeakMap<Agent, ClockProblem>();
+let latestText: string | undefined;
+
+/** Call it once for each agent, right after connecting. */
+export function followClockProblem(agent: Agent): void {
+  latestText = undefined;
   agent.on('up', () => problems.delete(agent));
-  agent.on('event', (subscription, { problem, falseStepsMs = 0 }) => {
+  agent.on('event', (subscription, { problem, falseStepsMs = 0, behindMs = 0 }) => {
     if (subscription !== clockSubscription) return;
 
     agent.directory.clear();
-    if (typeof problem !== 'string') return void problems.delete(agent);
-    problems.set(agent, { text: problem, falseStepsMs: Number(falseStepsMs) });
-    onProblem(`${problem} ${advice}`);
+    latestText = typeof problem === 'string' ? problem : undefined;
+    if (latestText === undefined) return void problems.delete(agent);
+    problems.set(agent, { text: latestText, falseStepsMs: Number(falseStepsMs), behindMs: Number(behindMs) });
   });
+}
+
+/** `onProblem` gets a line for the user whenever a clock has gone wrong. */
+export function watchClockProblem(agent: Agent, onProblem: (line: string) => void): void {
+  agent.on('event', (subscription, { problem }) => {
+    if (subscription === clockSubscription && typeof problem === 'string') onProblem(`${problem} ${advice}`);
+  });
+}
+
+/** The wrong clock that a node last reported to an agent of this process, even one that has closed. For commands. */
+export function readLatestClockProblem(): { readonly clock: string; readonly advice: string } | undefined {
+  return latestText === undefined ? undefined : { clock: latestText, advice };
+}
+
+/** How far this machine's clock is behind the time with which its node dates edits. */
+export function readClockLagMs(agent: Agent): number {
+  return problems.get(agent)?.behindMs ?? 0;
 }
 
 /** Unix ms, without the steps of this machine's clock that its neighbours have not made. Durable waits count by it. */

@@ -14,7 +14,7 @@ import {
 } from '../../crdt/index.ts';
 import { AmpError, type Checked } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, readClockLagMs } from '../connection/index.ts';
 import type { CopyStore } from './copy-records.ts';
 import type { Attestation, Claim } from './memory-types.ts';
 import { type MemoryMessage, writeSurely } from './writing.ts';
@@ -77,7 +77,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
 
   /** Applies a pending write to the graph, marked as not yet replicated. */
   function apply({ key, value }: Edit): void {
-    const mark = { epoch: '', seq: -1, at: Date.now(), members: '' };
+    const mark = { epoch: '', seq: -1, at: Date.now() + readClockLagMs(agent), members: '' };
     graph.apply([{ author: agent.did, key, value, mark }]);
   }
 
@@ -130,7 +130,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     flush();
   }
 
-  const at = () => Date.now();
+  const at = () => Date.now() + readClockLagMs(agent);
   return {
     async claim(claim) {
       const { id = makeId(), expiresAt, ...body } = claim;

@@ -28,7 +28,7 @@ export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId, isFe
 function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = false): AuthorState | undefined {
   const { settings } = state;
   if (frame.mesh !== settings.mesh || frame.space !== settings.space) return state.ignore('wrong-space');
-  if (frame.at > state.atMs + limits.clockSkewMs) return state.ignore('from-the-future');
+  if (frame.at > state.latestMs + limits.clockSkewMs) return state.ignore('from-the-future');
   const standing = findWritePermission(state, frame);
   if (standing === 'no') return state.ignore('not-a-writer');
   if (standing === 'unknown') return park(state, frame, from, 'unknown-members');
@@ -41,7 +41,8 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = fals
   if (problem !== undefined) return answerProblem(state, log, frame, from, problem);
   const author = state.author(frame.author);
   const cost = frame.update.length + (log === undefined ? epochCostBytes : 0);
-  const isHistory = isFetched && frame.at <= state.joinedAtMs + limits.clockSkewMs;
+  const isHistory =
+    isFetched && frame.at + Math.min(0, state.aheadMs) <= state.joinedAtMs + limits.clockSkewMs;
   if (!state.spend(author, cost, isHistory)) return state.ignore('over-quota');
   return append(state, author, log, frame, isHistory ? 'historyAllowance' : 'allowance');
 }

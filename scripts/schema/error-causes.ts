@@ -19,7 +19,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'This code is not used at present. If a message is sent twice, the node repeats the `accepted` receipt.',
   'AMP-1011': 'The message or token had already expired when the node checked it.',
   'AMP-1012':
-    'The timestamp of a message or record is too far in the future, compared with the node’s clock.',
+    'The timestamp of a message or record is too far in the future, compared with the node’s clock. The error also refuses a value that a very slow clock would date too early.',
   'AMP-1013': 'The sender has already used this `id` for a message with different content.',
   'AMP-1101':
     'The signature of a message or record is invalid. The content has changed, or was not signed with the author’s key.',

@@ -1,7 +1,7 @@
 /** One case for each way in which a wrong clock has harmed work, and for the meshes that were right beside it. */
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defineAgent, defineSkill, type Self } from '../../client.ts';
+import { defineAgent, defineSkill, openMemory, type Self } from '../../client.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -126,6 +126,52 @@ test.each(['joined before', 'joined under the fast clock', 'has ended'])(
     }),
 );
 
+test.each([-45_000, -600_000, -12 * hourMs, 600_000, 12 * hourMs])(
+  'an agent that joins under a clock %i ms ahead replaces an older value at once',
+  (aheadMs) =>
+    testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
+      const readRegister = (self: Self) => openMemory(self.agent, 'commons').register<string>('mode');
+      await mesh.setClock(1, aheadMs);
+      await mesh.user.graph.set('valve', 'is', 'open');
+      await readRegister(mesh.user).set('auto');
+
+      await runOn(mesh, 1, async (self) => {
+        expect((await self.graph.get('valve', 'is'))?.value).toBe('open');
+        await self.graph.set('valve', 'is', 'shut');
+        await readRegister(self).set('manual');
+      });
+      await mesh.sleep(1_000);
+      expect((await mesh.user.graph.get('valve', 'is'))?.value).toBe('shut');
+      expect(await readRegister(mesh.user).get()).toBe('manual');
+    }),
+);
+
+test('a value keeps its place when its node restarts under a slow clock', () =>
+  testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
+    await mesh.startOn(1, defineSensor());
+    await mesh.user.graph.set('valve', 'is', 'open');
+    await mesh.sleep(3_000);
+    await mesh.user.call(report, 'shut');
+
+    await mesh.setClock(1, -600_000);
+    await mesh.sleep(60_000);
+    expect((await mesh.user.graph.get('valve', 'is'))?.value).toBe('shut');
+  }));
+
+test('on a clock that is two days behind, a value that could lose is refused, and a claim is written', () =>
+  testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
+    await mesh.setClock(1, -2 * dayMs);
+    await mesh.user.graph.set('valve', 'is', 'open');
+
+    await runOn(mesh, 1, async (self) => {
+      const named = { code: 'AMP-1012', message: expect.stringContaining('2 days behind') };
+      await expect(self.graph.set('valve', 'is', 'shut')).rejects.toMatchObject(named);
+      await self.graph.claim('The pump is off', { subject: 'pump', predicate: 'state', value: 'off' });
+    });
+    await mesh.sleep(3_000);
+    expect((await mesh.user.graph.get('pump', 'state'))?.value).toBe('off');
+  }));
+
 test('a machine that is 90 s behind may still claim a value', () =>
   testMesh({ nodes: 3 }, async (mesh) => {
     const [gauge] = await mesh.startOn(0, defineAgent({ name: 'gauge' }));
@@ -170,8 +216,7 @@ test.each([
       await self.graph.set('lamp', 'is', 'on', { expiresInMs: 15_000 });
       await self.traces.deposit('spot', { halfLifeMs: 10_000 });
       await self.sleep(1_000);
-      // A write on a slow clock keeps its early time, so its trace has faded more.
-      expect(await self.call(sense, '')).toMatch(node === 1 && aheadMs < 0 ? /^on / : 'on 0.9');
+      expect(await self.call(sense, '')).toBe('on 0.9');
       await self.sleep(15_000);
       expect(await self.call(sense, '')).toMatch(/^undefined/);
     });
@@ -181,19 +226,23 @@ test.each([
 test.each([
   { node: 1, aheadMs: -600_000, clock: "The clock of this machine is 10 minutes behind its neighbours'." },
   { node: 1, aheadMs: 600_000, clock: "The clock of this machine is 10 minutes ahead of its neighbours'." },
+  { node: 1, aheadMs: 2 * dayMs, clock: "The clock of this machine is 2 days ahead of its neighbours'." },
   { node: 2, aheadMs: -600_000, clock: "The clock of the machine n2 is 10 minutes behind this machine's." },
   { node: 2, aheadMs: 600_000, clock: "The clock of the machine n2 is 10 minutes ahead of this machine's." },
-])('errors name the clock: $clock', ({ node, aheadMs, clock }) =>
+])('a result is right, or names the clock: $clock', ({ node, aheadMs, clock }) =>
   testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
     await mesh.setClock(node, aheadMs);
     await mesh.startOn(2, defineAgent({ name: 'worker', skills: [echo.handle(String)] }));
 
     await runOn(mesh, 1, async (self) => {
       const named = { facts: { clock }, message: expect.stringContaining(clock) };
-      await expect(self.call(echo, '')).rejects.toMatchObject(named);
-      await expect(self.formCoalition({ goal: 'Echo', parts: { one: echo.with('') } })).rejects.toMatchObject(
-        named,
-      );
+      const call = () => self.call(echo, 'hello');
+      const parts = { one: echo.with('hello') };
+      const coalition = async () => (await self.formCoalition({ goal: 'Echo', parts })).results.one;
+      // The others accept an agent that has joined on a fast clock, because its record has the agreed time.
+      for (const request of [call, coalition])
+        if (node === 1 && aheadMs === 600_000) expect(await request()).toBe('hello');
+        else await expect(request()).rejects.toMatchObject(named);
 
       await mesh.setClock(node, 0);
       await self.sleep(10_000);

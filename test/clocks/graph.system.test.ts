@@ -1,6 +1,7 @@
 /**
  * Agents on five machines set values in turn, while two clocks are wrong and change. Readers on the other machines never
- * get a value back that a later one has replaced. The long tier, or `AMPMESH_TEST_SEEDS=100`, plays that many seeds.
+ * get a value back that a later one has replaced, and a refused write names the clock.
+ * The long tier, or `AMPMESH_TEST_SEEDS=100`, plays that many seeds.
  */
 import { testMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
@@ -12,18 +13,27 @@ const seeds = Array.from({ length }, (_, at) => readFirstSeed(1) + at);
 const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)]!;
 
 const valves = ['inlet', 'outlet', 'drain'];
-const offsetsMs = [0, 5_000, 25_000, 45_000, 600_000, 3_600_000, 86_400_000];
+const dayMs = 86_400_000;
+const backdatedMsMax = dayMs - 3_600_000;
+const offsetsMs = [0, 5_000, 25_000, 45_000, 600_000, 3_600_000, dayMs];
 const idle = defineSkill({ name: 'idle', description: 'Does nothing' });
 
+/** By value: the message of its write's error, or `undefined` after a success. */
+type Outcomes = Map<string, string | undefined>;
+
 /** It writes from a timer of its own, and so with its machine's clock. */
-function defineSensor(node: number, orders: Map<number, readonly [string, string]>) {
+function defineSensor(node: number, orders: Map<number, readonly [string, string]>, outcomes: Outcomes) {
   return defineAgent({
     name: `sensor-${node}`,
     skills: [idle.handle(String)],
     onStart(self) {
       const timer = setInterval(() => {
         const [valve, value] = orders.get(node) ?? [];
-        if (orders.delete(node)) void self.graph.set(valve!, 'is', value!);
+        if (!orders.delete(node)) return;
+        self.graph.set(valve!, 'is', value!).then(
+          () => outcomes.set(value!, undefined),
+          (error: Error) => outcomes.set(value!, error.message),
+        );
       }, 100);
       self.signal.addEventListener('abort', () => clearInterval(timer));
     },
@@ -37,18 +47,25 @@ test.each(seeds)('the latest value stays: seed %i', (seed) => {
     const wrong = [pick([1, 2]), pick([3, 4])];
     const aheadMs = new Map<number, number>();
     const orders = new Map<number, readonly [string, string]>();
+    const outcomes: Outcomes = new Map();
     /** By valve: the latest value that must arrive, and the later ones that may. */
     const allowed = new Map(valves.map((valve) => [valve, new Set<unknown>([undefined])]));
-    /** Their node has restarted, so they may have joined under a clock that keeps their writes from spreading. */
-    const rejoined = new Set<number>();
-    for (const node of nodes) await mesh.startOn(node, defineSensor(node, orders));
+    /** They have joined under a clock that is too fast for any key to sign with the agreed time. */
+    const late = new Set<number>();
+    for (const node of nodes) await mesh.startOn(node, defineSensor(node, orders, outcomes));
 
     async function write(node: number, value: string): Promise<void> {
       const valve = pick(valves);
-      if (!rejoined.has(node)) allowed.get(valve)!.clear();
-      allowed.get(valve)!.add(value);
       orders.set(node, [valve, value]);
-      await mesh.until(() => !orders.has(node));
+      await mesh.until(() => outcomes.has(value));
+      const refusal = outcomes.get(value);
+      if (refusal !== undefined) {
+        expect(aheadMs.get(node)).toBeLessThan(-dayMs / 2);
+        return expect(refusal).toMatch(/The clock of this machine is .* behind/);
+      }
+
+      if (!late.has(node)) allowed.get(valve)!.clear();
+      allowed.get(valve)!.add(value);
     }
 
     async function check(): Promise<void> {
@@ -60,9 +77,9 @@ test.each(seeds)('the latest value stays: seed %i', (seed) => {
       const node = pick([...nodes, ...wrong]);
       if (wrong.includes(node) && Math.random() < 0.5) {
         const beforeMs = aheadMs.get(node) ?? 0;
-        const isBack = Math.random() < 0.15;
+        const isBack = Math.random() < 0.4;
         const nextMs = isBack ? beforeMs - pick(offsetsMs) : Math.max(beforeMs, pick(offsetsMs));
-        if (nextMs < beforeMs) rejoined.add(node);
+        if (nextMs < beforeMs) late[nextMs > backdatedMsMax ? 'add' : 'delete'](node);
         aheadMs.set(node, nextMs);
         // After a step ahead, the write comes before the neighbours have measured it.
         await Promise.all([mesh.setClock(node, nextMs), isBack || write(node, `step ${turn}`)]);

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { openMemory } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -82,6 +83,34 @@ test.each([
     expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(values);
   },
 );
+
+test('a command that fails on a slow machine names its clock', async () => {
+  const { mesh, aheadMs } = await startMesh();
+  const call = (...flags: string[]) => runCommand(mesh.nodes[0]!, 'tools', 'call', 'mailer/send', ...flags);
+  const clock = "The clock of this machine is 10 minutes behind its neighbours'.";
+  expect((await call()).text).not.toContain('clock');
+
+  aheadMs.fill(600_000, 1);
+  await until(async () => (await call()).text.includes(clock));
+  expect((await call('--json')).text.replaceAll(/\s/g, '')).toContain(
+    `"clock":"${clock.replaceAll(' ', '')}"`,
+  );
+});
+
+test('an agent that has joined before its fast clock was measured gets a key for the agreed time', async () => {
+  const mesh = nodesInProcess();
+  onTestFinished(() => mesh.stop());
+  await mesh.start({ time: { wallMs: () => Date.now() + 600_000, steadyMs: () => performance.now() } });
+  const writer = await mesh.attach(0, 'writer');
+  await mesh.start();
+  await mesh.start();
+
+  const { local } = mesh.nodes[0]!.peer;
+  await until(() => local.get(writer.did)!.attachment.at < Date.now() + 60_000);
+  await openMemory(writer, 'commons').register('mode').set('manual');
+  const register = openMemory(await mesh.attach(1, 'reader'), 'commons').register('mode');
+  await until(async () => (await register.get()) === 'manual');
+});
 
 test('`doctor` names a clock that is 25 s off, and the full disk of another machine', async () => {
   const { mesh, aheadMs } = await startMesh();

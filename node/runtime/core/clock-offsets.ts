@@ -99,15 +99,15 @@ export class ClockOffsets {
     return Math.abs(this.aheadMsOf(node)) > limits.clockSkewMs;
   }
 
-  /** How far the time of the knowledge graph is behind this node's clock. @see graphTimeMs */
-  get graphLagMs(): number {
-    // A node that is further behind refuses its neighbours' edits as future ones, and would refuse its own.
-    return this.errorMs < -limits.clockSkewMs ? 0 : this.errorMs;
+  /** Whether a neighbour's clock agrees with this one, or two have been measured. */
+  get isJudged(): boolean {
+    const errorsMs = this.#listErrorsMs(this.#transport.peers().filter((node) => !this.#isServer(node)));
+    return errorsMs.length >= 2 || errorsMs.includes(0);
   }
 
-  /** The time by which traces fade, leases end and claims expire. It is the agreed time where that is possible. */
+  /** The agreed time, by which edits are dated, traces fade, leases end and claims expire. */
   graphTimeMs(): number {
-    return this.#clock.nowMs() - this.graphLagMs;
+    return this.#clock.nowMs() - this.errorMs;
   }
 
   /** How far each measured node puts this node's clock ahead. */

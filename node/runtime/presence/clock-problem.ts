@@ -8,10 +8,17 @@ export interface ClockProblem {
   readonly problem?: string | undefined;
   /** What the durable waits of this machine's agents must subtract from its clock. */
   readonly falseStepsMs?: number | undefined;
+  /** How far this machine's clock is behind the agreed time, with which the node dates edits. */
+  readonly behindMs?: number | undefined;
 }
 
 export function findClockProblem(core: PeerCore): ClockProblem {
-  return { problem: describeClockProblem(core), falseStepsMs: core.clocks.falseStepsMs || undefined };
+  const { falseStepsMs, errorMs } = core.clocks;
+  return {
+    problem: describeClockProblem(core),
+    falseStepsMs: falseStepsMs || undefined,
+    behindMs: errorMs < 0 ? -errorMs : undefined,
+  };
 }
 
 /** Returns a sentence about this machine's clock, or else about a neighbour that its clock cuts off. */

@@ -5,6 +5,7 @@ export { agentsBucket } from './agent-rows.ts';
 export { reportRefusal, sendAccepted, sendDecisionEvent, sendError, sendFailure } from './answer-agent.ts';
 export { createAttachmentValidator } from './attachment-bytes.ts';
 export type { AttachmentService } from './attachment-service.ts';
+export { findClockProblem } from './clock-problem.ts';
 export {
   type AgentLink,
   type Attached,

@@ -1,6 +1,7 @@
 /** Creates the presence services in dependency order. */
 import { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { clockNoiseMs } from '../../../protocol/machines/clocks.ts';
 import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import type { RosterLocations } from './attachment-lookup.ts';
@@ -70,7 +71,8 @@ export class PresenceModule {
 
     const found = findClockProblem(this.#core);
     const known = this.#clockProblem;
-    if (found.problem === known?.problem && found.falseStepsMs === known?.falseStepsMs) return;
+    const hasDrifted = Math.abs((found.behindMs ?? 0) - (known?.behindMs ?? 0)) >= clockNoiseMs;
+    if (found.problem === known?.problem && found.falseStepsMs === known?.falseStepsMs && !hasDrifted) return;
 
     this.#clockProblem = found.problem === undefined ? undefined : found;
     for (const agent of this.local.list()) sendClockProblem(agent, found);

@@ -148,7 +148,7 @@ export class Erasures {
 
   #expireAt(atMs: number): void {
     const { clock, clocks, timers } = this.#parts.core;
-    const localMs = atMs + clocks.graphLagMs;
+    const localMs = atMs + clocks.errorMs;
     if (localMs >= this.#expiryDueAtMs) return;
 
     this.#expiryDueAtMs = Math.min(localMs, clock.nowMs() + expiryCheckMs);

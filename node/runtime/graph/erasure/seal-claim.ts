@@ -43,7 +43,7 @@ export function sealClaim(
   if (parsed instanceof Refused) return refuse('AMP-1702', `Not written: ${parsed.reason}.`);
 
   const { key, value } = normal.value[0]!;
-  const agreedExpiresAt = expiresAt && expiresAt - core.clocks.graphLagMs;
+  const agreedExpiresAt = expiresAt && expiresAt - core.clocks.errorMs;
   const stub = space.texts.seal(entity, value as EntityBody, core.rng.bytes(saltBytes), agreedExpiresAt);
   return accept({ edits: [{ key, value: stub }], entity, isErasable: true });
 }

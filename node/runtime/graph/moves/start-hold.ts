@@ -1,6 +1,7 @@
 /**
  * A node that starts from an earlier disk lacks entries that its peers have, and a restarted agent brings none along. So
- * the first writes of counters and sets wait until the peers' frames have arrived.
+ * the first writes of counters and sets wait until the peers' frames have arrived. Likewise, writes whose time decides
+ * their order wait until the neighbours have judged the clock.
  */
 import type { SpaceId } from '../../../../protocol/brand.ts';
 import type { PeerCore } from '../../core/index.ts';
@@ -15,12 +16,14 @@ const pollMs = 100;
 
 export class StartHold {
   readonly #core: PeerCore;
+  readonly #awaited: 'frames' | 'clock';
   readonly #untilMs: number;
   readonly #isRestored: boolean;
   readonly #waiting = new Map<SpaceId, (() => void)[]>();
 
-  constructor(core: PeerCore) {
+  constructor(core: PeerCore, awaited: 'frames' | 'clock' = 'frames') {
     this.#core = core;
+    this.#awaited = awaited;
     this.#untilMs = core.clock.nowMs() + holdMsMax;
     this.#isRestored = readRestoreTime(core.store) > 0;
   }
@@ -38,15 +41,16 @@ export class StartHold {
   }
 
   #isBehind({ wasStored, compactor }: MemorySpace): boolean {
-    const isStarting = this.#core.clock.nowMs() < this.#untilMs;
-    return isStarting && (wasStored || this.#isRestored) && !compactor.hasFetchedAll(comparisonMs);
+    if (this.#core.clock.nowMs() >= this.#untilMs) return false;
+    if (this.#awaited === 'clock') return !compactor.isCaughtUp && !this.#core.clocks.isJudged;
+    return (wasStored || this.#isRestored) && !compactor.hasFetchedAll(comparisonMs);
   }
 
   #release(space: MemorySpace): void {
     const { clock, timers } = this.#core;
     if (this.#isBehind(space)) {
       const timer = { type: 'set-timer', timer: space.id, dueAtMs: clock.nowMs() + pollMs } as const;
-      return timers.apply('start-hold', timer, () => this.#release(space));
+      return timers.apply(`start-hold ${this.#awaited}`, timer, () => this.#release(space));
     }
 
     const held = this.#waiting.get(space.id)!;
