@@ -126,7 +126,7 @@ test.each(['joined before', 'joined under the fast clock', 'has ended'])(
     }),
 );
 
-test.each([-45_000, -600_000, -12 * hourMs, 600_000, 12 * hourMs])(
+test.each([-45_000, -600_000, -dayMs, -30 * dayMs, 600_000, dayMs, 30 * dayMs])(
   'an agent that joins under a clock %i ms ahead replaces an older value at once',
   (aheadMs) =>
     testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
@@ -158,18 +158,17 @@ test('a value keeps its place when its node restarts under a slow clock', () =>
     expect((await mesh.user.graph.get('valve', 'is'))?.value).toBe('shut');
   }));
 
-test('on a clock that is two days behind, a value that could lose is refused, and a claim is written', () =>
+test('while a key has ended by the agreed time, a value that could lose is refused, and a claim is written', () =>
   testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
-    await mesh.setClock(1, -2 * dayMs);
-    await mesh.user.graph.set('valve', 'is', 'open');
-
-    await runOn(mesh, 1, async (self) => {
-      const named = { code: 'AMP-1012', message: expect.stringContaining('2 days behind') };
-      await expect(self.graph.set('valve', 'is', 'shut')).rejects.toMatchObject(named);
-      await self.graph.claim('The pump is off', { subject: 'pump', predicate: 'state', value: 'off' });
-    });
+    const [gauge] = await mesh.startOn(0, defineAgent({ name: 'gauge' }));
+    for (const node of [1, 2]) await mesh.setClock(node, 2 * dayMs);
+    await runOn(mesh, 1, (self) => self.graph.set('valve', 'is', 'open'));
     await mesh.sleep(3_000);
-    expect((await mesh.user.graph.get('pump', 'state'))?.value).toBe('off');
+
+    const named = { code: 'AMP-1012', message: expect.stringContaining('2 days behind') };
+    await expect(gauge.graph.set('valve', 'is', 'shut')).rejects.toMatchObject(named);
+    await gauge.graph.claim('The pump is off', { subject: 'pump', predicate: 'state', value: 'off' });
+    expect((await gauge.graph.get('pump', 'state'))?.value).toBe('off');
   }));
 
 test('a machine that is 90 s behind may still claim a value', () =>

@@ -1,6 +1,6 @@
 /**
  * Agents on five machines set values in turn, while two clocks are wrong and change. Readers on the other machines never
- * get a value back that a later one has replaced, and a refused write names the clock.
+ * get a value back that a later one has replaced, and no write is refused.
  * The long tier, or `AMPMESH_TEST_SEEDS=100`, plays that many seeds.
  */
 import { testMesh } from 'ampmesh/testing';
@@ -14,7 +14,6 @@ const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * 
 
 const valves = ['inlet', 'outlet', 'drain'];
 const dayMs = 86_400_000;
-const backdatedMsMax = dayMs - 3_600_000;
 const offsetsMs = [0, 5_000, 25_000, 45_000, 600_000, 3_600_000, dayMs];
 const idle = defineSkill({ name: 'idle', description: 'Does nothing' });
 
@@ -48,29 +47,20 @@ test.each(seeds)('the latest value stays: seed %i', (seed) => {
     const aheadMs = new Map<number, number>();
     const orders = new Map<number, readonly [string, string]>();
     const outcomes: Outcomes = new Map();
-    /** By valve: the latest value that must arrive, and the later ones that may. */
-    const allowed = new Map(valves.map((valve) => [valve, new Set<unknown>([undefined])]));
-    /** They have joined under a clock that is too fast for any key to sign with the agreed time. */
-    const late = new Set<number>();
+    const latest = new Map<string, string>();
     for (const node of nodes) await mesh.startOn(node, defineSensor(node, orders, outcomes));
 
     async function write(node: number, value: string): Promise<void> {
       const valve = pick(valves);
       orders.set(node, [valve, value]);
       await mesh.until(() => outcomes.has(value));
-      const refusal = outcomes.get(value);
-      if (refusal !== undefined) {
-        expect(aheadMs.get(node)).toBeLessThan(-dayMs / 2);
-        return expect(refusal).toMatch(/The clock of this machine is .* behind/);
-      }
-
-      if (!late.has(node)) allowed.get(valve)!.clear();
-      allowed.get(valve)!.add(value);
+      expect(outcomes.get(value)).toBeUndefined();
+      latest.set(valve, value);
     }
 
     async function check(): Promise<void> {
-      for (const [valve, values] of allowed)
-        expect([...values]).toContain((await mesh.user.graph.get(valve, 'is'))?.value);
+      for (const valve of valves)
+        expect((await mesh.user.graph.get(valve, 'is'))?.value).toBe(latest.get(valve));
     }
 
     for (let turn = 0; turn < 30; turn++) {
@@ -79,7 +69,6 @@ test.each(seeds)('the latest value stays: seed %i', (seed) => {
         const beforeMs = aheadMs.get(node) ?? 0;
         const isBack = Math.random() < 0.4;
         const nextMs = isBack ? beforeMs - pick(offsetsMs) : Math.max(beforeMs, pick(offsetsMs));
-        if (nextMs < beforeMs) late[nextMs > backdatedMsMax ? 'add' : 'delete'](node);
         aheadMs.set(node, nextMs);
         // After a step ahead, the write comes before the neighbours have measured it.
         await Promise.all([mesh.setClock(node, nextMs), isBack || write(node, `step ${turn}`)]);

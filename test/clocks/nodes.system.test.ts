@@ -97,19 +97,41 @@ test('a command that fails on a slow machine names its clock', async () => {
   );
 });
 
-test('an agent that has joined before its fast clock was measured gets a key for the agreed time', async () => {
+test.each([600_000, -48 * hourMs])(
+  'an agent that has joined before its clock was measured %i ms ahead gets a key for the agreed time',
+  async (aheadMs) => {
+    const mesh = nodesInProcess();
+    onTestFinished(() => mesh.stop());
+    await mesh.start({ time: { wallMs: () => Date.now() + aheadMs, steadyMs: () => performance.now() } });
+    const writer = await mesh.attach(0, 'writer');
+    await mesh.startSome(2);
+    const register = openMemory(await mesh.attach(1, 'reader'), 'commons').register('mode');
+    await register.set('auto');
+
+    await until(() => {
+      const { at, expiresAt } = mesh.nodes[0]!.peer.local.get(writer.did)!.attachment;
+      return at < Date.now() + 60_000 && expiresAt > Date.now();
+    });
+    await openMemory(writer, 'commons').register('mode').set('manual');
+    await until(async () => (await register.get()) === 'manual');
+  },
+);
+
+test('a record that was made too long on a wrong clock is replaced once the clock is right', async () => {
   const mesh = nodesInProcess();
   onTestFinished(() => mesh.stop());
-  await mesh.start({ time: { wallMs: () => Date.now() + 600_000, steadyMs: () => performance.now() } });
-  const writer = await mesh.attach(0, 'writer');
-  await mesh.start();
-  await mesh.start();
+  let aheadMs = -48 * hourMs;
+  await mesh.start({ time: { wallMs: () => Date.now() + aheadMs, steadyMs: () => performance.now() } });
+  await mesh.startSome(2);
+  const { did } = await mesh.attach(0, 'writer');
+  const readLifetimeMs = () => {
+    const { at, expiresAt } = mesh.nodes[0]!.peer.local.get(did)!.attachment;
+    return expiresAt - at;
+  };
+  await until(() => readLifetimeMs() > 24 * hourMs);
 
-  const { local } = mesh.nodes[0]!.peer;
-  await until(() => local.get(writer.did)!.attachment.at < Date.now() + 60_000);
-  await openMemory(writer, 'commons').register('mode').set('manual');
-  const register = openMemory(await mesh.attach(1, 'reader'), 'commons').register('mode');
-  await until(async () => (await register.get()) === 'manual');
+  aheadMs = 0;
+  await until(() => readLifetimeMs() === 24 * hourMs);
 });
 
 test('`doctor` names a clock that is 25 s off, and the full disk of another machine', async () => {

@@ -1,4 +1,4 @@
-/** A write gets the agreed time, unless a clock is so slow that its agent's key has ended by then. */
+/** A write gets the agreed time, unless its agent's key has ended by then, and is not yet renewed. */
 import { clockLeadMaxMs } from '../../../crdt/replica/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
 import type { PeerCore } from '../core/index.ts';
