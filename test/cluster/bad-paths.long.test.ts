@@ -85,8 +85,7 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
         console.log(
           `${count} ${kind} of ${bytes} bytes: ${Math.round(loadMs)} ms of at least ${floorMs}, a small call ${Math.round(callMs)} ms`,
         );
-        // Inputs and replies of up to 16 KiB always travel in messages.
-        if (bytes > 16_384 || kind === 'items') expect.soft(callMs).toBeLessThan(2_000);
+        expect.soft(callMs).toBeLessThan(2_000);
         await sleep(3_000);
       }
   });
@@ -107,6 +106,22 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
       expect.soft(callMs).toBeLessThan(8_000);
       await sleep(20_000);
     }
+  });
+
+  test('a host that loses its address dials again, before any call waits for it', async () => {
+    const { open, add } = await openNetwork();
+    const office = await add('office');
+    const laptop = await add('laptop');
+    const callers = await startCallers(office, laptop);
+
+    setAddress(laptop.host, open, 20);
+    const startedAt = performance.now();
+    const isConnected = () => /[.:]20\]?:\d/.test(laptop.host.sh('ss -Htn state established'));
+    while (!isConnected() && performance.now() - startedAt < 60_000) await sleep(200);
+    const dialMs = performance.now() - startedAt;
+    console.log(`A connection from the new address: ${Math.round(dialMs)} ms`);
+    expect(dialMs).toBeLessThan(8_000);
+    for (const call of callers) expect((await call()).callMs).toBeLessThan(8_000);
   });
 
   test('a path that drops large packets gives way to a relay, and `doctor` names the cure', async () => {

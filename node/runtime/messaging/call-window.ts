@@ -1,0 +1,144 @@
+/**
+ * Keeps a burst of long call frames out of the queues to one node, where short frames could not overtake them. Only a
+ * window of them is under way, and the others wait here until that node has confirmed earlier ones.
+ */
+import type { Did } from '../../../protocol/brand.ts';
+import type { CallFrame } from '../../../protocol/calls/index.ts';
+
+/** A shorter frame takes no room, and waits only for frames that it must follow. */
+const longCharsMin = 2 * 1024;
+/** Half a second of 2 Mbit/s. */
+const windowCharsMin = 128 * 1024;
+/** The window grows to what the line has moved within this time and a round trip. */
+const queueMs = 500;
+/** So that several confirmations are under way in the smallest window. */
+const markChars = windowCharsMin / 4;
+/** As much as the transport queues for one node. Beyond it, all frames are passed on. */
+const heldCharsMax = 8 * 1024 * 1024;
+/** A mark or its confirmation can be lost. Without any progress in this time, the window counts as empty. */
+export const confirmationMsMax = 2_000;
+
+export interface OutgoingFrame {
+  readonly from: Did;
+  readonly frame: CallFrame;
+  readonly text: string;
+}
+
+export interface WindowOutput {
+  pass(frame: OutgoingFrame): void;
+  /** Asks the node to confirm this number once it has the frames before it. */
+  mark(sentChars: number): void;
+}
+
+export class CallWindow {
+  readonly #output: WindowOutput;
+  readonly #held = new Set<OutgoingFrame>();
+  /** The number of held frames of each pair of agents, and of each of their calls. */
+  readonly #heldCounts = new Map<string, number>();
+  #heldChars = 0;
+  #sentChars = 0;
+  #markedChars = 0;
+  #confirmedChars = 0;
+  /** The times of the open marks. */
+  readonly #marks = new Map<number, number>();
+  #roundTripMs = confirmationMsMax;
+  #moved = { chars: 0, atMs: 0 };
+  #progressAtMs = 0;
+
+  constructor(output: WindowOutput) {
+    this.#output = output;
+  }
+
+  /** When to call `expire`, if frames wait. */
+  get dueAtMs(): number | undefined {
+    return this.#held.size === 0 ? undefined : this.#progressAtMs + confirmationMsMax;
+  }
+
+  send(one: OutgoingFrame, atMs: number): void {
+    const mustWait = isLong(one) && (this.#held.size > 0 || this.#isFull(atMs));
+    if (!mustWait && !this.#mustFollow(one)) return this.#pass(one, atMs);
+
+    this.#held.add(one);
+    this.#count(one, 1);
+    if (this.#heldChars > heldCharsMax) this.releaseAll(atMs);
+  }
+
+  confirm(chars: number, atMs: number): void {
+    const markedAtMs = this.#marks.get(chars);
+    if (markedAtMs === undefined) return;
+
+    this.#roundTripMs = Math.min(this.#roundTripMs, Math.max(0, atMs - markedAtMs));
+    this.#moved = { chars: this.#readMovedChars(atMs) + chars - this.#confirmedChars, atMs };
+    this.#free(chars, atMs);
+  }
+
+  expire(atMs: number): void {
+    if (atMs >= (this.dueAtMs ?? Number.POSITIVE_INFINITY)) this.#free(this.#sentChars, atMs);
+  }
+
+  releaseAll(atMs: number): void {
+    for (const one of this.#held) this.#release(one, atMs);
+  }
+
+  /** Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents. */
+  #mustFollow(one: OutgoingFrame): boolean {
+    return this.#held.size > 0 && this.#heldCounts.has(listKeys(one).at(-1)!);
+  }
+
+  #isFull(atMs: number): boolean {
+    return this.#sentChars - this.#confirmedChars >= Math.max(windowCharsMin, this.#readMovedChars(atMs));
+  }
+
+  #readMovedChars(atMs: number): number {
+    return this.#moved.chars * Math.exp(Math.min(0, this.#moved.atMs - atMs) / (queueMs + this.#roundTripMs));
+  }
+
+  #free(chars: number, atMs: number): void {
+    this.#confirmedChars = chars;
+    this.#progressAtMs = atMs;
+    for (const mark of this.#marks.keys()) if (mark <= chars) this.#marks.delete(mark);
+
+    for (const one of this.#held) {
+      if (isLong(one) && this.#isFull(atMs)) return;
+      this.#release(one, atMs);
+    }
+  }
+
+  #release(one: OutgoingFrame, atMs: number): void {
+    this.#held.delete(one);
+    this.#count(one, -1);
+    this.#pass(one, atMs);
+  }
+
+  #pass(one: OutgoingFrame, atMs: number): void {
+    this.#output.pass(one);
+    if (!isLong(one)) return;
+
+    this.#sentChars += one.text.length;
+    this.#progressAtMs = atMs;
+    if (this.#sentChars - this.#markedChars < markChars) return;
+
+    this.#markedChars = this.#sentChars;
+    this.#marks.set(this.#sentChars, atMs);
+    this.#output.mark(this.#sentChars);
+  }
+
+  #count(one: OutgoingFrame, change: 1 | -1): void {
+    this.#heldChars += change * one.text.length;
+    for (const key of listKeys(one)) {
+      const count = (this.#heldCounts.get(key) ?? 0) + change;
+      if (count === 0) this.#heldCounts.delete(key);
+      else this.#heldCounts.set(key, count);
+    }
+  }
+}
+
+export function isLong({ text }: Pick<OutgoingFrame, 'text'>): boolean {
+  return text.length > longCharsMin;
+}
+
+/** The key of the two agents, and then that of the call, if the frame belongs to one. */
+function listKeys({ from, frame }: OutgoingFrame): readonly string[] {
+  const pair = `${from} ${frame.to}`;
+  return 'id' in frame ? [pair, `${pair} ${frame.id}`] : [pair];
+}
