@@ -57,6 +57,8 @@ export class TaskLine {
   /** The open tasks that wait for each task id. */
   readonly #successors = new Map<string, Set<TaskRecord>>();
   readonly #countByOwner = new Map<string, number>();
+  /** Tasks that were due by this time have left `#delayed`. */
+  #readyUntilMs = 0;
 
   countOf(owner: string): number {
     return this.#countByOwner.get(owner) ?? 0;
@@ -137,6 +139,7 @@ export class TaskLine {
   }
 
   #makeDueReady(atMs: number): void {
+    this.#readyUntilMs = Math.max(this.#readyUntilMs, atMs);
     while (this.#delayed.leastRank <= atMs) {
       const due = this.#delayed.pop()!;
       if (this.#mayStart(due, due.stage, atMs)) this.#makeReady(due, due.stage);
@@ -185,6 +188,10 @@ export class TaskLine {
         this.#reservations.wait(task, conflict);
       }
       this.#reservations.endTurn(task);
+
+      // The leader's time goes back when it corrects its clock, so a ready task may have to wait again.
+      const isEarly = atMs < task.dueAt && task.dueAt <= this.#readyUntilMs;
+      if (isEarly && this.#mayStart(task, stage, task.dueAt)) this.offer(task);
     }
     return undefined;
   }

@@ -29,6 +29,10 @@ test.each(clockSeeds)('so it has while the clock of a keeper jumps: seed %i', (s
   expect(runQueueSeed(seed, { hasWrongClock: true }).broken).toEqual([]);
 });
 
+test("a ready task is not forgotten when the leader's time goes back", () => {
+  expect(runQueueSeed(52_026, { hasWrongClock: true }).broken).toEqual([]);
+});
+
 const book = 'protocol/queue/queue-state.ts';
 const bugs = [
   [
