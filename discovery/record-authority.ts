@@ -11,6 +11,8 @@ export interface AuthorityContext {
   readonly mesh: string;
   readonly nowMs: number;
   readonly keys: Pick<Keys, 'verify'>;
+  /** The longest lifetime of an attachment. @default limits.attachmentLifetimeMs */
+  readonly attachmentMsMax?: number;
 }
 
 /** The fields of a record that identify its signer. */
@@ -30,7 +32,7 @@ export function findSigner(record: SignedBy, context: AuthorityContext): Did | u
   if (record.key === undefined) return record.agent as Did;
   const { attachment } = record;
   if (attachment === undefined || !isFor(attachment, record)) return undefined;
-  if (!checkAttachment(attachment, context.mesh, context.nowMs).ok) return undefined;
+  if (!checkAttachment(attachment, context.mesh, context.nowMs, context.attachmentMsMax).ok) return undefined;
   return checkSignature(context.keys as Keys, attachmentSignature(attachment))
     ? (record.key as Did)
     : undefined;

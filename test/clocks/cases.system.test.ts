@@ -146,17 +146,22 @@ test.each([-45_000, -600_000, -dayMs, -30 * dayMs, 600_000, dayMs, 30 * dayMs])(
     }),
 );
 
-test('a value keeps its place when its node restarts under a slow clock', () =>
-  testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
-    await mesh.startOn(1, defineSensor());
-    await mesh.user.graph.set('valve', 'is', 'open');
-    await mesh.sleep(3_000);
-    await mesh.user.call(report, 'shut');
+test.each([600_000, 2 * dayMs, -600_000, -2 * dayMs])(
+  'the agents of a machine that is %i ms ahead still work with each other',
+  (aheadMs) =>
+    testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {
+      await mesh.setClock(1, aheadMs);
+      await mesh.sleep(5_000);
+      await mesh.startOn(1, defineAgent({ name: 'worker', skills: [echo.handle(String)] }));
 
-    await mesh.setClock(1, -600_000);
-    await mesh.sleep(60_000);
-    expect((await mesh.user.graph.get('valve', 'is'))?.value).toBe('shut');
-  }));
+      await runOn(mesh, 1, async (self) => {
+        expect(await self.call(echo, 'a')).toBe('a');
+        expect(await self.call(echo, 'a', { durable: true })).toBe('a');
+        const { results } = await self.formCoalition({ goal: 'Echo', parts: { one: echo.with('b') } });
+        expect(results.one).toBe('b');
+      });
+    }),
+);
 
 test('while a key has ended by the agreed time, a value that could lose is refused, and a claim is written', () =>
   testMesh({ nodes: 3, timeLimitMs }, async (mesh) => {

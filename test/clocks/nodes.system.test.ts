@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openMemory } from '../../client.ts';
+import { type Agent, openMemory } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -116,6 +116,25 @@ test.each([600_000, -48 * hourMs])(
     await until(async () => (await register.get()) === 'manual');
   },
 );
+
+test('a node that restarts under a slow clock dates no value before it has met its neighbours', async () => {
+  const { mesh, aheadMs } = await startMesh();
+  const openRegister = (agent: Agent) => openMemory(agent, 'commons').register('mode');
+  const first = await mesh.host(0, 'panel');
+  await openRegister(await mesh.attach(1, 'user')).set('auto');
+  await until(async () => (await openRegister(first).get()) === 'auto');
+  first.close();
+  for (const node of mesh.nodes) await node.stop();
+
+  aheadMs[0] = -600_000;
+  await mesh.restart(0);
+  const writing = openRegister(await mesh.host(0, 'other')).set('manual');
+  await mesh.restart(1);
+  await mesh.restart(2);
+  await writing;
+  const register = openRegister(await mesh.attach(2, 'reader'));
+  await until(async () => (await register.get()) === 'manual');
+});
 
 test('a record that was made too long on a wrong clock is replaced once the clock is right', async () => {
   const mesh = nodesInProcess();

@@ -120,7 +120,8 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
     while (!isConnected() && performance.now() - startedAt < 60_000) await sleep(200);
     const dialMs = performance.now() - startedAt;
     console.log(`A connection from the new address: ${Math.round(dialMs)} ms`);
-    expect(dialMs).toBeLessThan(8_000);
+    // A mere suspicion of the silent connection takes about 8 s.
+    expect(dialMs).toBeLessThan(6_000);
     for (const call of callers) expect((await call()).callMs).toBeLessThan(8_000);
   });
 

@@ -99,6 +99,11 @@ export class ClockOffsets {
     return Math.abs(this.aheadMsOf(node)) > limits.clockSkewMs;
   }
 
+  /** The longest lifetime of an attachment record. On a wrong clock, it spans both that time and the agreed one. */
+  get attachmentMsMax(): number {
+    return limits.attachmentLifetimeMs + Math.abs(this.errorMs);
+  }
+
   /** Whether a neighbour's clock agrees with this one, or two have been measured. */
   get isJudged(): boolean {
     const errorsMs = this.#listErrorsMs(this.#transport.peers().filter((node) => !this.#isServer(node)));
