@@ -1,6 +1,5 @@
 /** How every command ends: exit codes that scripts can rely on, and errors on stderr. */
 
-import { readLatestClockProblem } from '../client/connection/clock-problem.ts';
 import { describeFullDisk } from '../node/local/disk-space.ts';
 import { homeFolder } from '../node/local/home-folder.ts';
 import { AmpError } from '../protocol/errors.ts';
@@ -30,17 +29,16 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /** Call it after a command has failed. A wrong clock shows as many different errors, such as an unknown agent. */
-export function noteClockProblem(error?: unknown): void {
-  const problem = readLatestClockProblem();
-  if (problem === undefined || (error instanceof AmpError && error.facts.clock !== undefined)) return;
-  note(block(`A wrong clock may be the cause. ${problem.clock} ${problem.advice}`));
+export async function findClockProblem(): Promise<{ clock: string; advice: string } | undefined> {
+  // Many commands never load the client.
+  return (await import('../client/connection/index.ts')).readLatestClockProblem();
 }
 
 /** Prints an error: as text on stderr, or as JSON on stdout. */
-export function reportError(error: unknown, isJson: boolean): void {
+export function reportError(error: unknown, isJson: boolean, clock?: string): void {
   const message = error instanceof Error ? error.message : String(error);
   if (isJson && error instanceof AmpError) {
-    const facts = { clock: readLatestClockProblem()?.clock, ...error.facts };
+    const facts = { clock, ...error.facts };
     print(json({ error: { code: error.code, message, facts } }));
   } else if (isJson) print(json({ error: { message } }));
   // A full disk shows as many different errors, such as a node that is not running.

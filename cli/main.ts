@@ -4,11 +4,12 @@ import { followSupervisor } from '../node/local/follow-supervisor.ts';
 import { separateHost } from '../node/local/shared-home.ts';
 import { markStarting } from '../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../node/package-info.ts';
+import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/formatting/suggest.ts';
 import { commandGroups, commandModules, mainCommands } from './commands/index.ts';
-import { exitCodeOf, exitCodes, noteClockProblem, reportError } from './exit.ts';
+import { exitCodeOf, exitCodes, findClockProblem, reportError } from './exit.ts';
 import { joinRepeatedLists } from './repeated-lists.ts';
-import { note } from './screen.ts';
+import { block, note } from './screen.ts';
 
 const helpWords = ['help', '--help', '-h'];
 const versionWords = ['--version', '-V'];
@@ -29,16 +30,22 @@ export async function main(args: readonly string[]): Promise<void> {
     const described = args[0] === 'help' && args.length > 2 ? findCommand(program, args.slice(1)) : undefined;
     if (described !== undefined) return described.outputHelp();
     await program.parseAsync([...args], { from: 'user' });
-    if (process.exitCode && args[0] !== 'doctor') noteClockProblem();
+    if (process.exitCode && args[0] !== 'doctor') noteClock(await findClockProblem());
   } catch (error) {
     if (error instanceof CommanderError) {
       process.exitCode = error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
       return;
     }
-    reportError(error, args.includes('--json'));
-    noteClockProblem(error);
     process.exitCode = exitCodeOf(error);
+    const problem = await findClockProblem();
+    reportError(error, args.includes('--json'), problem?.clock);
+    if (!(error instanceof AmpError && 'clock' in error.facts)) noteClock(problem);
   }
+}
+
+function noteClock(problem: Awaited<ReturnType<typeof findClockProblem>>): void {
+  if (problem !== undefined)
+    note(block(`A wrong clock may be the cause. ${problem.clock} ${problem.advice}`));
 }
 
 function findCommand(parent: Command, [name, ...rest]: readonly string[]): Command | undefined {

@@ -120,7 +120,7 @@ test.each([600_000, -48 * hourMs])(
 test('a node that restarts under a slow clock dates no value before it has met its neighbours', async () => {
   const { mesh, aheadMs } = await startMesh();
   const openRegister = (agent: Agent) => openMemory(agent, 'commons').register('mode');
-  const first = await mesh.host(0, 'panel');
+  const first = await mesh.host(0, 'panel', []);
   await openRegister(await mesh.attach(1, 'user')).set('auto');
   await until(async () => (await openRegister(first).get()) === 'auto');
   first.close();
@@ -128,7 +128,7 @@ test('a node that restarts under a slow clock dates no value before it has met i
 
   aheadMs[0] = -600_000;
   await mesh.restart(0);
-  const writing = openRegister(await mesh.host(0, 'other')).set('manual');
+  const writing = openRegister(await mesh.host(0, 'other', [])).set('manual');
   await mesh.restart(1);
   await mesh.restart(2);
   await writing;
