@@ -28,12 +28,19 @@ export function exitCodeOf(error: unknown): number {
   return error.code.startsWith('AMP-15') || error.code === 'AMP-2601' ? exitCodes.usage : exitCodes.failure;
 }
 
+/** Call it after a command has failed. A wrong clock shows as many different errors, such as an unknown agent. */
+export async function findClockProblem(): Promise<{ clock: string; advice: string } | undefined> {
+  // Many commands never load the client.
+  return (await import('../client/connection/index.ts')).readLatestClockProblem();
+}
+
 /** Prints an error: as text on stderr, or as JSON on stdout. */
-export function reportError(error: unknown, isJson: boolean): void {
+export function reportError(error: unknown, isJson: boolean, clock?: string): void {
   const message = error instanceof Error ? error.message : String(error);
-  if (isJson && error instanceof AmpError)
-    print(json({ error: { code: error.code, message, facts: error.facts } }));
-  else if (isJson) print(json({ error: { message } }));
+  if (isJson && error instanceof AmpError) {
+    const facts = { clock, ...error.facts };
+    print(json({ error: { code: error.code, message, facts } }));
+  } else if (isJson) print(json({ error: { message } }));
   // A full disk shows as many different errors, such as a node that is not running.
   const full =
     exitCodeOf(error) === exitCodes.usage ? undefined : describeFullDisk(homeFolder(), homeFolder('node'));

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { type Agent, openMemory } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -82,6 +83,75 @@ test.each([
     expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(values);
   },
 );
+
+test('a command that fails on a slow machine names its clock', async () => {
+  const { mesh, aheadMs } = await startMesh();
+  const call = (...flags: string[]) => runCommand(mesh.nodes[0]!, 'tools', 'call', 'mailer/send', ...flags);
+  const clock = "The clock of this machine is 10 minutes behind its neighbours'.";
+  expect((await call()).text).not.toContain('clock');
+
+  aheadMs.fill(600_000, 1);
+  await until(async () => (await call()).text.includes(clock));
+  expect((await call('--json')).text.replaceAll(/\s/g, '')).toContain(
+    `"clock":"${clock.replaceAll(' ', '')}"`,
+  );
+});
+
+test.each([600_000, -48 * hourMs])(
+  'an agent that has joined before its clock was measured %i ms ahead gets a key for the agreed time',
+  async (aheadMs) => {
+    const mesh = nodesInProcess();
+    onTestFinished(() => mesh.stop());
+    await mesh.start({ time: { wallMs: () => Date.now() + aheadMs, steadyMs: () => performance.now() } });
+    const writer = await mesh.attach(0, 'writer');
+    await mesh.startSome(2);
+    const register = openMemory(await mesh.attach(1, 'reader'), 'commons').register('mode');
+    await register.set('auto');
+
+    await until(() => {
+      const { at, expiresAt } = mesh.nodes[0]!.peer.local.get(writer.did)!.attachment;
+      return at < Date.now() + 60_000 && expiresAt > Date.now();
+    });
+    await openMemory(writer, 'commons').register('mode').set('manual');
+    await until(async () => (await register.get()) === 'manual');
+  },
+);
+
+test('a node that restarts under a slow clock dates no value before it has met its neighbours', async () => {
+  const { mesh, aheadMs } = await startMesh();
+  const openRegister = (agent: Agent) => openMemory(agent, 'commons').register('mode');
+  const first = await mesh.host(0, 'panel', []);
+  await openRegister(await mesh.attach(1, 'user')).set('auto');
+  await until(async () => (await openRegister(first).get()) === 'auto');
+  first.close();
+  for (const node of mesh.nodes) await node.stop();
+
+  aheadMs[0] = -600_000;
+  await mesh.restart(0);
+  const writing = openRegister(await mesh.host(0, 'other', [])).set('manual');
+  await mesh.restart(1);
+  await mesh.restart(2);
+  await writing;
+  const register = openRegister(await mesh.attach(2, 'reader'));
+  await until(async () => (await register.get()) === 'manual');
+});
+
+test('a record that was made too long on a wrong clock is replaced once the clock is right', async () => {
+  const mesh = nodesInProcess();
+  onTestFinished(() => mesh.stop());
+  let aheadMs = -48 * hourMs;
+  await mesh.start({ time: { wallMs: () => Date.now() + aheadMs, steadyMs: () => performance.now() } });
+  await mesh.startSome(2);
+  const { did } = await mesh.attach(0, 'writer');
+  const readLifetimeMs = () => {
+    const { at, expiresAt } = mesh.nodes[0]!.peer.local.get(did)!.attachment;
+    return expiresAt - at;
+  };
+  await until(() => readLifetimeMs() > 24 * hourMs);
+
+  aheadMs = 0;
+  await until(() => readLifetimeMs() === 24 * hourMs);
+});
 
 test('`doctor` names a clock that is 25 s off, and the full disk of another machine', async () => {
   const { mesh, aheadMs } = await startMesh();
