@@ -24,7 +24,8 @@ export function createBoundedDatastore(): Datastore {
       throw new Error('this mesh keeps no Kademlia values and no providers');
     entries.delete(name);
     if (entries.size >= entriesMax) entries.delete(entries.keys().next().value as string);
-    entries.set(name, { key, value });
+    // The value may be a view of a pooled buffer of 64 KiB.
+    entries.set(name, { key, value: new Uint8Array(value) });
     return key;
   }
 

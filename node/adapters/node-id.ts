@@ -22,7 +22,8 @@ function readPeerId(node: NodeId): PeerId | undefined {
   const publicKey = decodeDid(node);
   if (publicKey === undefined) return undefined;
   try {
-    return peerIdFromPublicKey(publicKeyFromRaw(publicKey));
+    // An id that is made from a key holds a view of a pooled buffer of 64 KiB. A parsed one has its own bytes.
+    return peerIdFromString(peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString());
   } catch {
     // The 32 bytes are not a point on the curve.
     return undefined;

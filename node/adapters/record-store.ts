@@ -11,6 +11,8 @@ const storeBytesMax = 16 * 1024 * 1024;
 const entryBytes = 256;
 /** Maximum lifetime regardless of the record's own expiry. Authors must republish at least daily. */
 const lifeMsMax = 24 * 3_600_000;
+/** Nobody asks for most keys again, so a write drops all expired records, at most this often. */
+const sweepMs = { usual: 600_000, whenFull: 1_000 };
 
 interface Held extends RecordFacts {
   readonly bytes: Uint8Array;
@@ -27,35 +29,29 @@ export interface RecordStore {
 export function createRecordStore(validate: RecordValidator): RecordStore {
   const keys = new Map<string, Map<string, Held>>();
   let bytes = 0;
+  let sweptAtMs = Number.NEGATIVE_INFINITY;
 
   function put(key: Uint8Array, record: Uint8Array, nowMs: number): boolean {
     if (record.length > recordBytesMax) return false;
     const facts = validate(key, record);
     if (facts === undefined || facts.expiresAtMs <= nowMs) return false;
+    const hasRoom = () => bytes + record.length + entryBytes <= storeBytesMax;
+    if (Math.abs(nowMs - sweptAtMs) >= (hasRoom() ? sweepMs.usual : sweepMs.whenFull)) sweep(nowMs);
+
     const name = toHex(key);
     const slots = keys.get(name) ?? new Map<string, Held>();
     const old = slots.get(facts.slot);
     if (old !== undefined && isNewer(old, { ...facts, bytes: record })) return false;
-    if (!hasCapacity(slots, old, record, nowMs)) return false;
+    if (slots.size >= recordsPerKeyMax) dropExpired(slots, nowMs);
+    if (!hasRoom() || (old === undefined && slots.size >= recordsPerKeyMax)) return false;
+
     keys.set(name, slots);
     drop(slots, facts.slot);
     const expiresAtMs = Math.min(facts.expiresAtMs, nowMs + lifeMsMax);
-    slots.set(facts.slot, { ...facts, expiresAtMs, bytes: record });
+    // The record may be a view of a much larger buffer.
+    slots.set(facts.slot, { ...facts, expiresAtMs, bytes: new Uint8Array(record) });
     bytes += record.length + entryBytes;
     return true;
-  }
-
-  function hasCapacity(
-    slots: Map<string, Held>,
-    old: Held | undefined,
-    record: Uint8Array,
-    nowMs: number,
-  ): boolean {
-    const isFull = () =>
-      (old === undefined && slots.size >= recordsPerKeyMax) ||
-      bytes + record.length + entryBytes > storeBytesMax;
-    if (isFull()) dropExpired(nowMs);
-    return !isFull();
   }
 
   function drop(slots: Map<string, Held>, slot: string): void {
@@ -65,9 +61,14 @@ export function createRecordStore(validate: RecordValidator): RecordStore {
     bytes -= held.bytes.length + entryBytes;
   }
 
-  function dropExpired(nowMs: number): void {
+  function dropExpired(slots: Map<string, Held>, nowMs: number): void {
+    for (const [slot, held] of slots) if (held.expiresAtMs <= nowMs) drop(slots, slot);
+  }
+
+  function sweep(nowMs: number): void {
+    sweptAtMs = nowMs;
     for (const [name, slots] of keys) {
-      for (const [slot, held] of slots) if (held.expiresAtMs <= nowMs) drop(slots, slot);
+      dropExpired(slots, nowMs);
       if (slots.size === 0) keys.delete(name);
     }
   }
@@ -77,7 +78,7 @@ export function createRecordStore(validate: RecordValidator): RecordStore {
     get(key, nowMs) {
       const slots = keys.get(toHex(key));
       if (slots === undefined) return [];
-      for (const [slot, held] of slots) if (held.expiresAtMs <= nowMs) drop(slots, slot);
+      dropExpired(slots, nowMs);
       if (slots.size === 0) keys.delete(toHex(key));
       return [...slots.values()].map((held) => held.bytes).sort(compareBytes);
     },

@@ -1,4 +1,5 @@
 /** Unit tests of the transport's helpers, with fake time and streams. */
+import { generateKeyPair } from '@libp2p/crypto/keys';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -308,6 +309,21 @@ describe('RecordStore', () => {
     expect(shelf.put(key, new Uint8Array(recordBytesMax + 1), 0)).toBe(false);
   });
 
+  it.each([
+    { state: 'with room', count: 10, sweepMs: 600_000 },
+    { state: 'that is full', count: 5_000, sweepMs: 1_000 },
+  ])('a store $state looks for expired records once in $sweepMs ms', ({ count, sweepMs }) => {
+    const shelf = createRecordStore((_, record) => ({ ...facts, expiresAtMs: record[0] ? 1e9 : 10 }));
+    const [brief, lasting] = [new Uint8Array(recordBytesMax), new Uint8Array(recordBytesMax).fill(1)];
+    for (let at = 0; at < count; at++) shelf.put(Uint8Array.of(at >> 8, at), brief, 0);
+    const bytesBefore = shelf.bytes;
+
+    shelf.put(key, lasting, sweepMs - 1);
+    expect(shelf.bytes).toBeGreaterThanOrEqual(bytesBefore);
+    expect(shelf.put(key, lasting, sweepMs)).toBe(true);
+    expect(shelf.bytes).toBe(recordBytesMax + 256);
+  });
+
   it('keeps one of two records with one number, the same at every holder', () => {
     const [low, high] = [Uint8Array.of(1), Uint8Array.of(2)];
     for (const order of [
@@ -343,6 +359,19 @@ describe('BoundedDatastore', () => {
     for await (const { key } of store.query({ prefix: '/peers/999' })) found.push(key.toString());
     expect(found.length).toBe(11);
   });
+});
+
+it('a kept record, peer id or datastore entry holds no larger buffer', async () => {
+  const view = new Uint8Array(65_536).subarray(0, 32);
+  const shelf = createRecordStore(() => ({ slot: 'a', seq: 1, expiresAtMs: 10 }));
+  shelf.put(view, view, 0);
+  const store = createBoundedDatastore();
+  const key = { toString: () => '/peers/a' } as Parameters<typeof store.put>[0];
+  await store.put(key, view);
+  const peer = toPeerId(encodeDid((await generateKeyPair('Ed25519')).publicKey.raw) as NodeId)!;
+
+  for (const bytes of [shelf.get(view, 0)[0]!, await store.get(key), peer.toMultihash().bytes])
+    expect(bytes.buffer.byteLength).toBeLessThan(100);
 });
 
 describe('KnownPeers', () => {

@@ -7,8 +7,8 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { type Flight, SendWindow } from './send-window.ts';
 
 const unitBytes = 1024;
-/** A chunk is an eighth of the window, within these bounds. Larger chunks cost less CPU time. */
-const chunkBytes = { min: 4 * unitBytes, max: 64 * unitBytes } as const;
+/** A chunk is an eighth of the window, within these bounds. Larger chunks cost less CPU time, while one fits a Noise message. */
+const chunkBytes = { min: 4 * unitBytes, max: 63 * unitBytes } as const;
 /** Limit of the pause in which the queue empties before round trips are measured again. */
 const pauseMsMax = 2_000;
 

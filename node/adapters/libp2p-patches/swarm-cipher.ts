@@ -23,7 +23,7 @@ export function protectWithSwarmKey(key: Uint8Array): ReturnType<typeof preShare
       const box = await protect(connection, options);
       const ciphers = box as unknown as Record<'inboundXor' | 'outboundXor', Cipher>;
       for (const direction of ['inboundXor', 'outboundXor'] as const) {
-        const cipher = encryptInPieces(ciphers[direction]);
+        const cipher = encryptInPieces(ciphers[direction], direction === 'inboundXor');
         ciphers[direction] = cipher;
         if (connection.status === 'open')
           connection.addEventListener('close', cipher.finalize, { once: true });
@@ -35,12 +35,15 @@ export function protectWithSwarmKey(key: Uint8Array): ReturnType<typeof preShare
   };
 }
 
-function encryptInPieces(cipher: Cipher): Cipher {
+/** Nothing else reads a socket's chunks, so they are decrypted in place. A sender may still need its own bytes. */
+function encryptInPieces(cipher: Cipher, isInPlace: boolean): Cipher {
   let isFreed = false;
   return {
     update(input) {
       // A closed connection may still emit buffered bytes, but its place in the memory may belong to another one.
-      const output = new Uint8Array(isFreed ? 0 : input.length);
+      if (isFreed) return new Uint8Array();
+
+      const output = isInPlace ? input : new Uint8Array(input.length);
       for (let at = 0; at < output.length; at += pieceBytes)
         cipher.update(input.subarray(at, at + pieceBytes), output.subarray(at, at + pieceBytes));
       return output;
