@@ -277,3 +277,35 @@ test('a store with more outcomes than the limit opens completely, and new outcom
     { reason: 'old' },
   ]);
 });
+
+describe('a rater that the node trusts', () => {
+  const worker = standInDid(2);
+  const trust = (book: ReputationTable, rater: Did) =>
+    book.step({ type: 'trusted-added', trusted: [rater], atMs: fakeNowMs });
+
+  test('is forgotten with its last outcome', () => {
+    const book = new ReputationTable({ trusted: [me] });
+    const [early, late] = [standInDid(3), standInDid(4)];
+    for (const rater of [early, late]) trust(book, rater);
+    take(book, early, worker, 1);
+    take(book, late, worker, 1, { at: fakeNowMs + dayMs });
+
+    refresh(book, fakeNowMs + outcomeAgeMaxMs);
+    expect([me, early, late].map((rater) => book.trustOf(rater))).toEqual([1, 0, 1]);
+  });
+
+  test.each([
+    { count: 10, isAtOnce: true },
+    { count: 100, isAtOnce: false },
+  ])('passes its trust on among $count others, at once: $isAtOnce', ({ count, isAtOnce }) => {
+    const book = new ReputationTable({ trusted: [] });
+    for (let at = 0; at < count; at++) trust(book, standInDid(10 + at));
+    for (let at = 0; at < 10; at++) take(book, me, worker, 1);
+
+    trust(book, me);
+    expect(book.trustOf(me)).toBe(1);
+    expect(book.trustOf(worker) > 0).toBe(isAtOnce);
+    refresh(book);
+    expect(book.trustOf(worker)).toBeGreaterThan(0);
+  });
+});

@@ -21,7 +21,7 @@ export class MessagingModule {
 
   constructor(parts: MessagingComponents, init: MessagingInit) {
     const permissions = new PermissionService(parts);
-    const threads = new ThreadService(parts.spaces);
+    const threads = new ThreadService(parts.spaces, parts.presence.local);
     const subscriptions = new Subscriptions(parts, permissions);
     const membership = new MembershipService(parts, permissions);
     const arrivals = new ArrivalService(parts, { membership, threads }, init);

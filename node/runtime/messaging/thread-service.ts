@@ -5,20 +5,26 @@ import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { maySeeMessage, type Viewer } from '../../permissions/index.ts';
 import type { SealedEnvelope } from '../core/index.ts';
+import type { LocalAgents } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { ThreadCache, threadOf } from './thread-cache.ts';
 
 /** Maximum number of threads tracked per agent. */
 const agentThreadsMax = 1_024;
+/** Dormant and forgotten agents are dropped at this number of agents, and then whenever it has doubled. */
+const prunedFrom = 1_024;
 
 export class ThreadService {
   readonly #spaces: SpaceService;
+  readonly #local: Pick<LocalAgents, 'list'>;
   readonly memory: ThreadCache = new ThreadCache();
   /** The threads that each local agent takes part in. The agent has already received their history. */
   readonly #agentThreads = new CompactMap<Did, Set<string>>();
   readonly #lastBroadcasts = new CompactMap<Did, Envelope>();
+  #pruneAt = prunedFrom;
 
-  constructor(spaces: SpaceService) {
+  constructor(spaces: SpaceService, local: Pick<LocalAgents, 'list'>) {
+    this.#local = local;
     this.#spaces = spaces;
   }
 
@@ -41,6 +47,14 @@ export class ThreadService {
     this.#agentThreads.set(agent, known);
     known.add(thread);
     if (known.size > agentThreadsMax * 1.125) forgetThreads(known);
+    if (this.#agentThreads.size >= this.#pruneAt) this.#dropDeparted();
+  }
+
+  #dropDeparted(): void {
+    const awake = new Set(this.#local.list().map(({ did }) => did));
+    for (const agents of [this.#agentThreads, this.#lastBroadcasts])
+      for (const agent of agents.keys()) if (!awake.has(agent)) agents.delete(agent);
+    this.#pruneAt = Math.max(prunedFrom, 2 * this.#agentThreads.size);
   }
 
   /**

@@ -18,7 +18,7 @@ export function outcomesByIdentity({ instances }: PeerCore, input: ReputationInp
       return { ...input, outcomes: [...input.outcomes].map(rename) };
     case 'outcome-received':
       return { ...input, outcome: rename(input.outcome) };
-    case 'trusted-changed':
+    case 'trusted-added':
       return { ...input, trusted: input.trusted.map((did) => instances.identityOf(did)) };
     default:
       return input;
