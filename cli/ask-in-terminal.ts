@@ -1,6 +1,6 @@
 /** Puts the questions of nested agents to the person at the terminal, one at a time. */
 import type { UserQuestion } from '../client/define/index.ts';
-import { parseJsonExactly } from '../protocol/json.ts';
+import { describeAnswers, readAnswer } from '../protocol/calls/index.ts';
 import { askLine } from './confirm.ts';
 import { note } from './screen.ts';
 
@@ -31,25 +31,4 @@ export function openTerminalQuestions(given: readonly string[] = []): OnQuestion
     last = last.then(() => ask(question));
     return last;
   };
-}
-
-function describeAnswers(schema: UserQuestion['schema'] = {}): string {
-  if (Array.isArray(schema.enum)) return ` [${schema.enum.join('/')}]`;
-  if (schema.type === 'boolean') return ' [y/n]';
-  return schema.type === 'object' || schema.type === 'array'
-    ? ` [JSON that fits ${JSON.stringify(schema)}]`
-    : '';
-}
-
-/** An empty line declines. A line that is no JSON stays a text, and the asker says why that does not fit. */
-function readAnswer(line: string, schema: UserQuestion['schema'] = {}): unknown {
-  if (line === '') return undefined;
-  if (schema.type === 'string') return line;
-  if (schema.type === 'boolean' && /^(y|yes|n|no)$/i.test(line)) return /^y/i.test(line);
-
-  try {
-    return parseJsonExactly(line);
-  } catch {
-    return line;
-  }
 }

@@ -1,5 +1,6 @@
 /** Runs `ampmesh ask`: uploads the attachments, shows a timeline, and writes the answer and its files to a folder. */
 import { type AttachedFile, upload } from '../apps/documents/files/attachments.ts';
+import { describeRuns } from '../apps/jobs/answer/index.ts';
 import {
   type Agent,
   type AskInit,
@@ -48,6 +49,8 @@ export interface AskCommandInit {
   /** The budget for LLM calls, summed over all agents. */
   readonly budget?: Spending;
   readonly team?: TeamOptions;
+  /** The person at the terminal, if there is one. */
+  readonly person?: Pick<AskInit, 'onQuestion' | 'mayApprove'> | undefined;
   /** @default a new key */
   readonly key?: Awaited<ReturnType<typeof createAgentKey>> | undefined;
   /** Files that an earlier turn made. They are attached, but not remembered for the next turn. */
@@ -103,6 +106,8 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       folders: init.folders,
       ...(init.write && process.stderr.isTTY && showDraft(timeline)),
       ...init.team,
+      ...init.person,
+      ...(init.write && { onEvent: describeRuns(timeline.say) }),
       ...(init.agents && { ...(await findMembers(agent, init.agents)), isWatched: true }),
       files,
       deadlineMs: init.deadlineMs,

@@ -97,7 +97,7 @@ function describeNote(entry: Envelope, space: Log): string | undefined {
   const { bids = [], plan: known } = space.view().team ?? {};
   if (isLead === true) return 'leads';
   if (plan !== undefined)
-    return `plans to ${planWords[plan.action]}${plan.by === 'code' ? ' (by rules)' : ''}`;
+    return `plans to ${plan.steps && plan.action === 'answer' ? `call ${plan.steps.map(({ tool }) => tool ?? 'a skill that it must find').join(', ')}` : planWords[plan.action]}${plan.by === 'code' ? ' (by rules)' : ''}`;
   if (verdict !== undefined) return `has the vote’s result: ${verdict.outcome}`;
   if (award === undefined) return undefined;
   const name = bids.find(({ agent }) => agent === award.to)?.name;

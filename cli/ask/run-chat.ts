@@ -4,16 +4,18 @@ import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { labelOf } from '../../apps/documents/client/index.ts';
 import { checkAttachments } from '../../apps/documents/files/attachments.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView, request } from '../../node/local/node-client.ts';
+import { describeAnswers } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type AskOptions, parseVote } from '../../protocol/job/ask-options.ts';
 import { describePartial, isWorkDone } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
-import type { Chat, ChatHead, ChatTurn } from '../../server/web-api/browser/chat-types.ts';
+import type { Chat, ChatHead, ChatQuestion, ChatTurn } from '../../server/web-api/browser/chat-types.ts';
 import type { ChatAct } from '../../server/web-api/chat/chats.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
@@ -36,6 +38,8 @@ export async function runChat(
   let folders: string[] | undefined;
   let options: AskOptions = {};
   let files: Files = [];
+  /** The question of a skill that the next line answers. */
+  let open: ChatQuestion | undefined;
   let building: AbortController | undefined;
   const act = (wanted: ChatAct) =>
     readView<{ chat: string; warning?: string }>(node, '/page/chats', {
@@ -56,17 +60,28 @@ export async function runChat(
     try {
       for await (const [now] of followChat(await request(node, `/page/chats/${id}`))) {
         chat = now;
-        const { state, steps, draft, withdrawn } = now.turns.at(-1)!;
+        const { state, steps, draft, withdrawn, questions } = now.turns.at(-1)!;
         const step = `${withdrawn ? 'The draft is being replaced. ' : ''}${steps.at(-1) ?? 'Asking the mesh'}…`;
-        live(state === 'running' ? draft || step : '');
+        const [question] = (process.stdin.isTTY && questions) || [];
+        live(state === 'running' && question === undefined ? draft || step : '');
+        if (question !== undefined && question.id !== open?.id) note(describeQuestion(question));
+        open = question;
       }
     } finally {
+      open = undefined;
       live('');
     }
   }
 
   async function ask(wanted: Omit<Extract<ChatAct, { act: 'ask' }>, 'act' | 'chat'>): Promise<void> {
-    const asked = await act({ act: 'ask', chat: chat?.id, folders, ...options, ...wanted });
+    const asked = await act({
+      act: 'ask',
+      chat: chat?.id,
+      folders,
+      takesQuestions: process.stdin.isTTY === true,
+      ...options,
+      ...wanted,
+    });
     files = [];
     await follow(asked.chat);
     showTurn(current().last, isJson);
@@ -194,10 +209,16 @@ export async function runChat(
     input: process.stdin,
     ...(process.stdin.isTTY && { output: process.stderr, prompt: '> ' }),
   });
-  const lines = input[Symbol.asyncIterator]();
+  const typed = new Readable({ objectMode: true, read: () => undefined });
+  const lines = typed[Symbol.asyncIterator]();
+  input.on('line', (text) => {
+    if (open === undefined) typed.push(text);
+    else act({ act: 'reply', chat: chat!.id, question: open.id, text }).catch(fail);
+  });
   let isOpen = true;
   input.on('close', () => {
     isOpen = false;
+    typed.push(null);
   });
   input.on('SIGINT', () => {
     if (building?.signal.aborted === false) building.abort();
@@ -212,6 +233,10 @@ export async function runChat(
     await run(line.trim()).catch(fail);
     if (isOpen) input.prompt();
   }
+}
+
+function describeQuestion({ from, text, schema, refusal }: ChatQuestion): string {
+  return `${refusal === undefined ? '' : `${refusal} `}${from} asks: ${text}${describeAnswers(schema)}`;
 }
 
 /** A conversation's number is its place among all, so that `/open` finds it. */

@@ -17,6 +17,7 @@ import { chooseWording } from '../answer-cache/own-wordings.ts';
 import { adviseProvider } from '../ask/advise-provider.ts';
 import { listBudgetGaps, parseBudget } from '../ask/budget.ts';
 import { continueFrom } from '../ask/earlier-job.ts';
+import { findPerson } from '../ask/find-person.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { exitCodeOfJob, isRemembered, printOutcome } from '../ask/print-outcome.ts';
 import { exitCodes, reportError } from '../exit.ts';
@@ -59,6 +60,7 @@ interface AskFlags {
   readonly byzantine?: boolean;
   readonly each?: ItemKind;
   readonly columns?: readonly string[];
+  readonly answer?: readonly string[];
   readonly json?: boolean;
 }
 
@@ -75,6 +77,7 @@ export function addAskCommand(program: Command): void {
   ampmesh ask "what stands out in this data?" --attach sales.csv
   ampmesh ask "summarise these notes" --attach a.txt b.txt --out notes
   ampmesh ask "why does checkout fail?" --since 30m
+  ampmesh ask "find a flight to New York on 3 May, and book a hotel there"
   ampmesh ask "make it shorter" --continue
   ampmesh ask "is 1,001 a prime?" --vote auto
   ampmesh ask "what kind of ticket?" --attach tickets.txt --each line --options bug,feature
@@ -154,6 +157,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       splitLabels,
     )
     .option('--budget <limits>', 'one or more limits on LLM use, such as tokens=200000,cost=0.50,calls=40')
+    .option(
+      '--answer <text...>',
+      'answer the questions and approvals of skills in turn (default: ask in the terminal)',
+    )
     .option('--fresh', 'ignore cached answers')
     .option(
       '--max-age <time>',
@@ -175,7 +182,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     'Who answers': 'agent needs review vote options byzantine each columns',
     Privacy: 'with as-me release',
     'Earlier answers': 'fresh max-age same-as share',
-    'Limits and output': 'budget timeout detach priority out json',
+    'Limits and output': 'budget timeout answer detach priority out json',
   });
 }
 
@@ -235,6 +242,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
         'AMP-1502',
         '--as-me cannot be used with --detach, because a detached job runs under the node’s identity.',
       );
+    if (flags.answer !== undefined) throw new AmpError('AMP-1502', '--answer cannot be used with --detach.');
     if (flags.folders !== undefined)
       throw new AmpError('AMP-1502', '--folders cannot be used with --detach.');
     const order = {
@@ -288,7 +296,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       });
       return;
     }
-    const outcome = await runAsk(init);
+    const outcome = await runAsk({ ...init, person: await findPerson(flags) });
     printOutcome(outcome, intent, isJson);
     if (flags.share === true && !isJson && !isRemembered(outcome.result))
       note(...describeRemembered(outcome.result));
@@ -322,7 +330,7 @@ function readMaxAge(text: string | undefined): number | undefined {
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
-  if (error.facts.isUncovered === true) return error;
+  if (error.facts.isUncovered === true || error.facts.skills !== undefined) return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
   const what = `${error.what} To ask a specific agent, use --agent NAME. If you ask about a file, attach your file with --attach FILE.`;

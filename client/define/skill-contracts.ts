@@ -27,6 +27,12 @@ export function listFormTags(skill: SkillInit, hasSchemas: boolean): readonly st
   return skill.stream || skill.state || !hasSchemas ? [tag] : [];
 }
 
+/** Whether the record of a skill says that its input has a schema. */
+export function isTypedRecord(record: FoundSkill['hits'][number]['record']): boolean {
+  const letters = record.tags?.find((one) => one.startsWith(formTag))?.split(':')[1] ?? '';
+  return Reflect.get(record, 'input') !== undefined || letters.includes('i');
+}
+
 /** Returns one contract for each replica of the skill, or of all skills, in the agent's environment. */
 export async function findContracts(agent: Agent, name?: string) {
   const environment = environmentOf(agent.name);

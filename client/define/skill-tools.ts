@@ -6,6 +6,16 @@ import { llmRuleOf } from './define-skill.ts';
 import { showOutput, textInput } from './framework-tool.ts';
 import { mayUse, type SkillRequest, type SkillRunner } from './run-skill.ts';
 import { toJsonSchema } from './schema.ts';
+import type { SkillInit } from './types.ts';
+
+/** The schema of a result's `structuredContent`. */
+function describeOutput({ output, stream }: SkillInit) {
+  const items = toJsonSchema(output);
+  if (items === undefined) return {};
+  return {
+    outputSchema: stream ? { type: 'object', properties: { items: { type: 'array', items } } } : items,
+  };
+}
 
 export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
   return async (request: SkillRequest): Promise<unknown> => {
@@ -23,6 +33,7 @@ export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
           name: skill.name,
           description: skill.description,
           inputSchema: { type: 'object', ...toJsonSchema(skill.input ?? textInput) },
+          ...describeOutput(skill),
           isReadOnly: skill.readOnly === true,
           needsApproval: chooser === 'llm' && llmRuleOf(skill) === 'approve',
         }));

@@ -6,6 +6,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 
 const id = z.string().max(200);
+export const questionLengthMax = 8_000;
 
 /** What a handler reports. Its listener turns that into the events of AG-UI. */
 const stepForm = z.discriminatedUnion('type', [
@@ -24,7 +25,7 @@ const reportForm = z.object({
 });
 const questionForm = z.object({
   id,
-  text: z.string().max(8_000),
+  text: z.string().max(questionLengthMax),
   schema: z.record(z.string(), z.unknown()).optional(),
   from: z.string(),
   refusal: z.string().optional(),

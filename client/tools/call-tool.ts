@@ -2,9 +2,9 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { type Agent, explainAbsence } from '../connection/index.ts';
-import { findToolServers } from './find-tools.ts';
 import { requestServer, type ToolRequestInit } from './request-server.ts';
 import { type SharedToolResult, toolResultSchema } from './tool-protocol.ts';
+import { findServerOf, type ToolServer } from './tool-servers.ts';
 
 export type CallToolInit = ToolRequestInit;
 
@@ -21,24 +21,27 @@ export async function callTool(
   input: Readonly<Record<string, unknown>>,
   init: CallToolInit = {},
 ): Promise<SharedToolResult> {
-  const servers = await findToolServers(agent, true);
-  // One instance has the id `NAME~END/TOOL`, with the end of its DID.
-  const instances = servers.flatMap(({ name, instances: dids = [] }) =>
-    dids.map((did) => ({ did, name: `${name.replace(/~\w{8}$/, '')}~${did.slice(-8)}` })),
-  );
-  const server = [...servers, ...instances].find(({ name }) => id.startsWith(`${name}/`));
-  if (server === undefined) {
-    const wanted = id.split('/')[0]!;
-    const absence = await explainAbsence(agent, wanted);
-    const hint = suggest(
-      wanted,
-      servers.map(({ name }) => name),
-    );
-    throw new AmpError(
-      'AMP-2705',
-      `No server that is online has the tool "${id.slice(0, 200)}". ${absence ?? `An id is SERVER/NAME.${hint}`}`,
-    );
-  }
+  return callServer(agent, await requireServerOf(agent, id), id, input, init);
+}
+
+/** Like `callTool`, for a caller that has looked the server up. */
+export async function callServer(
+  agent: Agent,
+  server: ToolServer,
+  id: string,
+  input: Readonly<Record<string, unknown>>,
+  init: CallToolInit,
+): Promise<SharedToolResult> {
   const call = { name: id.slice(server.name.length + 1), input };
   return toolResultSchema.parse(await requestServer(agent, server, { call }, callMs, init));
+}
+
+/** @throws AmpError AMP-2705 if no such server is online */
+export async function requireServerOf(agent: Agent, id: string): Promise<ToolServer> {
+  const { server, names } = await findServerOf(agent, id);
+  if (server !== undefined) return server;
+
+  const wanted = id.split('/')[0]!;
+  const hint = (await explainAbsence(agent, wanted)) ?? `An id is SERVER/NAME.${suggest(wanted, names)}`;
+  throw new AmpError('AMP-2705', `No server that is online has the tool "${id.slice(0, 200)}". ${hint}`);
 }

@@ -6,12 +6,13 @@
  * const [tool] = await searchTools(agent, 'create a ticket');
  * const result = await callTool(agent, tool.id, { title: 'The printer is down' });
  */
-export { type CallToolInit, callTool } from './call-tool.ts';
+export { type CallToolInit, callServer, callTool, requireServerOf } from './call-tool.ts';
+export { describeFoundTools, describeToolCommand, summariseTool } from './describe-tools.ts';
 export {
-  describeFoundTools,
   type FindToolsInit,
-  findToolServers,
+  type FoundTool,
   listTools,
+  matchTools,
   type SharedTool,
   searchTools,
 } from './find-tools.ts';
@@ -25,3 +26,4 @@ export {
   toolsSkill,
   toText,
 } from './tool-protocol.ts';
+export { didsOf, findToolServers, isInReach, recallToolServers, type ToolServer } from './tool-servers.ts';

@@ -1,7 +1,14 @@
 /** Splits a compound request. As a whole it matches no single skill well, so each part is also compared separately. */
+import { cutText } from '../text/cut-text.ts';
 
 /** Limits. A text with more parts is assumed to describe one thing at length. */
 const [subrequestsMax, charsMax] = [8, 1_000];
+/** A shorter piece is the end of a list, and no step of its own. */
+const clauseWordsMin = 3;
+
+const conjunction = '(?:and|then|plus)';
+const subrequestEnd = new RegExp(`[,;\\n]|[.?!]\\s|\\s${conjunction}\\s`, 'i');
+const clauseEnd = new RegExp(`[;\\n]|(?<=[.?!])\\s|\\s(?:${conjunction}\\s)+`, 'i');
 
 /**
  * Splits a compound request such as "Write a plan, and count the words". Returns an empty list for a single request.
@@ -9,8 +16,22 @@ const [subrequestsMax, charsMax] = [8, 1_000];
 export function listSubrequests(request: string): readonly string[] {
   const wishes = request
     .slice(0, charsMax)
-    .split(/[,;\n]|[.?!]\s|\s(?:and|then|plus)\s/i)
+    .split(subrequestEnd)
     .map((one) => one.trim())
     .filter((one) => one !== '');
   return wishes.length < 2 ? [] : wishes.slice(0, subrequestsMax);
+}
+
+/** Splits a request into the steps that skills could do. A comma ends none, because the arguments of a step have commas. */
+export function listClauses(request: string): readonly string[] {
+  const clauses = cutText(request, charsMax)
+    .split(clauseEnd)
+    .map((one) => one.trim().replace(/,$/, ''))
+    .filter((one) => one.split(/\s+/).length >= clauseWordsMin);
+  return [...new Set(clauses)].slice(0, subrequestsMax);
+}
+
+/** The clauses of a request's instruction. What follows a colon, a quote or the first line is material, whatever it mentions. */
+export function listInstructions(request: string): readonly string[] {
+  return listClauses(request.trim().split(/:\s|\n|["“«`]/, 1)[0]!);
 }

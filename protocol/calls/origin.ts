@@ -26,6 +26,8 @@ export interface ListenerAddress {
   readonly did: Did;
   readonly takesEvents: boolean;
   readonly takesQuestions: boolean;
+  /** Its person may answer the approvals at its node. Only the requester of a job says so. */
+  readonly takesApprovals?: boolean | undefined;
   /** It listens again after a restart, and `did` may stand for several replicas. */
   readonly isLasting: boolean;
   /** It reads the questions that durable runs store. */
@@ -68,6 +70,7 @@ const flags = [
   ['takesQuestions', 'q'],
   ['isLasting', 'l'],
   ['readsStored', 's'],
+  ['takesApprovals', 'a'],
 ] as const;
 /** The limit of the W3C's Trace Context. */
 const entriesMax = 32;
@@ -122,6 +125,7 @@ function readListener([id = '', key, set = '', run, call]: readonly string[]): L
     takesQuestions: set.includes('q'),
     isLasting: set.includes('l'),
     readsStored: set.includes('s'),
+    ...(set.includes('a') && { takesApprovals: true }),
     run: run || undefined,
     call: call || undefined,
   };

@@ -39,6 +39,8 @@ export const ownBidSchema = z.object({
   sharedModels: lines.optional(),
   /** It has no other model. */
   isSharedOnly: z.boolean().optional(),
+  /** As a lead, it can call the skills of the mesh. It says so only for a request with several steps. */
+  callsSkills: z.boolean().optional(),
   /** The names of its own tools. */
   tools: lines.optional(),
   /** A digest of the agent's models and instructions. After a change, its earlier grades count for little. */
@@ -252,6 +254,12 @@ export const briefSchema = z.object({
   isFrugal: z.boolean().optional(),
   /** The requester wants `draft` messages while the answer is written. */
   isStreamed: z.boolean().optional(),
+  /** The lead takes the place of text skills that have offered, because the request also needs a typed skill. */
+  isForSkills: z.boolean().optional(),
+  /** What the requester takes from the skills that the team calls. Its listener has the id of the job's space. */
+  listener: z
+    .object({ takesEvents: z.boolean(), takesQuestions: z.boolean(), takesApprovals: z.boolean() })
+    .optional(),
   /** Lets the members use documents with the requester's permissions. */
   delegation: delegationSchema.optional(),
 });

@@ -56,6 +56,22 @@ const subtaskSchema = z.object({
 });
 export type Subtask = z.infer<typeof subtaskSchema>;
 
+/** A step of the request that needs a skill or a shared tool. Without `tool`, the lead has yet to find one. */
+const stepSchema = z.object({ text: line, tool: line.optional() });
+export type PlannedStep = z.infer<typeof stepSchema>;
+
+const toolCallSchema = z.object({
+  /** `SERVER/NAME`. */
+  tool: line,
+  /** The position of the planned step that it serves. */
+  step: z.int().min(0).optional(),
+  /** The names of the machines that its server runs on. */
+  machines: lines,
+  /** Why it gave no result. */
+  error: line.optional(),
+});
+export type TeamToolCall = z.infer<typeof toolCallSchema>;
+
 const planSchema = z.object({
   by: z.enum(['model', 'code']),
   action: z.enum(['answer', 'ask', 'gather', 'split', 'vote', 'each']),
@@ -64,6 +80,8 @@ const planSchema = z.object({
   each: z.enum(itemKinds).optional(),
   tasks: z.array(subtaskSchema).max(teamSizeMax),
   constraints: lines,
+  /** The job is complete only if a call has served each of them. */
+  steps: z.array(stepSchema).max(teamSizeMax).optional(),
   /** Parts of the request that no member can do. */
   missing: lines,
   reviewer: didField.optional(),
@@ -160,6 +178,8 @@ const teamNoteSchema = z.object({
   isLead: z.boolean().optional(),
   plan: planSchema.optional(),
   award: z.object({ task: line, to: didField }).optional(),
+  /** The member's call of a skill or a shared tool has ended. */
+  call: toolCallSchema.optional(),
   /** The subtasks that replace failed ones. */
   replan: z.array(subtaskSchema).max(teamSizeMax).optional(),
   /** The sources that the result of a subtask cites, in the order of their numbers. */

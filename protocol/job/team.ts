@@ -3,6 +3,7 @@
  * job's space, so a member that takes over as lead finds everything there.
  */
 import type { Did } from '../brand.ts';
+import { type ListenerAddress, toListenerId } from '../calls/index.ts';
 import type { Envelope } from '../messages.ts';
 import {
   type Batch,
@@ -15,6 +16,7 @@ import {
   type TeamNote,
   type TeamOutcome,
   type TeamPlan,
+  type TeamToolCall,
 } from './messages.ts';
 
 /** The requirement that the lead meets. Its providers are the members that can lead, the best bidder first. */
@@ -30,6 +32,15 @@ export const planWords: Readonly<Record<TeamPlan['action'], string>> = {
   each: 'work on each item',
 };
 
+/** The address at which a job's requester takes the events and questions of skills. */
+export function addressListener(
+  takes: TeamBrief['listener'],
+  asker: Did,
+  space: string,
+): ListenerAddress | undefined {
+  return takes && { ...takes, id: toListenerId(space), did: asker, isLasting: false, readsStored: false };
+}
+
 export interface TeamView extends TeamBrief {
   /** The members that have led, in order. */
   readonly leads: readonly Did[];
@@ -38,6 +49,8 @@ export interface TeamView extends TeamBrief {
   /** Every result, also a second one for the same item. The first counts. */
   readonly items: readonly (NonNullable<TeamNote['item']> & { readonly by: Did })[];
   readonly batches: readonly Batch[];
+  /** The calls of skills and shared tools, in order. Absent if there are none. */
+  readonly calls?: readonly TeamToolCall[];
   readonly replan?: readonly Subtask[];
   /** The sources of subtasks' results, by the subtask's id. */
   readonly cited: Readonly<Record<string, readonly Evidence[]>>;
@@ -79,6 +92,7 @@ export function viewTeam(
       batches.push(note.batch);
     if (note.cited !== undefined)
       team = { ...team, cited: { ...team.cited, [note.cited.task]: note.cited.sources } };
+    if (note.call !== undefined) team = { ...team, calls: [...(team.calls ?? []), note.call] };
     if (note.replan !== undefined) team = { replan: note.replan, ...team };
     // The first plan wins, so that two members that briefly both led work on the same subtasks.
     if (plan !== undefined && team.plan === undefined) team = { ...team, plan };

@@ -1,4 +1,5 @@
 /** The MCP server of one assistant, for one connection or one HTTP request. */
+
 import { isUtf8 } from 'node:buffer';
 import {
   McpServer,
@@ -19,6 +20,7 @@ import { createBoardTools } from './board-tools.ts';
 import { type ConnectionLabel, privateReminder } from './connection-label.ts';
 import { describeJobs, describeSteps, describeWaiting, fencePage } from './describe.ts';
 import type { McpCall, McpTool } from './mcp-call.ts';
+import { nameInFullList, nameInShortList } from './short-list.ts';
 import { createMoreTool, listTools } from './tool-list.ts';
 import { findAgents, mcpTools } from './tools.ts';
 
@@ -74,6 +76,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
       },
       instructions:
         `You are "${assistant.name}" in a mesh of agents and other assistants. ${sourcesRule} ` +
+        `To act, find an agent's skill with ${(hasShortList ? nameInShortList : nameInFullList)('search_tools')}. ` +
         `When told of a message, call read_inbox; answer by send_message with reply_to. ${fenceRule}`,
     },
   );

@@ -1,7 +1,7 @@
 /** Two MCP tools for all shared tools of the mesh, so that hundreds of them do not fill an assistant's context. */
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import * as z from 'zod';
-import { callTool, describeFoundTools, searchTools } from '../../client/tools/index.ts';
+import { callTool, describeFoundTools, matchTools } from '../../client/tools/index.ts';
 import { fenceText } from '../../protocol/models/fence.ts';
 import type { McpCall } from './mcp-call.ts';
 
@@ -19,12 +19,12 @@ const callInput = z.strictObject({
 
 export const sharedTools = {
   search_tools: {
-    description: 'Find the tools of the team’s shared MCP servers by what they do.',
+    description: 'Find the skills of the team’s agents, and the tools of its MCP servers, by what they do.',
     input: searchInput,
     isReadOnly: true,
     async run({ query, limit }: z.infer<typeof searchInput>, { agent, signal }: McpCall) {
       const problems: string[] = [];
-      const found = await searchTools(agent, query, {
+      const found = await matchTools(agent, [query], {
         limit,
         forLlm: true,
         signal,
@@ -35,7 +35,7 @@ export const sharedTools = {
     },
   },
   call_tool: {
-    description: 'Call a tool that search_tools found.',
+    description: 'Call a skill or tool that search_tools found.',
     input: callInput,
     isDestructive: true,
     async run(

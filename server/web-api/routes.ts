@@ -84,7 +84,11 @@ export function openPageIntegration(
       // An issued token works on every node, so it must not run code on their machines.
       const isOwner = access.hash === undefined && hasRight(access, 'operate');
       const nodeFlags = ['--node', host.agentUrl, '--token-file', resolve(host.data, 'agent-token')];
-      return person!.chats.perform(await read(request, chatActSchema), isOwner ? nodeFlags : undefined);
+      return person!.chats.perform(
+        await read(request, chatActSchema),
+        isOwner ? nodeFlags : undefined,
+        hasRight(access, 'approve'),
+      );
     },
     'GET /page/folders': (viewer) => listFolders(observability, viewer),
     'GET /page/tools': listToolServers,

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { readDirectory } from '../../apps/documents/client/index.ts';
 import { listOpenAssistants } from '../../apps/sources/client/index.ts';
 import { describeEnd, exitCodeOfJob } from '../../cli/ask/print-outcome.ts';
-import { findToolServers } from '../../client/tools/find-tools.ts';
+import { findToolServers } from '../../client/tools/index.ts';
 import { describeToolServer } from '../../client/tools/tool-protocol.ts';
 import { ask, composeAnswer, defineAgent, defineSource, startAgents } from '../../client.ts';
 import { sealRecord } from '../../discovery/signed-record.ts';

@@ -16,6 +16,7 @@ export {
   describeEvidence,
   describeShortfall,
 } from './describe-evidence.ts';
+export { describeRuns } from './describe-runs.ts';
 export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';

@@ -3,6 +3,7 @@
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { readAnswerNotes, readFirstSearch } from '../../../protocol/job/notes.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
+import { matchSteps } from '../../../protocol/job/steps.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { mergeLimits, notFound, unescapeHostRanges } from '../../documents/client/index.ts';
@@ -46,6 +47,13 @@ export function reportTeam(view: JobView) {
       awardedTo: team.awards.filter(({ task }) => task === id).map(({ to }) => nameOf(to)),
       doneBy: results.find(({ meets }) => meets.includes(id))?.authorName,
     })),
+    /** The steps that the lead has planned with skills, and the calls that the team has made. */
+    steps: matchSteps(plan?.steps ?? [], team.calls ?? []).map(({ text, tool, call, hasRun }) => ({
+      text,
+      tool: call?.tool ?? tool,
+      hasRun,
+    })),
+    calls: (team.calls ?? []).map(({ tool, machines, error }) => ({ tool, machines, error })),
     claims: results
       .filter(({ meets }) => meets[0]?.startsWith('task-'))
       .map(({ author, meets, content }) => ({
@@ -150,6 +158,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     const [, head = whole, sql] = /^(.*?, query:) ([^`]+)$/.exec(oneLine(whole, 1_000)) ?? [];
     return `[${at + 1}] ${plain(head).replaceAll('`', '\\`')}${sql === undefined ? '' : ` \`${sql}\``}`;
   });
+  const ran = listSkillRuns(team);
   const vote = reportVote(team);
   const counts = vote?.options.map(({ option, statedBy, voters }) => {
     const weight = voters.reduce((sum, name) => sum + (vote.weights?.[name] ?? 0), 0);
@@ -166,6 +175,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   const [dissent, rejected] = [listLosers(true), listLosers(false)];
   return [
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
+    ...(ran.length === 0 ? [] : [`Skills that ran: ${ran.map(plain).join('; ')}.`]),
     ...(team.outcome?.coverage === undefined ? [] : [plain(team.outcome.coverage)]),
     ...listNotes(team).map(plain),
     ...listChecked(team, listNotes(team)),
@@ -177,6 +187,15 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
           ...(team.poll?.isConflict ? [] : [describeConfidence(vote!.confidence)]),
         ]),
   ];
+}
+
+/** Of a deployed agent, any instance may have taken the call. */
+function listSkillRuns({ calls = [] }: TeamView): readonly string[] {
+  const done = calls.filter(({ error }) => error === undefined);
+  return [...Map.groupBy(done, ({ tool }) => tool)].map(([tool, own]) => {
+    const machines = [...new Set(own.flatMap((call) => call.machines))].join(' or ');
+    return `${tool}${machines && ` on ${machines}`}${own.length > 1 ? ` (${own.length} times)` : ''}`;
+  });
 }
 
 function describeConfidence(confidence: number | null): string {
@@ -194,6 +213,7 @@ function listNotes(team: TeamView): readonly string[] {
   // A lead with tools may have found what the first search did not.
   const isSaid =
     plan === undefined ||
+    team.calls !== undefined ||
     facts !== undefined ||
     sources.some(({ owner, sourceQuery }) => (owner ?? sourceQuery) !== undefined);
   // The check has named the notices of the files that the answer uses.

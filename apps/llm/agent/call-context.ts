@@ -1,6 +1,8 @@
 /** The context of LLM and tool calls: the work that they serve, and how they are charged. */
 
 import type { Thought } from '../../../client/internal.ts';
+import type { ListenerAddress } from '../../../protocol/calls/index.ts';
+import type { TeamToolCall } from '../../../protocol/job/messages.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { toReaderKey } from '../../../protocol/models/shared-models.ts';
 import type { Delegation, GuestLimits } from '../../../protocol/privacy/index.ts';
@@ -37,6 +39,10 @@ export interface CallContext {
   onStep?(text: string): Promise<void>;
   /** The result depends on a tool or on private memory, so it must not be cached. */
   onImpure?(): Promise<void>;
+  /** The requester, if it takes the events and questions of skills. */
+  readonly listener?: ListenerAddress | undefined;
+  /** Tells the team that a call of a skill or a shared tool has ended. It never rejects. */
+  onToolCall?(call: TeamToolCall): Promise<void>;
   /** Set in a direct job. It throws, and the work starts again in a space, where a restart cannot repeat an effect. */
   readonly requireSpace?: (() => never) | undefined;
   /** Tells the team of a tool call with effects. Resolves with false if a lost member has made the same call. */
@@ -54,7 +60,7 @@ export interface CallContext {
   /** The files of the job or task, for the document tools. */
   readonly attached?: readonly AttachedFile[] | undefined;
   /** Set only when the call is for a part of a job. */
-  readonly job?: { readonly files: readonly FileReference[] };
+  readonly job?: { readonly files: readonly FileReference[]; readonly hasSteps?: boolean };
 }
 
 /** A model call for the audit log, without prompt and answer. */

@@ -1,6 +1,7 @@
 /** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
 
 import { jobMessage } from '../../../protocol/job/messages.ts';
+import { addressListener } from '../../../protocol/job/team.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { addSpending, type GrantedCall, type Intent, type Spending } from '../../jobs/job/index.ts';
@@ -48,7 +49,8 @@ export function callContextForJob(
     asker,
     request: goal,
     space: space?.id,
-    job: { files: view.files },
+    job: { files: view.files, hasSteps: view.team?.plan?.steps !== undefined },
+    listener: space && view.asker && addressListener(view.team?.listener, view.asker, space.id),
     delegation: view.team?.delegation,
     isPrivate: isPrivateJob(view),
     origin: view.team?.passages?.[0]?.place ?? view.files[0]?.name,

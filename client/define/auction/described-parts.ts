@@ -1,5 +1,6 @@
 /** Finds the agents for a part that is a description, by the rules of a call by description. */
 import { idempotentTag } from '../../../protocol/calls/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import { findAgents } from '../../connection/index.ts';
 import { type Caller, requireOpenSkill } from '../call-skills.ts';
 import type { SkillReplica } from '../directory.ts';
@@ -15,11 +16,15 @@ export interface DescribedSkill {
 /** An auction spreads parts over its bidders, so only agents that fit nearly as well as the best may bid. */
 const rivalShare = 0.9;
 
-/** @throws AmpError AMP-1406 if nobody fits, or if the nearest skill must be named */
+/**
+ * @param isOwnInput a part has only this description, which is then also its input
+ * @throws AmpError AMP-1406 if nobody fits, or if the nearest skill must be named
+ */
 export async function findDescribedSkill(
   caller: Caller,
   description: string,
   isChecked = false,
+  isOwnInput = false,
 ): Promise<DescribedSkill> {
   const peers = await caller.directory.byMeaning(description, undefined, true);
   const [best] = peers;
@@ -27,6 +32,7 @@ export async function findDescribedSkill(
   if (best.skill !== undefined) {
     const skill = { name: best.skill, description: best.description };
     if (description !== skill.name) requireOpenSkill(skill, await caller.directory.known(skill));
+    if (isOwnInput) requireTextSkill(skill, await caller.directory.known(skill));
     return { skill };
   }
 
@@ -43,4 +49,18 @@ export async function findDescribedSkill(
       isIdempotent: idempotent.has(instanceOf ?? did),
     })),
   };
+}
+
+/** @throws AmpError AMP-1406 if every replica would refuse a text */
+function requireTextSkill({ name }: SkillInit, replicas: readonly SkillReplica[]): void {
+  if (replicas.length === 0 || !replicas.every(({ input }) => input?.type === 'object')) return;
+
+  const fields = Object.keys(replicas[0]!.input!.properties ?? {}).join(', ');
+  throw new AmpError(
+    'AMP-1406',
+    `The nearest skill, ${name}, takes no text but an object${fields && ` with ${fields}`}.`,
+    { outcome: 'not-started' },
+    undefined,
+    'Give the part as { description, input }. To let an LLM fill the input, use `ask`.',
+  );
 }

@@ -50,6 +50,8 @@ class ListenerAddress:
     """The run of the calling handler."""
     call: str | None = None
     """The same for all attempts at one call. A part has its task's id instead."""
+    takes_approvals: bool = False
+    """Its person may answer the approvals at its node. Only the requester of a job says so."""
 
 
 @dataclass(frozen=True)
@@ -115,7 +117,9 @@ def _read_listener(fields: list[str]) -> ListenerAddress | None:
         return None
 
     events, questions, is_lasting, reads_stored = (flag in flags for flag in "eqls")
-    return ListenerAddress(id, DID_START + key, events, questions, is_lasting, reads_stored, run or None, call or None)
+    return ListenerAddress(
+        id, DID_START + key, events, questions, is_lasting, reads_stored, run or None, call or None, "a" in flags
+    )
 
 
 def _write_entries(origin: Origin, mark: str) -> list[str]:
@@ -128,6 +132,7 @@ def _write_entries(origin: Origin, mark: str) -> list[str]:
 
     if to := origin.listener:
         flags = "e" * to.takes_events + "q" * to.takes_questions + "l" * to.is_lasting + "s" * to.reads_stored
+        flags += "a" * to.takes_approvals
         fields = [to.id, to.did.removeprefix(DID_START), flags, to.run or "", to.call or "", mark]
         entries.append(LISTENER_START + "/".join(fields))
     return entries

@@ -35,6 +35,8 @@ export interface ChatTurn {
   readonly state: 'running' | 'done' | 'stopped' | 'failed' | 'erased';
   /** What the team has done, in plain words. */
   readonly steps: readonly string[];
+  /** What the skills of a running turn ask the person. */
+  readonly questions?: readonly ChatQuestion[] | undefined;
   /** The unchecked text of a running or stopped turn. */
   readonly draft?: string | undefined;
   /** The latest draft of a running turn that the team has withdrawn. */
@@ -52,6 +54,17 @@ export interface ChatTurn {
   readonly receipt?: string | undefined;
   /** That note's id, and a correction's text unless the answer is private. */
   readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
+}
+
+export interface ChatQuestion {
+  readonly id: string;
+  /** The name that the asking agent chose for itself. */
+  readonly from: string;
+  readonly text: string;
+  /** The JSON Schema of the answer. */
+  readonly schema?: Readonly<Record<string, unknown>> | undefined;
+  /** Why the previous answer did not fit. */
+  readonly refusal?: string | undefined;
 }
 
 /** An uncited passage that the reader should see beside the cited source `number`. */

@@ -23,6 +23,7 @@ import type { ChatHead } from '../browser/chat-types.ts';
 import { readBuildWish } from './build-turn.ts';
 import { type KeptTurn, openChatStore, restoreTurn } from './chat-store.ts';
 import { type RunningTurn, runTurn } from './run-turn.ts';
+import { questionClosed } from './turn-questions.ts';
 
 const chat = f.messageId;
 const askAct = z.object({
@@ -38,6 +39,8 @@ const askAct = z.object({
   ...askOptions,
   /** Replaces the last question and its answer. */
   isRevision: z.boolean().optional(),
+  /** The client shows the turn's `questions`. Otherwise skills get no answer. */
+  takesQuestions: z.boolean().optional(),
 });
 const turnAct = z.discriminatedUnion('act', [
   z.object({ act: z.literal('rate'), chat, turn: f.messageId, rating: z.enum(['good', 'bad']) }),
@@ -49,6 +52,8 @@ export const chatActSchema = z.discriminatedUnion('act', [
   turnAct,
   /** Removes the person's correction or published gap. */
   z.object({ act: z.literal('withdraw'), note: f.messageId }),
+  /** Answers a skill's question. An empty text declines. */
+  z.object({ act: z.literal('reply'), chat, question: z.string().max(200), text: z.string().max(16_000) }),
   z.object({ act: z.enum(['stop', 'delete']), chat }),
   z.object({ act: z.literal('pin'), chat, isPinned: z.boolean() }),
   z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
@@ -80,7 +85,11 @@ export function openChats(
     return Promise.all(store.listTurns(store.find(id).id).map(restore));
   }
 
-  async function ask(wanted: z.infer<typeof askAct>, nodeFlags: readonly string[] | undefined) {
+  async function ask(
+    wanted: z.infer<typeof askAct>,
+    nodeFlags: readonly string[] | undefined,
+    mayApprove: boolean,
+  ) {
     const { chat: id, question, files, folders, isRevision } = wanted;
     const agent = await delegate.agent();
     const earlier = id === undefined ? [] : await listTurns(id);
@@ -123,6 +132,8 @@ export function openChats(
       files: [...allFiles.values()],
       chat: head.id,
       nodeFlags: nodeFlags ?? [],
+      takesQuestions: wanted.takesQuestions === true,
+      mayApprove,
     });
     running.set(head.id, run);
     asks.set(turn.id, run.stop);
@@ -158,6 +169,12 @@ export function openChats(
         'The deleted conversation’s attachments remain on the nodes that stored them. An operator can limit how long with the setting keepFilesDays.',
     ];
     return { warning: warnings.filter(Boolean).join(' ') || undefined };
+  }
+
+  function reply(id: string, question: string, text: string): void {
+    const run = running.get(id);
+    if (run === undefined) throw questionClosed();
+    run.reply(question, text);
   }
 
   async function stop(id: string): Promise<void> {
@@ -226,8 +243,13 @@ export function openChats(
         .map((head) => ({ ...head, ...(running.has(head.id) && { isRunning: true }) }));
     },
     /** `nodeFlags` let a command reach the node. Without them, the person may start no build. */
-    perform(wanted: z.infer<typeof chatActSchema>, nodeFlags?: readonly string[]): unknown {
-      if (wanted.act === 'ask') return ask(wanted, nodeFlags);
+    perform(
+      wanted: z.infer<typeof chatActSchema>,
+      nodeFlags?: readonly string[],
+      mayApprove = false,
+    ): unknown {
+      if (wanted.act === 'ask') return ask(wanted, nodeFlags, mayApprove);
+      if (wanted.act === 'reply') return reply(wanted.chat, wanted.question, wanted.text);
       if (wanted.act === 'rename') return store.put({ ...store.find(wanted.chat), title: wanted.title });
       if (wanted.act === 'pin') return store.put({ ...store.find(wanted.chat), isPinned: wanted.isPinned });
       if (wanted.act === 'withdraw') return withdraw(wanted.note);

@@ -8,6 +8,7 @@ import {
   searchDocuments,
   toEvidence,
 } from '../../../apps/documents/client/index.ts';
+import { describeRuns } from '../../../apps/jobs/answer/index.ts';
 import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
 import type { AskInit, JobResult } from '../../../apps/jobs/job/index.ts';
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
@@ -20,17 +21,23 @@ import type { ChatEvent } from '../browser/chat-types.ts';
 import { type BuildTurnInit, runBuildTurn } from './build-turn.ts';
 import type { KeptTurn } from './chat-store.ts';
 import { describeAnswer } from './describe-answer.ts';
+import { openTurnQuestions, type TurnQuestions } from './turn-questions.ts';
 
 export interface RunningTurn {
   current(): KeptTurn;
   /** `turn` events carry the turn as it is kept. */
   readonly events: EventEmitter<{ event: [ChatEvent] }>;
   readonly stop: AbortController;
+  readonly reply: TurnQuestions['reply'];
   /** It never rejects. */
   readonly ended: Promise<KeptTurn>;
 }
 
-type TurnInit = Required<Pick<AskInit, 'conversation' | 'files'>> & Pick<BuildTurnInit, 'chat' | 'nodeFlags'>;
+type TurnInit = Required<Pick<AskInit, 'conversation' | 'files'>> &
+  Pick<BuildTurnInit, 'chat' | 'nodeFlags'> & {
+    readonly takesQuestions: boolean;
+    readonly mayApprove: boolean;
+  };
 
 const stepsMax = 200;
 
@@ -38,7 +45,7 @@ export function runTurn(
   peer: MeshPeer,
   agent: Agent,
   first: KeptTurn,
-  { conversation, files, ...place }: TurnInit,
+  { conversation, files, takesQuestions, mayApprove, ...place }: TurnInit,
 ): RunningTurn {
   const events: RunningTurn['events'] = new EventEmitter().setMaxListeners(0) as RunningTurn['events'];
   const stop = new AbortController();
@@ -53,6 +60,8 @@ export function runTurn(
   function addStep(step: string): void {
     if (turn.steps.length < stepsMax && turn.steps.at(-1) !== step) emit({ step });
   }
+
+  const { onQuestion, reply } = openTurnQuestions((questions) => emit({ turn: { ...turn, questions } }));
 
   async function run(): Promise<KeptTurn> {
     const { id, question: query, folders, build } = turn;
@@ -70,6 +79,8 @@ export function runTurn(
       onText: (piece) => emit({ piece }),
       onTextReset: () => emit({ isReset: true }),
       onActivity: addStep,
+      onEvent: describeRuns((name, doing) => addStep(`${name} ${doing}`)),
+      ...(takesQuestions && { onQuestion, mayApprove }),
       onProblem: (problem) => addStep(oneLine(reasonOf(problem), 300)),
       onLog(space) {
         turn = {
@@ -96,8 +107,13 @@ export function runTurn(
           ? { ...turn, state: 'stopped' }
           : { ...turn, state: 'failed', draft: undefined, ...describeFailure(error) },
     )
-    .then((last) => ({ ...last, withdrawn: undefined, durationMs: Date.now() - first.at }));
-  return { current: () => turn, events, stop, ended };
+    .then((last) => ({
+      ...last,
+      withdrawn: undefined,
+      questions: undefined,
+      durationMs: Date.now() - first.at,
+    }));
+  return { current: () => turn, events, stop, reply, ended };
 }
 
 /** Without an LLM, owners answer with quoted passages. Their places are looked up, so that the user can open them. */
@@ -127,6 +143,7 @@ function describeFailure(error: unknown) {
 /** The advice in the error is for the command line. */
 function explain(error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
-  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0) return error.what;
+  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0 || error.facts.skills)
+    return error.what;
   return `${error.facts.isUnmatched === true ? `${notFound} ` : ''}Nobody can answer this now. The computer with your team’s AI model may be switched off.`;
 }

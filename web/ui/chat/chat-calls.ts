@@ -11,7 +11,10 @@ const retryMs = 2_000;
 const foldersKeptMs = 300_000;
 
 export const actInChat = (wanted: ChatAct) =>
-  postToNode<{ chat: string; warning?: string }>('page/chats', wanted);
+  postToNode<{ chat: string; warning?: string }>(
+    'page/chats',
+    wanted.act === 'ask' ? { ...wanted, takesQuestions: true } : wanted,
+  );
 
 /** The conversation, with its running turn while that is written. It is read again after each change by the user. */
 export function useChat(id: string | undefined): Polled<Chat> {

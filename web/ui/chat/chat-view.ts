@@ -66,7 +66,7 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
   const toEnd = () => scroller.current?.scrollTo({ top: scroller.current.scrollHeight });
   useLayoutEffect(
     () => void (isAtEnd && toEnd()),
-    [last?.draft, last?.state, last?.steps.length, now.waitingCount],
+    [last?.draft, last?.state, last?.steps.length, last?.questions?.length, now.waitingCount],
   );
   useLayoutEffect(toEnd, [turns.length]);
   useEffect(() => {

@@ -145,6 +145,12 @@ export function serveDirect({ agent, mayJoin, load, onCalled, enter }: DirectCom
 
 /** The passages count too, so that one requester cannot make another's answer rest on its own text. */
 function keyOf({ goal, files, context: { team: _, ...context }, team }: JobView): string {
-  const brief = { ...team, bids: undefined, delegation: undefined, isStreamed: undefined };
+  const brief = {
+    ...team,
+    bids: undefined,
+    delegation: undefined,
+    isStreamed: undefined,
+    listener: undefined,
+  };
   return toHex(sha256(utf8(JSON.stringify([goal, files, context, brief]))));
 }

@@ -1,5 +1,6 @@
 /** The options and result of `ask`. */
 import type { MissingAgent } from '../../../../client/connection/index.ts';
+import type { RunEvent, UserQuestion } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
@@ -98,6 +99,15 @@ export interface AskInit extends AskOptions {
   readonly onTextReset?: (() => void) | undefined;
   /** Receives what the team does, in plain words: "Reading page 4 of lease.pdf". A line may quote a private folder. */
   readonly onActivity?: ((line: string) => void) | undefined;
+  /** Gets the AG-UI events of the skills that work for the job, and of their nested work. Not for detached jobs. */
+  readonly onEvent?: ((event: RunEvent) => unknown) | undefined;
+  /** Answers `askUser` of those skills, or declines with `undefined`. Not for detached jobs. */
+  readonly onQuestion?: ((question: UserQuestion) => unknown) | undefined;
+  /**
+   * `onQuestion` is also asked whether an LLM may call a skill that needs approval, and `true` allows it. Set it only if a
+   * person answers who may answer the approvals at this node. @default false
+   */
+  readonly mayApprove?: boolean | undefined;
   /** Receives the job's entries, to follow them while it runs. */
   readonly onLog?: ((log: JobLog) => void) | undefined;
   /** Receives the job's space, to write in it. A job with this option always opens one, which costs more than a direct job. */

@@ -21,6 +21,7 @@ import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
 import { partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
 import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { type AskInit, countNeededBids } from './ask-types.ts';
+import { describeListener } from './listen-to-skills.ts';
 import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
 
 /** Passages for the lead, and notes on what the search could not reach. */
@@ -194,17 +195,19 @@ export function isOutsideFolders({ agent, provides }: JobOffer, { folders, unsel
   return isOutside && provides.some(({ id }) => id.startsWith(passagesPart));
 }
 
+export const isFrugal = ({ budget = {} }: AskInit) =>
+  (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
+
 function writeBrief(
   init: AskInit,
   { bids, voting }: Pick<TeamBrief, 'bids' | 'voting'>,
   { passages, notes, isUnmatched, research, followed, checked }: Retrieved,
 ): TeamBrief {
-  const { conversation, isByzantine, each, options, isTrial, budget = {} } = init;
+  const { conversation, isByzantine, each, options, isTrial } = init;
   const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
     isUnmatched && isSearchable === true && knowledge < partialSearchScoreMin;
   const isUnlisted = (init.isUnlisted ?? init.isPrivate) === true || (init.only !== undefined && !isTrial);
-  const isFrugal =
-    (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
+  const listener = describeListener(init);
   return {
     bids: bids.map((bid) => (isNearMiss(bid) ? { ...bid, knowledge: 0 } : bid)),
     ...(conversation && { conversation: conversation.slice(-200) }),
@@ -223,7 +226,8 @@ function writeBrief(
     ...(isByzantine && { isByzantine }),
     ...(each && { each }),
     ...(init.savedReplies?.length && { savedReplies: [...init.savedReplies] }),
-    ...(isFrugal && { isFrugal }),
+    ...(isFrugal(init) && { isFrugal: true }),
+    ...(listener && { listener }),
     ...(init.onText && { isStreamed: true }),
   };
 }

@@ -16,6 +16,7 @@ import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { readSpending, type Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
+import { type ListenerAddress, writeOrigin } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
@@ -35,6 +36,8 @@ export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation'> {
   readonly budget: Spending | undefined;
   readonly onSpent: (spent: Spending) => void;
   readonly signal: AbortSignal;
+  /** The requester, if it takes the questions of a skill. */
+  readonly listener: ListenerAddress | undefined;
   /** Adds the agent's part to the job's goal. It is called before the task is sent. */
   readonly addPart: (part: { readonly id: string; readonly text: string }) => Promise<void>;
   readonly onProblem: (problem: unknown) => void;
@@ -162,12 +165,13 @@ async function workOff(
   const content = isCoder === true && conversation !== undefined ? { task: query, conversation } : query;
   // A skill with an audience needs to know who asks.
   const credential = (await readRequesterIdentity(agent))?.credential;
+  const tracestate = writeOrigin({ listener: init.listener }, agent.did, undefined);
   const task = makeId();
   for (let fencing = 1; ; fencing += 1) {
     const watch = watchAttachment(agent, did, init.signal);
     try {
       return await requestTask(agent, did, content, {
-        ...(credential && { callFacts: { credential } }),
+        ...((credential ?? tracestate) && { callFacts: { credential, tracestate } }),
         baseCommit,
         onNotice,
         // XXX is the code of ISO 4217 for no currency.

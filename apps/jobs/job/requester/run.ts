@@ -12,6 +12,7 @@ import type { Retrieve } from './choose-team.ts';
 import type { RequesterDriver } from './drive-requester.ts';
 import type { JobBudget, JobSpending } from './job-budget.ts';
 import type { Inheritance } from './team-space.ts';
+import type { UnservedStep } from './unserved-steps.ts';
 
 export interface RunningJob {
   readonly id: string;
@@ -80,6 +81,10 @@ export interface Run {
   readonly missing: Map<Did, MissingAgent>;
   /** The bids that `onOffer` has got. */
   readonly reported: Set<Did>;
+  /** The steps that typed skills fit better than the text skills that have offered. */
+  unserved?: readonly UnservedStep[];
+  /** A lead calls the skills, so none of them is hired with the whole request, not even a latecomer. */
+  isLeadCalling?: boolean;
   /** The facts are pooled once, however often the team is chosen. */
   pooled?: Promise<Pooled | undefined>;
   /** Set once the team is chosen again because of them. */

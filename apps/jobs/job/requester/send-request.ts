@@ -15,6 +15,7 @@ import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
 import type { Run } from './run.ts';
+import { describeUnserved, findFittingSkills } from './unserved-steps.ts';
 
 /** The interval for discovering agents that joined the mesh after the job started. */
 const latecomersMs = 2_000;
@@ -94,10 +95,11 @@ export function broadcastRest(init: AskInit) {
 }
 
 export async function nobodyOffered(
-  { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
+  { agent, init, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
   { passages: [match], notes: searchNotes, isUnmatched, checked }: Retrieved,
 ): Promise<AmpError> {
+  const { query, files = [], needs } = init;
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
   const having = needs === undefined ? '' : ` with ${JSON.stringify(needs)}`;
@@ -126,11 +128,16 @@ export async function nobodyOffered(
     files.length === 0 || troubles.length > 0
       ? ''
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
-  const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}`;
+  // A failed search leaves the general error.
+  const isOpen = (init.only ?? needs) === undefined;
+  const skills = isOpen ? await findFittingSkills(agent, init).catch(() => []) : [];
+  const fitting = describeUnserved(skills);
+  const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable, ...fitting].map((one) => `${one} `).join('')}`;
   const facts = {
     nearest,
     troubles,
     startable,
+    ...(skills.length > 0 && { skills: [...new Set(skills.map(({ tool }) => tool.id))] }),
     ...(hasOwners && { isUnmatched: true }),
     ...(missing.size > 0 && { missing: [...missing.values()] }),
   };
@@ -138,11 +145,14 @@ export async function nobodyOffered(
   if (shortfall.length > 0 && isAboutSources)
     return new AmpError(
       'AMP-1406',
-      [...shortfall, ...searched].join(' '),
+      [...shortfall, ...searched, ...fitting].join(' '),
       { ...facts, isUncovered: true },
       undefined,
       'Ask in other words, or share the source that has the answer with `ampmesh add`.',
     );
+
+  if (skills.length > 0 && troubles.length === 0)
+    return new AmpError('AMP-1406', opening.trimEnd(), facts, undefined, 'To add an LLM, use `ampmesh add`.');
 
   const absence = troubles.length + startable.length === 0 ? await explainAbsence(agent) : undefined;
   if (absence !== undefined)

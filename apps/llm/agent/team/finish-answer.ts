@@ -23,6 +23,7 @@ import { measureCoverage } from './coverage.ts';
 import { listFurtherSources } from './grounding.ts';
 import { findResult, type Member, postNote, teamOf } from './member.ts';
 import { listRecentTurns } from './prompts.ts';
+import { listUndoneSteps } from './skills.ts';
 import { type Draft, toAnswer } from './write-answer.ts';
 
 const unsupportedMark = ' *(unsupported)*';
@@ -64,9 +65,13 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const isTruncated = [checked, ...sources].some(({ text }) => text.includes(truncationNote));
   const isUnsourced = checked.isUngrounded && checked.missing === undefined;
   const hasWrongFigure = numbers !== undefined && !checked.isUngrounded && checked.faults.some(isWrongFigure);
+  const undone = await listUndoneSteps(member);
   const found = [
     ...gaps,
-    ...(checked.missing === undefined ? [] : [gap(checked.missing, 'the team did not find it')]),
+    ...undone,
+    ...(checked.missing === undefined || undone.length > 0
+      ? []
+      : [gap(checked.missing, 'the team did not find it')]),
     ...(isUnsourced ? [gap('An answer from the documents', unsourcedReason)] : []),
     ...(hasWrongFigure ? [gap('A checked answer', 'a number or date in it is not in its source')] : []),
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),

@@ -124,6 +124,7 @@ export function contextOf(member: Member, granted: GrantedCall): JobCallContext 
     onSharedModel(writtenBy) {
       member.writtenBy = (member.writtenBy ?? new Set<string>()).add(writtenBy);
     },
+    onToolCall: (call) => postNote(member, { call }).catch(member.job.onProblem),
     async onImpure() {
       if (teamOf(member).isImpure !== true) await postNote(member, { isImpure: true });
     },

@@ -3,7 +3,8 @@
  * be wasted, code plans from the bids instead.
  */
 import * as z from 'zod';
-import { fitMin } from '../../../../client/internal.ts';
+import { fitMin, summariseTool } from '../../../../client/internal.ts';
+import type { SharedTool } from '../../../../client/tools/index.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { itemKinds, type Subtask, type TeamBid, type TeamPlan } from '../../../../protocol/job/messages.ts';
@@ -20,9 +21,12 @@ export interface PlanFacts {
   readonly team: TeamView;
   readonly fileNames: readonly string[];
   readonly similarity: TextSimilarity;
+  /** The skills and shared tools that may fit the request. */
+  readonly skills?: readonly SharedTool[];
 }
 
 const tasksMax = 8;
+const stepsMax = 16;
 /**
  * Evidence is gathered when one member's knowledge matches the request this well, and then from all above the lower
  * bound. On HotpotQA 95 % of the needed paragraphs pass the lower bound, and 95 % of unrelated ones stay below the upper.
@@ -39,6 +43,7 @@ export function planWithoutLlm(facts: PlanFacts, hasWeakPassages = false): TeamP
   const { team } = facts;
   if (team.each !== undefined) return { ...bare, by: 'code', action: 'each', each: team.each };
   if ((team.voting ?? team.vote) !== undefined) return planVote(facts, 'code');
+  if (facts.skills?.length) return undefined;
   const skills = new Set(team.bids.filter((bid) => bid.fit >= fitMin).map((bid) => bid.can));
   const isFromSources = team.facts?.every(({ holder }) => holder === undefined) === true;
   const isLookup = (team.passages !== undefined || hasWeakPassages || isFromSources) && skills.size <= 1;
@@ -123,11 +128,22 @@ export function describeRoster({ team, self }: Pick<PlanFacts, 'team' | 'self'>)
   return { label: 'your team', text: [...lines, ...(owners ? [owners] : [])].join('\n') };
 }
 
-export function describeChoices({ team, fileNames }: PlanFacts): string {
+export function describeSkills({ skills = [] }: PlanFacts): readonly Block[] {
+  return skills.length === 0
+    ? []
+    : [{ label: 'tools that may fit', text: skills.map(summariseTool).join('\n') }];
+}
+
+export function describeChoices({ team, fileNames, skills = [] }: PlanFacts): string {
   const isAlone = team.bids.length === 1;
   return [
     'Choose the cheapest plan that is enough:',
-    'answer: you answer alone.',
+    ...(skills.length === 0
+      ? ['answer: you answer alone.']
+      : [
+          'call: the request needs an action, or data that you lack. Give "steps" in order, one for each call that is surely needed, with "task" (a few words) and "tool" (its id, or "" if none above does that step: the mesh is then searched). Leave out what you can write yourself.',
+          'answer: you answer alone, without a tool.',
+        ]),
     'ask: only the user can supply an essential fact. Give the "question".',
     ...(isAlone
       ? []
@@ -146,6 +162,13 @@ const tasksSchema = z
   .max(tasksMax);
 const chosenSchema = z.discriminatedUnion('action', [
   z.object({ action: z.enum(['answer', 'vote']) }),
+  z.object({
+    action: z.literal('call'),
+    steps: z
+      .array(z.object({ task: text, tool: z.string().nullish() }))
+      .min(1)
+      .max(stepsMax),
+  }),
   z.object({ action: z.literal('ask'), question: text }),
   z.object({ action: z.literal('each'), item: z.enum(itemKinds) }),
   z.object({
@@ -167,7 +190,10 @@ export function planForm(facts: PlanFacts): AnswerForm<TeamPlan> {
   const choice = (action: string, more = {}) => objectOf({ action: oneOf([action]), ...more });
   const tasks = listOf(objectOf({ agent: oneOf(names), task: string, after: listOf({ type: 'integer' }) }));
   const work = { constraints: listOf(string), missing: listOf(string), files: { type: 'boolean' } };
+  const ids = facts.skills?.map(({ id }) => id) ?? [];
+  const steps = { ...listOf(objectOf({ task: string, tool: oneOf([...ids, '']) })), maxItems: stepsMax };
   const anyOf = [
+    ...(ids.length > 0 ? [choice('call', { steps })] : []),
     choice('answer'),
     choice('ask', { question: string }),
     ...(names.length > 1 ? [choice('gather', { tasks })] : []),
@@ -177,7 +203,10 @@ export function planForm(facts: PlanFacts): AnswerForm<TeamPlan> {
   ];
   return {
     schema: objectOf({ plan: { anyOf } }),
-    example: '{"plan": {"action": "answer"}}',
+    example:
+      ids.length > 0
+        ? '{"plan": {"action": "call", "steps": [{"task": "…", "tool": "…"}]}}'
+        : '{"plan": {"action": "answer"}}',
     read: (said) => checkPlan(said.plan ?? said, facts) ?? planByCode(facts),
   };
 }
@@ -212,12 +241,25 @@ export function replanForm(
   };
 }
 
+/** The action is `answer`, because members of earlier releases know no other. A tool that was not shown is searched for. */
+function planCalls(
+  chosen: readonly { readonly task: string; readonly tool?: string | null | undefined }[],
+  { skills = [] }: PlanFacts,
+): TeamPlan {
+  const steps = chosen.map(({ task, tool }) => {
+    const shown = skills.find(({ id }) => id === tool) ?? skills.find(({ name }) => name === tool);
+    return { text: oneLine(task, 500), ...(shown && { tool: shown.id }) };
+  });
+  return { ...bare, by: 'model', action: 'answer', steps };
+}
+
 function checkPlan(said: unknown, facts: PlanFacts): TeamPlan | undefined {
   const { request, team, self } = facts;
   const chosen = chosenSchema.safeParse(said).data;
   if (chosen === undefined) return undefined;
   const fold = (words: string) => words.toLowerCase().replaceAll(/[^\p{L}\p{N}]+/gu, '');
   const isQuote = (words: string) => fold(request).includes(fold(words));
+  if (chosen.action === 'call') return planCalls(chosen.steps, facts);
   const plan = { ...bare, by: 'model', action: chosen.action } as const;
   switch (chosen.action) {
     case 'answer':

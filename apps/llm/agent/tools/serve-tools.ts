@@ -123,6 +123,6 @@ export function serveTools(
   };
 }
 
-function describe({ name, description, input, isWrite, needsApproval = false }: AgentTool) {
-  return { name, description, inputSchema: input, isReadOnly: !isWrite, needsApproval };
+function describe({ name, description, input, output, isWrite, needsApproval = false }: AgentTool) {
+  return { name, description, inputSchema: input, outputSchema: output, isReadOnly: !isWrite, needsApproval };
 }

@@ -1,0 +1,183 @@
+/** The skills and shared tools of the mesh, as the lead sees them: before it plans, when it calls them, and in its verdict. */
+import {
+  describeFoundTools,
+  describeToolCommand,
+  type FoundTool,
+  fitMin,
+  matchTools,
+  summariseTool,
+} from '../../../../client/internal.ts';
+import { listClauses, listInstructions } from '../../../../protocol/attention/index.ts';
+import type { Gap, TeamPlan } from '../../../../protocol/job/messages.ts';
+import { matchSteps, type StepState } from '../../../../protocol/job/steps.ts';
+import { oneLine } from '../../../../protocol/models/fence.ts';
+import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { readWindow } from '../calling/fit-context-window.ts';
+import { type Block, countTokens } from '../prompt.ts';
+import { canAllCallTools, listServersInScope, readCredential } from '../tools/mesh-tools.ts';
+import { missingRule } from './control-lines.ts';
+import { type Member, teamOf } from './member.ts';
+
+const shownMax = 20;
+/** The share of the context window for the list in the plan's prompt. */
+const windowShare = 0.25;
+/** Beside documents, a skill must fit this well. In a large catalogue, some skill fits any text at `fitMin`. */
+const strongFitMin = 0.5;
+/** One silent agent among twenty must not hold up the plan. A search for a step waits longer. */
+const firstReplyMs = 2_000;
+const noSkill = 'no agent in the mesh has this skill';
+
+const fitting = new WeakMap<Member, Promise<readonly FoundTool[]>>();
+
+/** Returns no tool if the search fails. */
+async function search(
+  member: Member,
+  texts: readonly string[],
+  terms: Parameters<typeof matchTools>[2] = {},
+) {
+  const { agent, signal, onProblem } = member.job;
+  try {
+    const credential = await readCredential(agent, member.init.sharedToolsScope);
+    return await matchTools(agent, texts, { similarityMin: fitMin, credential, signal, ...terms });
+  } catch (problem) {
+    signal.throwIfAborted();
+    onProblem(problem);
+    terms.onProblem?.('The search has failed.');
+    return [];
+  }
+}
+
+/** A private job and a guest's job reach no tool, because the words of a search would leave them. */
+function isConfined(member: Member): boolean {
+  return isPrivateJob(member.job.space.view()) || teamOf(member).delegation?.folders !== undefined;
+}
+
+async function hasServers({ job, init }: Member): Promise<boolean> {
+  const servers = await listServersInScope(job.agent, init.sharedToolsScope).catch(job.onProblem);
+  return Boolean(servers?.length);
+}
+
+async function canCallSkills(member: Member): Promise<boolean> {
+  const { sharedToolsScope, models } = member.init;
+  if (sharedToolsScope === undefined || isConfined(member)) return false;
+  return (await hasServers(member)) && canAllCallTools(models);
+}
+
+/** The skills that the plan's prompt shows. It searches once in a job. */
+export function listFittingSkills(member: Member): Promise<readonly FoundTool[]> {
+  if (!fitting.has(member)) fitting.set(member, findFitting(member));
+  return fitting.get(member)!;
+}
+
+async function findFitting(member: Member): Promise<readonly FoundTool[]> {
+  const { each, vote, voting, isFrugal } = teamOf(member);
+  if ((each ?? vote ?? voting ?? isFrugal) !== undefined) return [];
+  if (!(await canCallSkills(member)) || !(await mayNeedSkills(member))) return [];
+
+  const { goal } = member.job.space.view();
+  const found = await search(member, [goal, ...listClauses(goal)], {
+    limit: shownMax,
+    replyMs: firstReplyMs,
+  });
+  let left = windowShare * (await readWindow(member.init));
+  return found.filter((tool) => {
+    left -= countTokens(summariseTool(tool));
+    return left >= 0;
+  });
+}
+
+/** A request about documents, records or files pays for the list only if a skill fits one of its clauses well. */
+async function mayNeedSkills(member: Member): Promise<boolean> {
+  const { goal, files } = member.job.space.view();
+  const { passages, facts, research, isForSkills } = teamOf(member);
+  const hasEvidence = (passages ?? facts ?? files[0]) !== undefined;
+  if (isForSkills === true || (!hasEvidence && research === undefined)) return true;
+
+  // Evidence answers a question, and only an order can need more.
+  const orders = goal.split(/(?<=[.!?？؟])\s/).filter((one) => !hasEvidence || !/[?？؟]\s*$/.test(one));
+  const clauses = listInstructions(orders.join(' '));
+  if (clauses.length === 0) return false;
+
+  const terms = { limit: clauses.length, similarityMin: strongFitMin, replyMs: firstReplyMs };
+  return (await search(member, clauses, terms)).length > 0;
+}
+
+/** Makes a step of each part that the plan calls missing, if a search finds a skill that may do it. */
+export async function searchForMissing(member: Member, plan: TeamPlan): Promise<TeamPlan> {
+  if (plan.missing.length === 0 || plan.action === 'each' || !(await canCallSkills(member))) return plan;
+
+  const found = await Promise.all(plan.missing.map((text) => search(member, [text], { limit: 1 })));
+  const steps = plan.missing.filter((_, at) => found[at]!.length > 0).map((text) => ({ text }));
+  return steps.length === 0 ? plan : { ...plan, steps };
+}
+
+/** The gaps for the missing parts that are no steps. Only a search can show that the mesh lacks a skill. */
+export function listMissing(member: Member, { missing, steps = [] }: TeamPlan): Promise<readonly Gap[]> {
+  async function explain(text: string): Promise<string> {
+    if (!(await hasServers(member))) return noSkill;
+    if (isConfined(member)) return 'no member of the team can do it, and this job may call no skill';
+
+    const problems: string[] = [];
+    const [tool] = await search(member, [text], { limit: 1, onProblem: (one) => problems.push(one) });
+    if (tool === undefined) return problems[0] ?? noSkill;
+    return `the lead cannot call skills here. The nearest one: ${describeToolCommand(tool)}`;
+  }
+
+  const open = missing.filter((text) => !steps.some((step) => step.text === text));
+  return Promise.all(open.map(async (text) => toGap(text, await explain(text))));
+}
+
+/** The steps with the arguments of their tools. For a step without a tool, the results of a search. */
+export async function describeSteps(member: Member, { steps = [] }: TeamPlan): Promise<readonly Block[]> {
+  const shown = await listFittingSkills(member);
+  if (steps.length === 0) return shown.length === 0 ? [] : [missingRule];
+
+  const problems: string[] = [];
+  const found = steps.map(async ({ text, tool }) => {
+    const planned = shown.find(({ id }) => id === tool);
+    return planned ?? search(member, [text], { onProblem: (one) => problems.push(one) });
+  });
+  const tools = new Map((await Promise.all(found)).flat().map((tool) => [tool.id, tool]));
+  const lines = steps.map(({ text, tool = 'no tool is chosen yet' }, at) => `${at + 1}. ${text} (${tool})`);
+
+  const rules = [
+    'Do each step with call_tool, and pass the values that one returns on to the next. Make up no argument and no result. search_tools finds further tools.',
+    'If you do a step with another tool than the one beside it, give the call that step’s number as "step". Use no tool that does something else than the step asks.',
+    `Then answer the user from the results. ${missingRule}`,
+  ];
+  return [
+    { label: 'your steps', text: lines.join('\n') },
+    { label: 'tools', text: [describeFoundTools([...tools.values()]), ...new Set(problems)].join('\n') },
+    rules.join('\n'),
+  ];
+}
+
+/** One gap for each planned step that no call has served. */
+export async function listUndoneSteps(member: Member): Promise<readonly Gap[]> {
+  const { plan, calls = [], isForSkills } = teamOf(member);
+  if (plan === undefined || plan.action === 'ask') return [];
+
+  const steps = matchSteps(plan.steps ?? [], calls);
+  const undone = steps.filter(({ hasRun }) => !hasRun).map((step) => toGap(step.text, explainUndone(step)));
+  if (steps.length > 0) return undone;
+
+  // Without steps, the lead may still have tried a skill that it was shown.
+  const last = calls.at(-1);
+  if (last?.error !== undefined && (await listFittingSkills(member)).length > 0)
+    return [toGap(`A result of ${last.tool}`, last.error)];
+  return isForSkills === true && last === undefined
+    ? [toGap('The work of the skills that fit the request', 'the lead has called none')]
+    : [];
+}
+
+function explainUndone({ tool, call }: StepState): string {
+  if (call !== undefined) return `${call.tool} gave no result: ${call.error?.replace(/\.$/, '')}`;
+  return tool === undefined
+    ? 'the lead searched the skills, and called none for it'
+    : `${tool} was not called`;
+}
+
+const toGap = (text: string, reason: string): Gap => ({
+  text: oneLine(text, 500),
+  reason: oneLine(reason, 500),
+});

@@ -1,0 +1,44 @@
+/** Found tools as text: for an LLM, and as a command for a person. */
+import * as z from 'zod';
+import { oneLine } from '../../protocol/models/fence.ts';
+import type { FoundTool, SharedTool } from './find-tools.ts';
+
+const fieldsForm = z.object({
+  properties: z.record(z.string(), z.unknown()).default({}),
+  required: z.array(z.string()).default([]),
+});
+const otherServersMax = 8;
+
+const readFields = (schema: unknown) => fieldsForm.safeParse(schema).data ?? { properties: {}, required: [] };
+const listOutputs = ({ outputSchema }: SharedTool) =>
+  Object.keys(readFields(outputSchema).properties).join(', ');
+
+/** Search results for an LLM, with all that it needs for a call. */
+export function describeFoundTools(tools: readonly FoundTool[]): string {
+  const described = tools.map((tool) => {
+    const { id, description, inputSchema, isReadOnly, needsApproval, alsoAt } = tool;
+    const marks = `${isReadOnly ? ' (read-only)' : ''}${needsApproval ? ' (waits for a person’s approval)' : ''}`;
+    const outputs = listOutputs(tool);
+    return [
+      `${id}${marks}: ${oneLine(description, 2_000)}`,
+      `arguments: ${JSON.stringify({ ...inputSchema, $schema: undefined })}`,
+      ...(outputs === '' ? [] : [`returns: ${oneLine(outputs, 400)}`]),
+      ...(alsoAt.length === 0 ? [] : [`also on the servers: ${alsoAt.slice(0, otherServersMax).join(', ')}`]),
+    ].join('\n');
+  });
+  return described.join('\n\n') || 'No tool is shared with you.';
+}
+
+/** One line, by which an LLM can choose the tool and see what it needs from others. */
+export function summariseTool(tool: SharedTool): string {
+  const inputs = oneLine(readFields(tool.inputSchema).required.join(', '), 100);
+  const outputs = oneLine(listOutputs(tool), 80);
+  return `${tool.id}(${inputs})${outputs && ` -> ${outputs}`}: ${oneLine(tool.description, 140)}`;
+}
+
+/** The command that calls the tool, with a placeholder for each required argument. */
+export function describeToolCommand({ id, inputSchema }: SharedTool): string {
+  const quote = (word: string) => (/^[\w/.~-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+  const input = Object.fromEntries(readFields(inputSchema).required.map((name) => [name, '…']));
+  return `ampmesh tools call ${quote(id)} ${quote(JSON.stringify(input))}`;
+}
