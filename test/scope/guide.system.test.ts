@@ -12,7 +12,7 @@ const outputs = [...guide.matchAll(/```text\n([\s\S]*?)```/g)].map(([, text]) =>
 const squeeze = (line: string) => line.replace(/\s+/g, ' ').trim();
 
 describe.each(
-  ['handoff', 'chat', 'research', 'check', 'rate'].map((name, at) => [name, outputs[at]!] as const),
+  ['handoff', 'chat', 'review', 'research', 'check', 'rate'].map((name, at) => [name, outputs[at]!] as const),
 )('%s', (name, lines) => {
   test.each(['ts', 'py'])('%s', async (extension) => {
     const file = fromRoot(`examples/teams/${name}.${extension}`);
