@@ -1,12 +1,11 @@
 # A reviewer that nobody has asked finds a flaw while the coder still works, and the coder starts again.
 import asyncio
-from dataclasses import dataclass
 
 from ampmesh import Agent, Skill, Topic
+from pydantic import BaseModel
 
 
-@dataclass
-class Note:
+class Note(BaseModel):
     task: str
     text: str
 
@@ -30,7 +29,7 @@ async def write(task: str) -> str:
     approach = "MD5"
     interrupts[task] = asyncio.Queue()
     while True:
-        await coder.publish(approaches, Note(task, approach))
+        await coder.publish(approaches, Note(task=task, text=approach))
         try:
             advice = await asyncio.wait_for(interrupts[task].get(), 3)  # The wait stands for the work.
         except asyncio.TimeoutError:
@@ -44,7 +43,7 @@ async def write(task: str) -> str:
 @reviewer.on_topic(approaches)
 async def review(note: Note) -> None:
     if note.task == "login" and note.text == "MD5":
-        await reviewer.publish(concerns, Note(note.task, "bcrypt"))
+        await reviewer.publish(concerns, Note(task=note.task, text="bcrypt"))
 
 
 @manager.on_start

@@ -6,6 +6,9 @@ const [subrequestsMax, charsMax] = [8, 1_000];
 /** A shorter piece is the end of a list, and no step of its own. */
 const clauseWordsMin = 3;
 
+/** The instruction goes on after a quoted name or sentence. A longer text may have quotes of its own. */
+const shortQuotation = /"[^"\n]{1,80}"|“[^“”\n]{1,80}”|«[^«»\n]{1,80}»|`[^`\n]{1,80}`/g;
+
 const conjunction = '(?:and|then|plus)';
 const subrequestEnd = new RegExp(`[,;\\n]|[.?!]\\s|\\s${conjunction}\\s`, 'i');
 const clauseEnd = new RegExp(`[;\\n]|(?<=[.?!])\\s|\\s(?:${conjunction}\\s)+`, 'i');
@@ -31,7 +34,8 @@ export function listClauses(request: string): readonly string[] {
   return [...new Set(clauses)].slice(0, subrequestsMax);
 }
 
-/** The clauses of a request's instruction. What follows a colon, a quote or the first line is material, whatever it mentions. */
+/** The clauses of a request's instruction. A quotation, and what follows a colon or the first line, is material, whatever it mentions. */
 export function listInstructions(request: string): readonly string[] {
-  return listClauses(request.trim().split(/:\s|\n|["“«`]/, 1)[0]!);
+  const unquoted = cutText(request.trim(), charsMax).replaceAll(shortQuotation, '…');
+  return listClauses(unquoted.split(/:\s|\n|["“«`]/, 1)[0]!);
 }

@@ -45,7 +45,7 @@ export async function mayBeDirect(agent: Agent, init: AskInit, hooks: JobHooks):
 
 /** Whether the team has only LLM agents, and its lead and voters take calls. */
 export function isDirectTeam({ offers, brief }: Team): boolean {
-  if (brief === undefined || isPrivateJob({ team: brief })) return false;
+  if (brief === undefined || brief.isForSkills || isPrivateJob({ team: brief })) return false;
   const called = (brief.voting ?? brief.vote) === undefined ? offers.slice(0, 1) : offers;
   const isLlm = ({ bid, provides, requires }: JobOffer) => bid && provides.length + requires.length === 0;
   return offers.every(isLlm) && called.every(({ isDirect }) => isDirect);

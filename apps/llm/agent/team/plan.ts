@@ -141,7 +141,7 @@ export function describeChoices({ team, fileNames, skills = [] }: PlanFacts): st
     ...(skills.length === 0
       ? ['answer: you answer alone.']
       : [
-          'call: the request needs an action, or data that you lack. Give "steps" in order, one for each call that is surely needed, with "task" (a few words) and "tool" (its id, or "" if none above does that step: the mesh is then searched). Leave out what you can write yourself.',
+          'call: the request needs an action, or data that you lack. Give "steps" in order, one for each call that is surely needed, with "task" (a few words) and "tool" (its id, or "" if none above does that step: the mesh is then searched). Leave out what you can write yourself. You can find and call further tools later, such as to look up an id.',
           'answer: you answer alone, without a tool.',
         ]),
     'ask: only the user can supply an essential fact. Give the "question".',

@@ -10,6 +10,7 @@ import {
 import { listClauses, listInstructions } from '../../../../protocol/attention/index.ts';
 import type { Gap, TeamPlan } from '../../../../protocol/job/messages.ts';
 import { matchSteps, type StepState } from '../../../../protocol/job/steps.ts';
+import { teamAnswer } from '../../../../protocol/job/team.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
@@ -75,10 +76,9 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   if (!(await canCallSkills(member)) || !(await mayNeedSkills(member))) return [];
 
   const { goal } = member.job.space.view();
-  const found = await search(member, [goal, ...listClauses(goal)], {
-    limit: shownMax,
-    replyMs: firstReplyMs,
-  });
+  // A lookup that a step needs may resemble no word of the request, so one fitting skill opens the whole list.
+  const terms = { limit: shownMax, similarityMin: 0, replyMs: firstReplyMs, bestMin: fitMin };
+  const found = await search(member, [goal, ...listClauses(goal)], terms);
   let left = windowShare * (await readWindow(member.init));
   return found.filter((tool) => {
     left -= countTokens(summariseTool(tool));
@@ -88,10 +88,15 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
 
 /** A request about documents, records or files pays for the list only if a skill fits one of its clauses well. */
 async function mayNeedSkills(member: Member): Promise<boolean> {
-  const { goal, files } = member.job.space.view();
+  const { goal, files, requirements } = member.job.space.view();
   const { passages, facts, research, isForSkills } = teamOf(member);
   const hasEvidence = (passages ?? facts ?? files[0]) !== undefined;
-  if (isForSkills === true || (!hasEvidence && research === undefined)) return true;
+  if (isForSkills === true) return true;
+
+  // Another agent has taken the one step that the request has.
+  const hasParts = requirements.some(({ id }) => id !== teamAnswer.id);
+  if (hasParts && listInstructions(goal).length < 2) return false;
+  if (!hasEvidence && research === undefined) return true;
 
   // Evidence answers a question, and only an order can need more.
   const orders = goal.split(/(?<=[.!?？؟])\s/).filter((one) => !hasEvidence || !/[?？؟]\s*$/.test(one));
