@@ -6,8 +6,8 @@ const [subrequestsMax, charsMax] = [8, 1_000];
 /** A shorter piece is the end of a list, and no step of its own. */
 const clauseWordsMin = 3;
 
-/** The instruction goes on after a quoted name or sentence. A longer text may have quotes of its own. */
-const shortQuotation = /"[^"\n]{1,80}"|“[^“”\n]{1,80}”|«[^«»\n]{1,80}»|`[^`\n]{1,80}`/g;
+/** The instruction goes on after a quoted name, sentence or object. A longer text may have quotes of its own. */
+const shortQuotation = /"[^"\n]{1,80}"|“[^“”\n]{1,80}”|«[^«»\n]{1,80}»|`[^`\n]{1,80}`|\{[^{}\n]{1,80}\}/g;
 
 const conjunction = '(?:and|then|plus)';
 const subrequestEnd = new RegExp(`[,;\\n]|[.?!]\\s|\\s${conjunction}\\s`, 'i');

@@ -60,7 +60,9 @@ test.runIf(folder !== undefined).for([
         sum.falselyComplete += Number(end === 'complete' && undone.length > 0);
         sum.withoutLlm += Number(script.prompts.length === 0);
         if (split === 'dev' && undone.length > 0)
-          console.log(`${end}, ${script.prompts.length} prompts, ran ${[...ran]}, not ${undone.map((name) => (byName.get(name)!.isText ? `${name} (text)` : name))}: ${query}`);
+          console.log(
+            `${end}, ${script.prompts.length} prompts, ran ${[...ran]}, not ${undone.map((name) => (byName.get(name)!.isText ? `${name} (text)` : name))}: ${query}`,
+          );
       }
       console.log(
         `${index}, ${skillCount} skills, ${label}:`,

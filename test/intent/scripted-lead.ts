@@ -1,4 +1,5 @@
 /** A scripted LLM that knows which skills a request needs, and uses only those that its prompts show. */
+import type { ToolCall } from '../../apps/llm/agent/model.ts';
 import { countTokens } from '../../apps/llm/agent/prompt.ts';
 import { connectAgent, createAgentKey, type Model, type ModelAgentInit, serveModel } from '../../client.ts';
 
@@ -48,16 +49,20 @@ export function scriptModel(script: Script): Model {
     }
 
     const results = turns.flatMap((turn) => turn.results).join('\n');
-    const wanted = script.steps.flatMap(({ skill, input, isSkipped }, at) => {
+    const made = new Set(turns.flatMap((turn) => turn.calls.map(({ id }) => id)));
+    const has = (tool: string) => tools.some(({ name }) => name === tool);
+
+    const wanted = script.steps.flatMap(({ skill, input, isSkipped }, at): ToolCall[] => {
       const given = input?.(results) ?? {};
-      const id = findId(prompt, skill);
-      if (tools.some(({ name }) => name === skill)) return { name: skill, input: given };
-      return id === undefined || isSkipped
-        ? []
-        : { name: 'call_tool', input: { id, arguments: given, step: at + 1 } };
+      const id = findId(`${prompt}\n${results}`, skill);
+      if (has(skill)) return [{ id: `call-${at}`, name: skill, input: given }];
+      if (isSkipped || !has('call_tool')) return [];
+      if (id === undefined)
+        return [{ id: `search-${at}`, name: 'search_tools', input: { query: toWords(skill) } }];
+      return [{ id: `call-${at}`, name: 'call_tool', input: { id, arguments: given, step: at + 1 } }];
     });
-    const next = wanted[turns.length];
-    if (next !== undefined) return { text: '', tokenCount, calls: [{ id: `c${turns.length}`, ...next }] };
+    const next = wanted.find(({ id }) => !made.has(id));
+    if (next !== undefined) return { text: '', tokenCount, calls: [next] };
     return { text: 'All is done.', tokenCount };
   };
 }

@@ -212,7 +212,10 @@ test.for([
   [both, 2],
   ['Find a flight to Graz. Book a room there.', 2],
   ['Create the event "Talk: a and b", and then get the price of tea', 2],
-  [`Summarise the text "${'It was a long day. '.repeat(5)}He said "book a room, and then cancel a flight"."`, 1],
+  [
+    `Summarise the text "${'It was a long day. '.repeat(5)}He said "book a room, and then cancel a flight"."`,
+    1,
+  ],
   ['Compare the prices of salt and pepper', 1],
   ['Write a list for Lisbon, in the style of a pirate', 1],
   ['Summarise this text: I booked a room. Then I cancelled a flight.', 1],

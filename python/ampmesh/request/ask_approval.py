@@ -1,4 +1,4 @@
-"""Asks the person who has made a request whether an LLM may make a call. `client/request/ask-approval.ts` does the same."""
+"""Asks the person behind a request whether an LLM may make a call, as `client/request/ask-approval.ts` does."""
 
 import asyncio
 from collections.abc import Coroutine
