@@ -1,4 +1,5 @@
 /** Lets the modules below `define` say that they have started work whose LLM calls reach no requester's account. */
+import { notePrivateRead } from './private-reads.ts';
 
 type Listener = () => Promise<unknown> | undefined;
 
@@ -10,5 +11,7 @@ export function onUncountedWork(agent: object, listener: Listener): void {
 }
 
 export function noteUncountedWork(agent: object): ReturnType<Listener> {
+  // Nor does its result say whether it is private.
+  notePrivateRead();
   return listeners.get(agent)?.();
 }

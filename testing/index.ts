@@ -10,6 +10,7 @@
  * @module ampmesh/testing
  */
 
+export { type RecordedTrace, readTrace } from './recorded-trace.ts';
 export type { TestDeployInit, TestDeployment } from './test-deployment.ts';
 export type { TestFaults } from './test-faults.ts';
 export { type TestMesh, type TestMeshInit, testMesh } from './test-mesh.ts';

@@ -18,6 +18,7 @@ import { printableLine } from '../protocol/formatting/printable.ts';
 import { noMachine } from '../sim/machines/index.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
 import { createTestFaults } from './create-test-faults.ts';
+import { RecordedTrace } from './recorded-trace.ts';
 import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
 import type { TestFaults } from './test-faults.ts';
@@ -36,6 +37,8 @@ export interface TestMeshInit {
   readonly index?: TestIndex;
   /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. */
   readonly llm?: StartAgentsInit['llm'];
+  /** Answers LLM calls from a trace of `readTrace` instead. The first prompt that differs from it fails the test. */
+  readonly replay?: RecordedTrace;
   /** Answers `self.askUser` where no caller has `onQuestion`. */
   readonly onQuestion?: StartAgentsInit['onQuestion'];
   /** Answers the methods of `self.sources`, as in `{ grep: () => result }`. */
@@ -95,6 +98,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     nodes: count,
     seed: z.int().min(0).optional(),
     llm: aFunction.optional(),
+    replay: z.instanceof(RecordedTrace, { error: 'expected the result of readTrace' }).optional(),
     onQuestion: aFunction.optional(),
     sources: z.record(z.string(), aFunction).optional(),
     timeLimitMs: count,
@@ -107,7 +111,8 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     timeLimitMs = 600_000,
     llm = () => fail('Give testMesh the option `llm` to answer `self.llm`.'),
   } = init;
-  const { roundTripMs, index } = init;
+  const { roundTripMs, index, replay } = init;
+  if (replay && init.llm) fail('testMesh takes either `llm` or `replay`.');
   const link =
     roundTripMs === undefined ? undefined : ({ latency: { kind: 'constant', ms: roundTripMs / 2 } } as const);
   return runVirtually({ nodes, seed, timeLimitMs, link, index }, async (virtual) => {
@@ -115,7 +120,11 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     const calls = trackCalls();
     const mesh = await openMesh(
       virtual,
-      { llm, onQuestion: init.onQuestion, sources: init.sources ?? {} },
+      {
+        llm: replay?.openLlm(virtual.abort) ?? llm,
+        onQuestion: init.onQuestion,
+        sources: init.sources ?? {},
+      },
       running,
       calls,
     );

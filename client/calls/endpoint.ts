@@ -30,8 +30,8 @@ export function openCallEndpoint(
   work: WorkTracker,
 ) {
   const closed = new AbortController();
-  const incoming = openIncomingCalls(link, instance, work);
   const outgoing = openOutgoingCalls(link);
+  const incoming = openIncomingCalls(link, instance, work, outgoing.listWaits);
   let isDraining = false;
   // Without a connection no call arrives, and after a reconnect the node is asked again.
   const tellNode = () => (link.hasCalls() && link.isUp() ? refuseCalls().catch(() => undefined) : undefined);

@@ -16,7 +16,10 @@ export interface Outcome extends CallPayload {
 }
 
 /** `machine` is set if the worker's machine is silent. */
-export type CallFailure = CallError & { readonly machine?: string | undefined };
+export type CallFailure = CallError & {
+  readonly machine?: string | undefined;
+  readonly traceId?: string | undefined;
+};
 
 /** Thrown before the work begins, so that the caller may try another replica. */
 export class CallRefusal extends Error {
@@ -69,6 +72,9 @@ const codes: Partial<Record<string, ErrorCode>> = {
   offline: 'AMP-1408',
 };
 
+/** The names of classes that say nothing about a failure. */
+const plainNames = new Set(['Error', 'AmpError']);
+
 const advice: Partial<Record<CallError['kind'], string>> = {
   deadline: 'Raise `timeoutMs` if the skill needs longer.',
   invalid: 'Check the input, and that the caller and the worker have the same version of the skill.',
@@ -79,7 +85,7 @@ const advice: Partial<Record<CallError['kind'], string>> = {
 export function failureOf(
   worker: string,
   skill: string,
-  { kind, message, name, machine, origin }: CallFailure,
+  { kind, message, name, machine, origin, traceId }: CallFailure,
   data?: unknown,
 ): AmpError {
   const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
@@ -97,10 +103,12 @@ export function failureOf(
     data,
     ...(machine && { machine }),
     ...(origin && { origin }),
+    ...(traceId && { traceId }),
   };
+  const reason = name === undefined || plainNames.has(name) ? message : `${name}: ${message}`;
   return new AmpError(
     codes[kind] ?? 'AMP-1407',
-    `${worker} ${verb} ${skill}: ${message}.`,
+    `${worker} ${verb} ${skill}: ${reason}.`,
     facts,
     undefined,
     todo,

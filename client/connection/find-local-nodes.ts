@@ -9,7 +9,7 @@ import {
   originOf,
   readMachine,
 } from '../../protocol/machines/local-node.ts';
-import { decodeSavedText } from '../../protocol/text/index.ts';
+import { decodeSavedAscii } from '../../protocol/text/index.ts';
 
 interface FoundNode {
   readonly url: string;
@@ -94,7 +94,7 @@ function listRunning(): readonly LocalNode[] {
 
 function readToken(file: string): string {
   try {
-    return decodeSavedText(process.getBuiltinModule('node:fs').readFileSync(file)).trim();
+    return decodeSavedAscii(process.getBuiltinModule('node:fs').readFileSync(file)).trim();
   } catch (cause) {
     throw new AmpError('AMP-1502', `The token file ${file} cannot be read.`, { file }, cause);
   }

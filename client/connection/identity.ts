@@ -8,6 +8,7 @@ import {
   type Identity,
   privacyFeature,
 } from '../../protocol/privacy/index.ts';
+import { notePrivateRead } from '../private-reads.ts';
 import type { Agent } from './agent-types.ts';
 
 export interface OwnIdentity {
@@ -51,7 +52,13 @@ export async function readOwnIdentity(agent: Agent): Promise<OwnIdentity | undef
 }
 
 /** The identity with which the agent may search and ask. */
-export async function readRequesterIdentity(agent: Agent): Promise<OwnIdentity | undefined> {
+export function readRequesterIdentity(agent: Agent): Promise<OwnIdentity | undefined> {
+  notePrivateRead();
+  return readCallerIdentity(agent);
+}
+
+/** The same for a call of a skill, whose answer says itself whether it is private. */
+export async function readCallerIdentity(agent: Agent): Promise<OwnIdentity | undefined> {
   return servants.has(agent) ? undefined : readOwnIdentity(agent);
 }
 

@@ -1,5 +1,6 @@
 /** Calls `/sources` on the agent's node, which has the SQL engine and the masker. */
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { notePrivateRead } from '../private-reads.ts';
 import type { Agent } from './agent-types.ts';
 
 /** @throws AmpError with the node's reason, or a TypeError if it cannot be reached */
@@ -9,6 +10,7 @@ export async function postToSources<Result>(
   body: unknown,
   signal?: AbortSignal,
 ): Promise<Result> {
+  notePrivateRead();
   const { url, authorization } = agent.blobs.address('');
   const response = await (agent.fetch ?? fetch)(url.replace(/\/blobs\/$/, `/sources/${operation}`), {
     method: 'POST',

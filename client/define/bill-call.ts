@@ -19,7 +19,7 @@ export async function billCall(
   let usage: Usage | undefined;
 
   async function routeOnAccount(request: CallRequest, options: CallOptions): Promise<CallOutput> {
-    const { tracestate, signal, traceparent = startSpan(undefined).trace } = request;
+    const { tracestate, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
     const own = await openAccount(agent, { tracestate, budget, signal, within: options.within });
     // The keepers hold a call with a key. Any other call ends with this attempt, and may have gone on spending.
     const isLasting = options.key !== undefined;

@@ -4,24 +4,13 @@ import { AmpError } from '../../protocol/errors.ts';
 import { type Caller, callSkill } from './call-skills.ts';
 import { fail } from './options.ts';
 import { adapt, toJsonSchema } from './schema.ts';
+import { showOutput } from './show-output.ts';
 import type { CallInit, FrameworkTool, SkillInit } from './types.ts';
 
 /** A call may wait for a person's approval. */
 const timeoutMs = 3_600_000;
 
 export const textInput = z.object({ text: z.string() });
-
-/** An output as JSON text for an LLM, with long integers in full. */
-export function showOutput(output: unknown): string {
-  if (typeof output === 'string') return output;
-  return JSON.stringify(output, (_, part) => {
-    if (part instanceof Uint8Array || (typeof Blob === 'function' && part instanceof Blob))
-      return `(${'size' in part ? part.size : part.length} bytes)`;
-    return typeof part === 'bigint' || (typeof part === 'number' && !Number.isFinite(part))
-      ? String(part)
-      : part;
-  });
-}
 
 export function toFrameworkTool(
   caller: Caller,

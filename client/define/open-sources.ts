@@ -10,38 +10,40 @@ export type ScriptedSources = {
   readonly [Name in keyof Sources]?: (...given: Parameters<Sources[Name]>) => unknown;
 };
 
-/** `readSignal` returns the signal of the running handler. */
+/** `readSignal` returns the signal of the running handler, and `around` wraps each request. */
 export function openSources(
   agent: Agent,
   readSignal: () => AbortSignal,
-  scripted?: ScriptedSources,
+  scripted: ScriptedSources | undefined,
+  around: <Result>(name: string, read: () => Promise<Result>) => Promise<Result>,
 ): Sources {
   const environment = environmentOf(agent.name);
   const send =
     (name: keyof Sources) =>
-    async <Result>(request: object = {}) => {
-      if (scripted !== undefined) {
-        const answer =
-          scripted[name] ??
-          fail(
-            `Simulated nodes have no sources. In testMesh, script them with the option \`sources: { ${name} }\`.`,
-          );
-        return answer(request as never) as Result;
-      }
+    <Result>(request: object = {}) =>
+      around(name, () => read<Result>(name, request));
 
-      const path = environment === '' ? name : `${name}?environment=${environment}`;
-      const late = new AbortController();
-      const signal = AbortSignal.any([readSignal(), late.signal]);
-      const reply = repeatIfNodeLost(agent, signal, () =>
-        postToSources<Result>(agent, path, request, signal),
-      );
-      const { timeoutMs = Infinity } = request as { readonly timeoutMs?: number };
-      return holdDeadline(
-        agent,
-        { what: `The request \`${name}\``, endsAt: Date.now() + timeoutMs, late },
-        reply,
-      );
-    };
+  async function read<Result>(name: keyof Sources, request: object): Promise<Result> {
+    if (scripted !== undefined) {
+      const answer =
+        scripted[name] ??
+        fail(
+          `Simulated nodes have no sources. In testMesh, script them with the option \`sources: { ${name} }\`.`,
+        );
+      return answer(request as never) as Result;
+    }
+
+    const path = environment === '' ? name : `${name}?environment=${environment}`;
+    const late = new AbortController();
+    const signal = AbortSignal.any([readSignal(), late.signal]);
+    const reply = repeatIfNodeLost(agent, signal, () => postToSources<Result>(agent, path, request, signal));
+    const { timeoutMs = Infinity } = request as { readonly timeoutMs?: number };
+    return holdDeadline(
+      agent,
+      { what: `The request \`${name}\``, endsAt: Date.now() + timeoutMs, late },
+      reply,
+    );
+  }
 
   return {
     catalogue: send('catalogue'),

@@ -3,9 +3,10 @@ import { describeError } from '../calls/index.ts';
 import { type Agent, identify } from '../connection/index.ts';
 import { toolRequestSchema } from '../tools/index.ts';
 import { llmRuleOf } from './define-skill.ts';
-import { showOutput, textInput } from './framework-tool.ts';
+import { textInput } from './framework-tool.ts';
 import { mayUse, type SkillRequest, type SkillRunner } from './run-skill.ts';
 import { toJsonSchema } from './schema.ts';
+import { showOutput } from './show-output.ts';
 
 export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
   return async (request: SkillRequest): Promise<unknown> => {

@@ -17,6 +17,8 @@ import { createWorkMetrics } from './work-metrics.ts';
 export interface ObservabilitySettings {
   /** An OpenTelemetry collector, by OTLP over HTTP. @default no traces */
   readonly otlpUrl?: string;
+  /** `http/json` or `http/protobuf`. @default 'http/json' */
+  readonly otlpProtocol?: string;
   /** Each as `name=value`. */
   readonly otlpHeaders?: readonly string[];
   /** A webhook URL that gets a POST when something needs human approval. */
@@ -62,6 +64,10 @@ export function checkObservabilitySettings(settings: ObservabilitySettings): voi
         name,
       });
   }
+  if (!['http/json', 'http/protobuf'].includes(settings.otlpProtocol ?? 'http/json'))
+    throw new AmpError('AMP-1501', 'otlpProtocol must be http/json or http/protobuf.', {
+      name: 'otlpProtocol',
+    });
   if (settings.otlpHeaders?.some((one) => !/^[\w-]+=[ -~]*$/.test(one)))
     throw new AmpError('AMP-1501', 'Write each of otlpHeaders as name=value.', { name: 'otlpHeaders' });
 }

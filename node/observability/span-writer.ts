@@ -7,7 +7,8 @@ import {
   TraceFlags,
   trace,
 } from '@opentelemetry/api';
-import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
+import { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http';
+import { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import { BatchSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 
@@ -29,6 +30,7 @@ interface SpanWriterInit {
   readonly name: string;
   readonly mesh: string;
   readonly otlpUrl?: string;
+  readonly otlpProtocol?: string;
   readonly otlpHeaders?: readonly string[];
 }
 
@@ -38,7 +40,8 @@ export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) =
   const url = new URL(init.otlpUrl ?? '');
   url.pathname = url.pathname.replace(/(\/v1\/traces)?\/?$/, '/v1/traces');
   const headers = Object.fromEntries((init.otlpHeaders ?? []).map((one) => one.split(/=(.*)/, 2)));
-  const otlp = new OTLPTraceExporter({ url: url.href, headers, timeoutMillis: 5_000 });
+  const Exporter = init.otlpProtocol === 'http/protobuf' ? ProtobufExporter : JsonExporter;
+  const otlp = new Exporter({ url: url.href, headers, timeoutMillis: 5_000 });
   let [waitingCount, droppedCount] = [0, 0];
   const exporter: SpanExporter = {
     export(spans, done) {

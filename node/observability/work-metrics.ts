@@ -60,6 +60,15 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
       this.set(peer.approvals.list().filter(({ answer }) => answer === undefined).length);
     },
   });
+  for (const kind of ['calls', 'tokens', 'cost'] as const)
+    new Counter({
+      ...named(`agent_llm_${kind}_total`, `The LLM ${kind} of the handlers of an agent at this node.`),
+      labelNames: ['agent'],
+      collect() {
+        this.reset();
+        for (const { name, llmUse } of peer.local.list()) if (llmUse) this.inc({ agent: name }, llmUse[kind]);
+      },
+    });
   const calls = new Counter({
     ...named('calls_total', 'Calls made at this node, by skill and outcome.'),
     labelNames: ['skill', 'end'],

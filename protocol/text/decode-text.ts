@@ -27,6 +27,13 @@ export function decodeSavedText(bytes: Uint8Array): string {
   return decodeText(bytes)?.text ?? new TextDecoder().decode(bytes);
 }
 
+/** Decodes a file of ASCII, such as a token, which an editor may have saved as UTF-16. It needs no table of encodings. */
+export function decodeSavedAscii(bytes: Uint8Array): string {
+  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder('utf-16le').decode(bytes);
+  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder('utf-16be').decode(bytes);
+  return new TextDecoder(wideOf(bytes) ?? 'utf-8').decode(bytes);
+}
+
 /** Decodes valid UTF-8 exactly. Returns `undefined` for any other bytes. */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
   try {

@@ -6,4 +6,11 @@
  * const text = decodeText(bytes)?.text; // undefined for binary data
  */
 export { decodeAs, encodeAs } from './code-pages.ts';
-export { type Decoded, decodeSavedText, decodeText, decodeUtf8, nameBinary } from './decode-text.ts';
+export {
+  type Decoded,
+  decodeSavedAscii,
+  decodeSavedText,
+  decodeText,
+  decodeUtf8,
+  nameBinary,
+} from './decode-text.ts';

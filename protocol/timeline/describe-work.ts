@@ -120,6 +120,14 @@ function describeBids(event: WorkEvent, requester: string): readonly Sentence[] 
     const what = `gets ${countOf(bidCount - bids.length, 'more bid')}${forPart}`;
     sentences.push({ kind: 'bid', who: requester, what, detail: 'none with a higher score' });
   }
+  const { declined = [], declinedCount = 0 } = event;
+  for (const did of declined)
+    sentences.push({ kind: 'bid', who: nameIn(event, did), what: `declines to bid${forPart}` });
+  if (declinedCount > declined.length) {
+    const what = `gets no bid${forPart} from ${countOf(declinedCount - declined.length, 'more agent')}`;
+    sentences.push({ kind: 'bid', who: requester, what, detail: 'they decline' });
+  }
+
   const missing = listMissing(event);
   if (missing !== '')
     sentences.push({ kind: 'bid', who: requester, what: `gets no answer from ${missing}`, isFault: true });

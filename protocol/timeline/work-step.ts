@@ -7,6 +7,8 @@ import { usageForm } from '../models/thinking.ts';
 
 /** The node takes `report_work`, and `filter.hops` in the query `discover`. */
 export const timelineFeature = 'timeline';
+/** The node takes the step `llm`, and sums it for its web UI and metrics. */
+export const llmUseFeature = 'llm-use';
 /** The bids or ballots that the timeline lists one by one. It counts the others. */
 export const listedMax = 8;
 /** As long as the excerpts of other events. */
@@ -46,7 +48,7 @@ const reportedBid = z.object({
 export type ReportedBid = z.infer<typeof reportedBid>;
 
 export const workStepFields = {
-  /** `absent` and `undecided` belong to a vote, whose space is the task. `reactions` warns of an agent's LLM calls. `checks` only stores `passRates`. */
+  /** `absent` and `undecided` belong to a vote, whose space is the task. `reactions` warns of an agent's LLM calls. `checks` only stores `passRates`, and `llm` only adds the `usage` of one call to the agent's sum. */
   step: z.enum([
     'goal',
     'bids',
@@ -60,12 +62,16 @@ export const workStepFields = {
     'usage',
     'reactions',
     'checks',
+    'llm',
   ]),
   /** The goal in the step `goal`, the agents of a loop in `reactions`, and otherwise the name of a part. */
   text: z.string().max(stepTextMax).optional(),
   /** The best bids, the best first. */
   bids: z.array(reportedBid).max(listedMax).optional(),
   bidCount: f.count.optional(),
+  /** Called agents that have made no bid on purpose. Needs the feature `causes`. */
+  declined: z.array(f.did).max(listedMax).optional(),
+  declinedCount: f.count.optional(),
   /** Called agents that neither bid nor refused. */
   missing: z.array(f.did).max(listedMax).optional(),
   missingCount: f.count.optional(),

@@ -25,6 +25,12 @@ const commonParameters = [
   parameter('query', 'timeoutMs', whole, 'The deadline.'),
   parameter('query', 'chooser', { enum: ['llm'] }, 'An LLM chose the call, so it may need approval.'),
   parameter('query', 'user', text, 'The end user, for skills with `usersFrom`.'),
+  parameter(
+    'query',
+    'showTexts',
+    { type: 'boolean' },
+    'OpenTelemetry spans may hold inputs, prompts and outputs.',
+  ),
   environment,
 ];
 const keyedParameters = [
@@ -46,7 +52,9 @@ export function describeSkills(
     toComponent(`${name}.input`, input),
     toComponent(`${name}.output`, output),
   ]);
-  const Failure = objectOf({ code: text, error: text, outcome: text, name: text, data: {} }, ['error']);
+  const Failure = objectOf({ code: text, error: text, outcome: text, name: text, data: {}, traceId: text }, [
+    'error',
+  ]);
   const description = isComplete
     ? undefined
     : 'Some skills may be missing. GET /skills/NAME describes any one.';

@@ -15,6 +15,8 @@ export interface Reply {
   finish(output: unknown): Promise<void>;
 }
 
+export const traceHeader = 'x-amp-trace';
+
 /** Proxies close a silent connection after about a minute. */
 const keepAliveMs = 15_000;
 
@@ -103,7 +105,14 @@ export function openEventReply(response: Response, closed: AbortSignal): Reply {
 
 export async function sendFailure(response: Response, { code, message, facts }: AmpError): Promise<void> {
   const { outcome, kind, name, data } = facts;
-  const body = await toJson({ code, error: message, outcome, name, data });
+  const body = await toJson({
+    code,
+    error: message,
+    outcome,
+    name,
+    data,
+    traceId: response.get(traceHeader),
+  });
 
   if (response.headersSent) response.end(toEvent('failed', body));
   else

@@ -31,6 +31,9 @@ export function showAgents(
   for (const head of journal.list().filter((one) => maySeeMessages(viewer, one)))
     for (const [agent, used] of Object.entries(head.spent))
       spent.set(agent, sumSpent([spent.get(agent), used]));
+  if (authorize(viewer.access, 'GET /metrics').ok)
+    for (const { did, llmUse } of peer.local.list())
+      if (llmUse) spent.set(did, sumSpent([spent.get(did), llmUse]));
   // A command such as `discover` joins under a new key each time.
   const listed = peer.attachments().filter(({ agent, node, at, expiresAt }) => {
     const isTransient = expiresAt - at === limits.transientAttachmentMs;
@@ -116,6 +119,7 @@ export function showAgent(
   did: string,
 ): AgentDetail {
   const { peer, modelUse } = observability;
+  const uses = [modelUse.get(did), peer.local.get(did as Did)?.llmUse];
   return {
     skills: listPublic(observability)
       .filter(({ agent }) => agent === did)
@@ -129,7 +133,7 @@ export function showAgent(
         ),
       })),
     rankFactor: peer.learning.rankFactorOf(did as Did),
-    modelUse: authorize(viewer.access, 'GET /metrics').ok ? modelUse.get(did) : undefined,
+    modelUse: authorize(viewer.access, 'GET /metrics').ok && uses.some(Boolean) ? sumSpent(uses) : undefined,
     jobs: jobs
       .list(viewer)
       .filter((head) => jobs.membersOf(head).some(({ agent }) => agent === did))

@@ -43,6 +43,8 @@ export async function installWheel(folder: string) {
   return venv;
 }
 
+const spanExporters = ['opentelemetry-sdk', 'opentelemetry-exporter-otlp-proto-http'];
+
 /** Returns an environment with the wheel and its extras. All tests share it, so install nothing there. */
 export async function openSharedVenv(): Promise<{ readonly folder: string; readonly python: string }> {
   const digest = createHash('sha256');
@@ -51,7 +53,7 @@ export async function openSharedVenv(): Promise<{ readonly folder: string; reado
 
   const shared = await prepareOnce(`wheel-${digest.digest('hex').slice(0, 12)}`, async (folder) => {
     const venv = await installWheel(folder);
-    await venv.install('pytest', 'pydantic', 'cryptography', 'time-machine');
+    await venv.install('pytest', 'pydantic', 'cryptography', 'time-machine', ...spanExporters);
   });
   return { folder: join(shared, 'venv'), python: join(shared, 'venv/bin/python') };
 }

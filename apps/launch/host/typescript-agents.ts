@@ -1,9 +1,16 @@
 /** The agents of TypeScript and JavaScript files inside a host. */
 import { registerHooks } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
+import {
+  type AgentDefinition,
+  hasSdk,
+  type RunningAgent,
+  startAgents,
+} from '../../../client/define/index.ts';
 import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
+import { loadExport, wantsExport } from './tracing/index.ts';
 
 const isBuilt = import.meta.url.endsWith('.js');
 const ownRoot = new URL('../../../', import.meta.url).href;
@@ -11,7 +18,10 @@ const ownEntryPoints = new Map([
   ['ampmesh', ownRoot + (isBuilt ? 'lib/index.js' : 'index.ts')],
   ['ampmesh/client', ownRoot + (isBuilt ? 'lib/client.js' : 'client.ts')],
 ]);
+const lastSpansMs = 2_000;
 const files = new Set<string>();
+/** The copies of OpenTelemetry's API that the program has loaded. */
+const apiUrls = new Set<string>();
 
 /** The error, with the frames of its stack that are in the user's files. */
 function describe(error: unknown): string {
@@ -31,7 +41,9 @@ function useOwnLibraries(): void {
       const url = ownEntryPoints.get(specifier);
       if (url !== undefined) return { url, shortCircuit: true };
       try {
-        return next(specifier, context);
+        const resolved = next(specifier, context);
+        if (specifier === '@opentelemetry/api') apiUrls.add(resolved.url);
+        return resolved;
       } catch (error) {
         if (specifier !== 'zod') throw error;
         return next(specifier, { ...context, parentURL: ownRoot });
@@ -50,6 +62,7 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
   let definitions: readonly AgentDefinition[] = [];
   let running: readonly RunningAgent[] = [];
   let isOnTrial = false;
+  let sendLastSpans: (() => Promise<void>) | undefined;
 
   for (const url of ownEntryPoints.values()) await import(url);
   useOwnLibraries();
@@ -82,7 +95,17 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
       };
     },
 
-    start({ replica, environment }, onJoined, certify) {
+    async start({ replica, environment }, onJoined, certify) {
+      // A program that has registered its own SDK while it loaded keeps that.
+      if (wantsExport() && !hasSdk()) {
+        const service = definitions.map(({ name }) => name).join();
+        sendLastSpans = await (await loadExport())({
+          apiUrls: [...apiUrls],
+          service,
+          warn: (text) => void emit({ kind: 'warning', text }),
+        });
+      }
+
       isOnTrial = replica?.isOnTrial === true;
       return startAgents(definitions, {
         certify,
@@ -105,8 +128,11 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
       });
     },
 
-    stop: (drainMs, isRetiring) =>
-      Promise.all(running.map((agent) => (isRetiring ? agent.retire(drainMs) : agent.stop(drainMs)))),
+    async stop(drainMs, isRetiring) {
+      await Promise.all(running.map((agent) => (isRetiring ? agent.retire(drainMs) : agent.stop(drainMs))));
+      // An exporter retries for longer than a launcher waits.
+      if (sendLastSpans) await Promise.race([sendLastSpans(), sleep(lastSpansMs)]);
+    },
 
     endTrial() {
       isOnTrial = false;

@@ -158,6 +158,16 @@ export function listToolResults({ messages, input }: ModelRequest) {
   }));
 }
 
+/** For the span of the call. The Responses API may have one text as its `input`, which is left out. */
+export function describeChat({ model = 'another library', messages, input }: ModelRequest) {
+  const turns = (messages ?? input ?? []).map((turn) => ({
+    role: turn.role ?? (turn.type === 'function_call_output' ? 'tool' : 'assistant'),
+    content: joinText(turn.content ?? turn.output),
+  }));
+  const system = turns.find(({ role }) => role === 'system' || role === 'developer');
+  return { model, system: system?.content, messages: turns.filter((turn) => turn !== system) };
+}
+
 export function joinText(content: z.infer<typeof contentForm> | undefined = ''): string {
   return typeof content === 'string' ? content : content.map((part) => part.text ?? '').join('');
 }

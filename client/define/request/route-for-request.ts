@@ -29,7 +29,7 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
   function send(origin: Origin | undefined, request: CallRequest, options: CallOptions): Promise<CallOutput> {
     const call = toRunId(options.within?.step.id ?? makeId());
     const own = origin && { ...origin, listener: origin.listener && { ...origin.listener, call } };
-    const { traceparent = startSpan(undefined).trace } = request;
+    const { traceparent = startSpan(undefined, request.traceId).trace } = request;
     const tracestate = writeOrigin(own, agent.did, request.tracestate);
     return route({ ...request, traceparent, tracestate }, { ...options, origin });
   }

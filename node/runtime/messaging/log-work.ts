@@ -1,6 +1,7 @@
 /** Logs the step of a coalition or a contract that its requester reports. */
 import type { Did } from '../../../protocol/brand.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import { nothingSpent } from '../../../protocol/models/thinking.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 
@@ -10,16 +11,22 @@ export function logWork(
   report: EdgeMessageOf<'report_work'>,
 ): void {
   const { did: agent, link } = reporter;
+  if (report.step === 'llm') {
+    const { calls = 0, tokens = 0, cost = 0 } = report.usage ?? {};
+    const sum = reporter.llmUse ?? nothingSpent;
+    reporter.llmUse = { calls: sum.calls + calls, tokens: sum.tokens + tokens, cost: sum.cost + cost };
+    return;
+  }
   if (report.step === 'reactions')
     reporter.loop = { atMs: core.clock.nowMs(), circle: /^[\w.~, -]+$/.exec(report.text ?? '')?.[0] };
 
   // The event would tell a guest the name of any agent.
   if (link?.access?.limits !== undefined) return;
 
-  const { task, step, text, bids, bidCount, missing, missingCount } = report;
+  const { task, step, text, bids, bidCount, declined, declinedCount, missing, missingCount } = report;
   const { worker, because, rule, score, rival, rivalScore, replaces, cause, waitMs } = report;
   const locate = (did: string | undefined) => (did ? presence.registry.locate(did as Did) : undefined);
-  const mentioned = [agent, worker, rival, replaces, missing, bids?.map((bid) => bid.agent)].flat();
+  const mentioned = [agent, worker, rival, replaces, declined, missing, bids?.map((bid) => bid.agent)].flat();
   const attachments = mentioned.flatMap((did) => locate(did) ?? []);
   const node = locate(worker)?.node;
 
@@ -31,6 +38,8 @@ export function logWork(
     text,
     bids,
     bidCount,
+    declined,
+    declinedCount,
     missing,
     missingCount,
     worker,

@@ -23,6 +23,8 @@ from ..define.llm.meter import AgentBudget, Meter, check_budget
 from ..define.serving import SkillHandler, check_shared_state
 from ..define.skills import DEFAULT_THRESHOLD, Bidder, Capability
 from ..define.sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog, SourceTable, define_source
+from ..define.tracing.own_consent import read_consent, withdraw_consent
+from ..define.tracing.wait_span import open_wait_span
 from ..define.typed import HandlerOptions, In, Out, Skill, check_options, misuse
 from ..protocol.wire import AmpError
 from ..queue.queues import QueuedTask
@@ -162,11 +164,13 @@ class AgentBase(Handlers, Steps):
         return self._caller
 
     async def _post_to_sources(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
+        withdraw_consent()
         if self._joined is None:
             return await post_to_sources(self._find()[0], operation, request)
 
         ends_at = time.monotonic() + (request.get("timeoutMs") or math.inf) / 1000
-        with holding_deadline(self._joined, f"The request `{operation}`", ends_at):
+        span = open_wait_span(f"sources {operation}", self._joined.name, read_consent())
+        with span, holding_deadline(self._joined, f"The request `{operation}`", ends_at):
             return await post_to_sources(self._joined.node, operation, request)
 
     @property

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..apps.jobs import Space, take_seat
+from ..calls.text_consent import TextConsent, accept_consent
 from ..decisions.votes import answer_ballot, answer_invitation, is_vote_invitation
 from ..define.dispatch import take_task, take_tool_task
 from ..define.handlers import run_reaction
@@ -15,7 +16,9 @@ from ..define.running import call
 from ..define.scope import raising_refusal
 from ..define.serving import TOOL_REQUEST
 from ..define.skills import Broadcast
+from ..define.tracing.handler_span import TracedHandler, find_caller_span, open_handler_span
 from ..define.typed import misuse, read_label
+from ..protocol.show_mark import SHOW_MARK
 from ..protocol.wire import Message, now_ms, remember
 from ..request.ownership import owning
 from ..request.serve_request import serving_request
@@ -56,7 +59,7 @@ class AgentInbox(AgentQuestions):
             return
         for type, function in self._listeners:
             if type == message["type"]:
-                connection.spawn(run_reaction(function, message))
+                connection.spawn(run_reaction(connection.name, "on_message", function, message))
 
     def _act(self, message: Message) -> None:
         spawn, space = self._connection.spawn, message.get("space", "")
@@ -109,17 +112,25 @@ class AgentInbox(AgentQuestions):
                 self._seats[space][0].add(message)
 
     async def _offer(self, asked: Message) -> None:
+        connection = self._connection
+        consent = accept_consent(connection.features) if asked.get("ext", {}).get(SHOW_MARK) is True else None
+        traced = TracedHandler(connection.name, "on_broadcast", asked["query"])
+        scope = replace(open_scope(asked), consent=consent, traced=traced)
         with suppress(Unwanted):
-            await while_wanted(self._caller.outgoing, open_scope(asked), lambda: self._make_offer(asked))
+            await while_wanted(self._caller.outgoing, scope, lambda: self._make_offer(asked, consent))
 
-    async def _make_offer(self, asked: Message) -> None:
+    async def _make_offer(self, asked: Message, consent: TextConsent | None) -> Message | None:
         made = await call(self._handlers["on_broadcast"], Broadcast(asked["id"], asked["query"], asked["from"]))
         if made is None:
-            return await decline(self._connection, asked)
+            await decline(self._connection, asked)
+            return None
         if not isinstance(made, Offer):
             raise misuse(f'`on_broadcast` must return Offer("text", confidence) or None, not {made!r}.')
         head = {"to": asked["from"], "parent": asked["id"], "thread": asked.get("thread", asked["id"])}
-        await self.send("capability_match", offer=made.offer, confidence=made.confidence, **head)
+        offer = {"offer": made.offer, "confidence": made.confidence}
+        marks = {"ext": {SHOW_MARK: True}} if consent is not None and consent.is_given else {}
+        await self.send("capability_match", **offer, **head, **marks)
+        return offer
 
     def _is_for_typed_skill(self, task: Task) -> bool:
         is_named = any(one.skill.name == read_label(task.skill or "") for one in self._typed)
@@ -137,6 +148,11 @@ class AgentInbox(AgentQuestions):
 
         with connection.workload.track("tasks", task.deadline_at):
             async with serving_request(connection, task, self.name) as request:
-                task._scope = replace(task._scope, request=request)
-                with owning(task._scope), raising_refusal(task._scope.life):
-                    return await call(skill.function, task, task.cancelled)
+                traced = TracedHandler(connection.name, "task", task.content, is_skill=True)
+                span = open_handler_span(traced, find_caller_span(task._call or {}), task._consent)
+                traceparent = span.traceparent or task._scope.traceparent
+                task._scope = replace(task._scope, request=request, consent=task._consent, traceparent=traceparent)
+                with span, owning(task._scope), raising_refusal(task._scope.life):
+                    output = await call(skill.function, task, task.cancelled)
+                    span.show({"output.value": output})
+                    return output

@@ -11,6 +11,7 @@ from ..apps.querying import Sources
 from ..apps.searching import Documents, SearchResult, search
 from ..apps.streaming import Listeners
 from ..define.journal.recording import recorded
+from ..define.tracing.own_consent import withdraw_consent
 from ..protocol.environment import read_address
 from ..protocol.wire import AmpError, Content, as_text
 from ..thinking.reports import report_unknown
@@ -57,6 +58,7 @@ class AgentQuestions(AgentRequests):
         `on_text` gets the answer in pieces while it is written. `on_text_reset` withdraws the pieces so far.
         `on_activity` gets a line for each step of the team.
         """
+        withdraw_consent()
         listeners = Listeners(on_text, on_text_reset, on_activity)
         node = self._joined.node if self._joined else self._find()[0]
         labels = None if options is None else list(options)
@@ -94,6 +96,7 @@ class AgentQuestions(AgentRequests):
         on: str | None = None,
     ) -> SearchResult:
         """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
+        withdraw_consent()
         node = self._joined.node if self._joined else self._find()[0]
         return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until, on=on)
 

@@ -30,6 +30,9 @@ from ..define.llm.shared_llm import LlmRequest
 from ..define.llm.usage_log import UsageLog
 from ..define.rate_work import Receipt, Verdict, rate_work
 from ..define.skills import discover
+from ..define.tracing.own_consent import read_consent, read_llm_consent, withdraw_consent
+from ..define.tracing.span import NoSpan
+from ..define.tracing.wait_span import open_wait_span
 from ..define.typed import In, Out, Skill, Topic, dump, misuse
 from ..graph.graph import Graph, Traces
 from ..graph.memory import Memory
@@ -58,7 +61,17 @@ class AgentRequests(AgentBase):
         return await asyncio.to_thread(Board, self._connection, os.fspath(folder))
 
     def queue(self, name: str) -> Queue:
-        return Queue(self._connection, name, on_added=lambda: report_unknown(self._connection))
+        return Queue(self._connection, name, on_added=self._note_outside_work)
+
+    async def _note_outside_work(self) -> None:
+        """Such work reports no usage, and its result does not say whether it is private."""
+        withdraw_consent()
+        await report_unknown(self._connection)
+
+    def _open_span(self, name: str, input: object = None) -> NoSpan:
+        span = open_wait_span(name, self._connection.name, read_consent())
+        span.show({"input.value": input})
+        return span
 
     @property
     def graph(self) -> Graph:
@@ -124,13 +137,18 @@ class AgentRequests(AgentBase):
             # A regular handler runs in a thread.
             asking = self.ask_user(text, schema=schema, timeout=timeout)
             return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(asking, connection.loop))
-        return await ask_user(connection, text, schema, timeout, self._find_answers())
+        with self._open_span("ask user", text):
+            return await ask_user(connection, text, schema, timeout, self._find_answers())
 
+    @binding_request
     @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 s, or more for thinkers."""
-        async with lending_to_listeners(), self._find_caller().accounts.open() as account:
-            return await collect_offers(self._connection, account, text, wait)
+        with self._open_span("broadcast", text) as span:
+            async with lending_to_listeners(), self._find_caller().accounts.open() as account:
+                offers = await collect_offers(self._connection, account, text, wait)
+            span.show({"output.value": [vars(one) for one in offers]})
+            return offers
 
     @binding_request
     async def form_coalition(
@@ -159,7 +177,10 @@ class AgentRequests(AgentBase):
         `user`, `on_event` and `on_question` are those of `call`. They reach the parts and the check, but no bid.
         """
         caller, options = self._find_caller(), RequestOptions(user, on_event, on_question)
-        return await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer, options)
+        with self._open_span("coalition", goal) as span:
+            done = await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer, options)
+            span.show({"output.value": {"results": done.results, "workers": done.workers}})
+            return done
 
     async def rate(self, work: Coalition | Decision | Receipt, verdict: Verdict) -> None:
         """Rate all parts of a coalition, or some by their keys: True, False, or a number from 0 to 1.
@@ -186,6 +207,7 @@ class AgentRequests(AgentBase):
     async def llm(
         self, prompt: str, *, schema: type[Out], system: str | None = None, model: str | None = None
     ) -> Out: ...
+    @binding_request
     async def llm(
         self,
         prompt: str,
@@ -207,13 +229,14 @@ class AgentRequests(AgentBase):
         """Wrap a call of another LLM library, so that requesters wait for it and budgets count it."""
         return await self._open_llm().think(function)
 
-    def model_client(self, *, show: bool = False, sync: bool = False) -> ModelClient:
+    def model_client(self, *, show: bool = False, sync: bool = False, spans: bool | None = None) -> ModelClient:
         """The options of an OpenAI client, whose calls are admitted, billed, cancelled and recorded like `llm`.
 
         With `show`, the request's `on_event` gets the model's text, its tool calls and their results. With `sync`, the
-        client is for a framework that is not `async`.
+        client is for a framework that is not `async`. `spans` says whether each LLM call gets a span `chat`. By
+        default, it does unless it is made inside a span of an instrumented LLM library.
         """
-        return open_model_client(self._open_llm, show, sync)
+        return open_model_client(self._open_llm, show, sync, spans)
 
     def _open_llm(self) -> Llm:
         outgoing = self._find_caller().outgoing
@@ -223,8 +246,9 @@ class AgentRequests(AgentBase):
             is_real = self._script is None and type(node) is Node
             usage_log = UsageLog(node.own_home or home(), self._connection.name) if is_real else None
             self._meter = Meter(self._connection, self._budget, usage_log)
-        return Llm(outgoing, self._meter, self._script)
+        return Llm(outgoing, self._meter, self._script, read_llm_consent())
 
+    @binding_request
     @recorded("decide", summarize_vote)
     async def decide(
         self,
@@ -268,10 +292,16 @@ class AgentRequests(AgentBase):
         if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
 
-        async with freeing_place(), self._caller.accounts.open(budget, open_inner_records()) as account:
-            vote = Vote(question, options, rule, timeout, machines_min, tie_break, who is None, account, record)
-            with holding_deadline(self._connection, "The vote", ends_at):
-                decision = await hold_vote(self._vote_spaces, vote, distinct)
+        with self._open_span("vote", question) as span:
+            async with freeing_place(), self._caller.accounts.open(budget, open_inner_records()) as account:
+                vote = Vote(question, options, rule, timeout, machines_min, tie_break, who is None, account, record)
+                with holding_deadline(self._connection, "The vote", ends_at):
+                    decision = await hold_vote(self._vote_spaces, vote, distinct)
+
+            # A choice is one of the caller's own options, but the reason for an abstention may quote anything.
+            if decision.abstentions:
+                withdraw_consent()
+            span.show({"output.value": summarize_vote(decision)})
         return replace(decision, usage=account.usage)
 
     async def watch_liveness(

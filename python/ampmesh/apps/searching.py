@@ -8,6 +8,7 @@ from typing import Any
 
 from ..connection.node import Node
 from ..define.journal.recording import recorded
+from ..define.tracing.own_consent import withdraw_consent
 
 
 @dataclass(frozen=True)
@@ -113,6 +114,7 @@ class Documents:
         return Table(found["columns"], found["rows"], found["isCut"], tuple(found.get("notices", ())))
 
     async def _send(self, kind: str, **fields: object) -> Any:
+        withdraw_consent()
         body = json.dumps({kind: {name: value for name, value in fields.items() if value is not None}}).encode()
         return json.loads(await asyncio.to_thread(self._node.fetch, "POST", "/page/files", body))
 

@@ -23,6 +23,7 @@ from .run_handler import handling
 from .running import call
 from .scope import Scope
 from .skills import Broadcast, CallForBids, TimedBid
+from .tracing.handler_span import TracedHandler
 from .typed import In, Topic, misuse, parse, suggest
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -234,7 +235,8 @@ class Handlers:
     ) -> None:
         async def handle(change: BeliefChange) -> None:
             async with connection.workload.hold():
-                await run_reaction(function, change, chain_of_claim(change.belief.claim) if change.belief else None)
+                chain = chain_of_claim(change.belief.claim) if change.belief else None
+                await run_reaction(connection.name, "on_belief", function, change, chain)
 
         async def deliver(change: BeliefChange) -> None:
             await asyncio.wait([connection.spawn(handle(change))])
@@ -259,12 +261,16 @@ class Handlers:
         async def handle() -> None:
             async with connection.workload.hold():
                 if kind not in self._run_once or await is_own_turn(connection, event):
-                    await run_reaction(function, read(), chain)
+                    await run_reaction(connection.name, kind, function, read(), chain)
 
         return connection.spawn(handle())
 
 
-async def run_reaction(function: Callable[[Any], Any], event: Any, chain: Chain | None = None) -> None:
+async def run_reaction(
+    agent: str, name: str, function: Callable[[Any], Any], event: Any, chain: Chain | None = None
+) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
-    with handling(Scope(tracestate=write_chain(chain, None), is_reaction=True)):
+    cause: Message = {"ampmesh.chain.id": chain.id, "ampmesh.chain.depth": chain.depth} if chain else {}
+    traced = TracedHandler(agent, name, attributes=cause)
+    with handling(Scope(tracestate=write_chain(chain, None), is_reaction=True, traced=traced)):
         await call(function, event)

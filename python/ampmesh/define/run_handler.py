@@ -14,6 +14,8 @@ from ..protocol.trace_context import AccountAddress, read_account, read_trace_co
 from ..request.ownership import owning
 from ..thinking.reports import REPORT_SECONDS, TOTAL_MS, report_unknown
 from .scope import Scope, living, raising_refusal
+from .tracing.handler_span import open_handler_span
+from .tracing.span import NoSpan
 
 Value = TypeVar("Value")
 
@@ -30,11 +32,13 @@ class Unwanted(Exception):
 
 
 @contextmanager
-def handling(scope: Scope) -> Iterator[None]:
+def handling(scope: Scope) -> Iterator[NoSpan]:
     """Makes `scope` the scope of a handler that holds no place."""
-    traceparent = read_trace_context(scope.traceparent, None)[0] or start_span(None)[0]
-    with living(own := replace(scope, traceparent=traceparent)), owning(own), raising_refusal(own.life):
-        yield
+    given = read_trace_context(scope.traceparent, None)[0]
+    span = scope.life.span = open_handler_span(scope.traced, given, scope.consent)
+    own = replace(scope, traceparent=span.traceparent or given or start_span(None)[0])
+    with span, living(own), owning(own), raising_refusal(own.life):
+        yield span
 
 
 class Reply(Generic[Value]):
@@ -75,8 +79,10 @@ class Reply(Generic[Value]):
             scope = replace(scope, tracestate=write_account(relay, scope.tracestate))
 
         try:
-            with handling(scope):
-                return await run()
+            with handling(scope) as span:
+                value = await run()
+                span.show({"output.value": value})
+                return value
         finally:
             if stop_relay is not None:
                 stop_relay()

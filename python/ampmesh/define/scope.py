@@ -13,12 +13,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ..calls.error_origin import mark_origin, origin_of
+from ..calls.text_consent import TextConsent
 from ..protocol.trace_context import read_account
 
 if TYPE_CHECKING:
     from ..calls.place import Place
     from ..request.ownership import HandlerRequest, Owner
     from .journal.journal import Journal, Step
+    from .tracing.handler_span import TracedHandler
+    from .tracing.span import NoSpan
 
 
 @dataclass(eq=False)
@@ -39,6 +42,8 @@ class Life:
     """The provider has failed the latest such call."""
     has_called_llm: bool = False
     """It counts for the width of its chain."""
+    span: "NoSpan | None" = None
+    """That of a handler which is no skill."""
     has_failed: bool = False
     is_over: bool = False
     rest: "Scope | None" = None
@@ -72,8 +77,12 @@ class Scope:
     """The journal that records the running method of the agent as `step`."""
     request: "HandlerRequest | None" = None
     """Its user and its listener."""
+    consent: TextConsent | None = None
+    """Set if the request consents to texts in spans. Read it with `read_consent`."""
+    traced: "TracedHandler | None" = None
+    """What `handling` makes a span of."""
     owner: "Owner | None" = None
-    """The only task or thread that acts for `request`."""
+    """The only task or thread that acts for `request` and `consent`."""
     family: object = None
     """The same object for a handler and for its checks and undos. By default, it is `life`."""
     life: Life = field(default_factory=Life)

@@ -4,7 +4,7 @@ import hashlib
 import math
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from numbers import Real
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ from ..connection.connection import Connection
 from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
 from ..protocol.well_formed import cut_text
 from ..protocol.wire import AmpError, Content, Message, as_text, log, new_id, remember
+from ..request.ownership import binding_request
 from ..work.broadcasts import decline
 from .directory import discover_all
 from .mail import from_content
@@ -22,6 +23,8 @@ from .run_handler import Unwanted, while_wanted
 from .running import call
 from .scope import Scope, read_scope
 from .serving import SkillHandler
+from .tracing.handler_span import TracedHandler, find_caller_span
+from .tracing.span import NO_SPAN
 from .typed import misuse, read_input, read_label, suggest
 
 DEFAULT_THRESHOLD = 0.25
@@ -230,11 +233,17 @@ class Bidder:
             return None
 
         scope = Scope(math.inf, facts.get("traceparent"), tracestate=facts.get("tracestate"), sender=cfp["from"])
+        scope = replace(scope, traced=self.describe_span({}, {}))
         try:
             return await while_wanted(self._outgoing, scope, lambda: self.bid_for(skill, cfp["from"], goal, inputs[0]))
         except Unwanted:
             return None
 
+    def describe_span(self, asked: Message, call: Message) -> TracedHandler | None:
+        """An agent without `on_bid` runs no code for a bid."""
+        return TracedHandler(self._name, "on_bid", asked, parent=find_caller_span(call)) if self._on_bid else None
+
+    @binding_request
     async def bid_for(self, skill: Capability, sender: str, goal: str, value: Any = None) -> Terms | None:
         """Runs `on_bid`, with `value` as the part's input. Raises `Refusal` if that is invalid, or for a budget."""
         if self._on_bid is None:
@@ -259,6 +268,7 @@ class Bidder:
         except Exception as error:
             if scope := read_scope():
                 scope.life.has_failed = True
+                (scope.life.span or NO_SPAN).fail(error)
             used_up = error if isinstance(error, AmpError) and error.code == "AMP-2102" else None
             if not (used_up and used_up.facts.get("isOfCoalition")):
                 log.exception("does not bid", extra={"agent": self._name})

@@ -62,7 +62,7 @@ def find_current_task() -> "asyncio.Task[object] | None":
 @contextmanager
 def owning(scope: Scope | None) -> Iterator[None]:
     """Enters a scope, and lets the running task or thread act for its request."""
-    if scope is None or scope.request is None:
+    if scope is None or (scope.request is None and scope.consent is None):
         with in_scope(scope):
             yield
         return

@@ -28,11 +28,13 @@ from ..agent import Agent, start_agents
 from ..apps.launch.command import await_node, require_command, spawn_node
 from ..connection.node import Node
 from ..define.directory import count_listed, list_agents
-from ..define.llm.llm import Script, ScriptedReply
+from ..define.llm.llm import Prompt, Script, ScriptedReply
 from ..define.typed import misuse
 from ..graph.graph import SENSE_SECONDS
 from ..protocol.wire import AmpError, log
 from ..request.questions import OnQuestion
+from .recorded_trace import RecordedTrace as RecordedTrace
+from .recorded_trace import read_trace as read_trace
 from .replicas import Deployment
 
 Value = TypeVar("Value")
@@ -52,7 +54,10 @@ class Mesh:
         self.user = Agent("test-user")
         """An agent without skills on node 0, through which the test can act."""
         self.llm: Script | None = None
-        """Answers `agent.llm` with a text, or a dict of `text`, `tokens` and `cost`. It can be `async`."""
+        """Answers `agent.llm` with a text, or a dict of `text`, `tokens` and `cost`. It can be `async`.
+
+        Its argument is the prompt, whose attributes `system` and `model` have the rest of the call.
+        """
         self.on_question: OnQuestion | None = None
         """Answers `agent.ask_user` where no caller has `on_question`."""
         self._folder, self._count, self._started = folder, nodes, 0
@@ -68,6 +73,12 @@ class Mesh:
         """Start agents on the nodes 0, 1, 2, … in turn. Returns when they have joined and `on_start` has begun."""
         first, self._started = self._started, self._started + len(agents)
         await self._start({agent: (first + at) % self._count for at, agent in enumerate(agents)})
+
+    def replay(self, trace: RecordedTrace) -> None:
+        """Answer LLM calls from a trace of `read_trace`. The first prompt that differs from it fails the test."""
+        if not isinstance(trace, RecordedTrace):
+            raise misuse("`replay` takes the result of `read_trace`.", "debug")
+        self.llm = trace._open_llm(lambda error: log.error("A prompt differs from the trace.", exc_info=error))
 
     async def start_on(self, node: int, *agents: Agent) -> None:
         await self._start(dict.fromkeys(agents, self._checked(node)))
@@ -193,7 +204,7 @@ class Mesh:
             raise misuse(f"This mesh has the nodes 0 to {self._count - 1}. For more, use @pytest.mark.mesh(nodes=3).")
         return node
 
-    def _answer(self, prompt: str) -> ScriptedReply | Awaitable[ScriptedReply]:
+    def _answer(self, prompt: Prompt) -> ScriptedReply | Awaitable[ScriptedReply]:
         if self.llm is None:
             raise misuse("Set `mesh.llm` to answer `agent.llm`.")
         return self.llm(prompt)

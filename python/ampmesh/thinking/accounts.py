@@ -12,6 +12,8 @@ from ..define.directory import list_agents
 from ..define.journal.inner_records import InnerRecords
 from ..define.keyed.texts import derive_id
 from ..define.scope import read_scope
+from ..define.tracing.own_consent import read_consent
+from ..define.tracing.span import find_parent
 from ..protocol.trace_context import write_account
 from ..protocol.wire import THINKING_MARK, Message
 from .account import Account, AccountEnd
@@ -41,9 +43,10 @@ class Accounts:
     ) -> AsyncIterator[Account]:
         """With the `records` of a durable step, it continues the account of earlier attempts."""
         scope = read_scope()
-        traceparent = scope.traceparent if scope else None
+        traceparent = find_parent(scope.traceparent if scope else None)
         outer = tracestate or (scope.tracestate if scope else None)
         account = Account(self._connection, budget or {}, traceparent, outer)
+        account.consent = read_consent()
         if records is not None:
             await _make_lasting(account, budget or {}, records)
 

@@ -4,9 +4,11 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..calls.text_consent import withdraw
 from ..connection.connection import Connection
 from ..connection.replies import SMALL_GROUP_MAX, identify_sender, read_replies
 from ..define.directory import discover_all
+from ..protocol.show_mark import SHOW_MARK
 from ..protocol.well_formed import cut_text
 from ..protocol.wire import THINKING_MARK, AmpError, as_text, log
 from ..thinking.account import Account, Usage
@@ -56,6 +58,8 @@ async def collect_offers(connection: Connection, account: Account, text: str, se
     terms = {THINKING_MARK: TOTAL_MS if seconds is None else round(1000 * seconds)}
     if 0 < len(expected) < DECLINING_MAX:
         terms[DECLINE_MARK] = True
+    if account.consent is not None and account.consent.is_given:
+        terms[SHOW_MARK] = True
 
     with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
         await connection.send(type="broadcast", id=key, query=text, ext=terms, trace=account.traceparent)
@@ -68,6 +72,8 @@ async def collect_offers(connection: Connection, account: Account, text: str, se
     if silent:
         log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
     latest = {identify_sender(one): one for one in replies if one["type"] == "capability_match"}.values()
+    if any(one.get("ext", {}).get(SHOW_MARK) is not True for one in latest):
+        withdraw(account.consent)
     offers = [
         Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""), identify_sender(one))
         for one in latest

@@ -4,12 +4,15 @@ import asyncio
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 
 from ...calls.incoming import Emit
 from ...calls.limiter import Limiter, Refusal
 from ...calls.place_claim import Claim
+from ...calls.text_consent import TextConsent, read_call_consent, withdraw
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
+from ...protocol.show_mark import remove_show_entry
 from ...protocol.trace_context import read_trace_id
 from ...protocol.wire import Message, activity
 from ..run_handler import run_reply
@@ -148,14 +151,24 @@ class Bidding:
         skill = next((one for one in self._bidder.skills if one.id == request["skill"]), None)
         if skill is None or skill.typed is None:
             raise Refusal("no-skill", f"it has no skill {request['skill']}")
+        if (consent := self._read_consent(frame)) is not None:
+            consent.is_watched = True
+        if "audience" in skill.typed.options:
+            withdraw(consent)
+
         await skill.typed.authorize(self._connection, frame["from"], frame.get("credential"))
         return skill, skill.typed
+
+    def _read_consent(self, frame: Message) -> TextConsent | None:
+        return read_call_consent(frame, frame["from"], self._connection.features)
 
     async def _make_bids(self, skill: Capability, frame: Message, request: Message) -> list[Terms | None]:
         """One bid for each input, or one for all parts."""
         inputs = request.get("inputs", [None])[:PARTS_MAX]
         ends_at = time.monotonic() + frame["timeoutMs"] / 1000
-        scope = Scope(ends_at, frame.get("trace"), frame.get("tracestate"), frame["from"])
+        scope = Scope(ends_at, frame.get("trace"), remove_show_entry(frame.get("tracestate")), frame["from"])
+        asked = {"skill": skill.id, "goal": request["goal"], "inputs": request.get("inputs")}
+        scope = replace(scope, consent=self._read_consent(frame), traced=self._bidder.describe_span(asked, frame))
 
         async def bid() -> list[Terms | None]:
             bids: list[Terms | None] = []
@@ -166,6 +179,9 @@ class Bidding:
                 bids += await asyncio.gather(
                     *(self._bidder.bid_for(skill, frame["from"], request["goal"], one) for one in some)
                 )
+
+            if scope.life.span is not None:
+                scope.life.span.set({"ampmesh.declined": not any(bids)})
             return bids
 
         return await run_reply(self._connection, scope, bid)

@@ -13,6 +13,7 @@ from typing import Any
 from ...apps.asking import Budget
 from ...calls.error_origin import origin_of
 from ...calls.outgoing import start_span
+from ...calls.text_consent import withdraw
 from ...calls.values import encode
 from ...connection.connection import Connection
 from ...connection.liveness import holding_deadline
@@ -40,6 +41,7 @@ from ..lending import freeing_place
 from ..llm.meter import check_budget
 from ..rate_work import open_receipt
 from ..scope import read_scope
+from ..tracing.own_consent import withdraw_consent
 from ..typed import Part, dump, misuse, parse
 from .described_parts import DescribedPart, find_described_skill, read_described
 from .keyed_parts import KeyedParts
@@ -93,6 +95,9 @@ async def form_coalition(
     options.check_request()
     origin = served.origin if (served := read_request()) else Origin()
     request = PartsRequest(options, origin)
+    # Events and questions do not say whether they are private.
+    if options.is_listening:
+        withdraw_consent()
     calls_back = (on_part or check or options.on_event) is not None or request.takes_questions
     if calls_back and (loop := caller.connection.loop) is not asyncio.get_running_loop():
         # A regular handler runs in a thread.
@@ -180,6 +185,9 @@ async def _run_parts(
             records = PartRecords(inner, account, on_finished)
             opened, workers = await _open_parts(connection, parts, records, held, checking is not None)
             opened = await separate_user(connection, opened, origin, held)
+            # Stored results do not say whether they are private.
+            if any(one.state_key is not None for one in opened):
+                withdraw(account.consent)
             await records.load(parts, budget or {}, checking is not None)
             unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
             resumed_keys = {*records.awards, *records.unchecked}
@@ -207,7 +215,9 @@ async def _run_parts(
 
             async def hold_again(part: OpenPart, bidders: Sequence[Replica]) -> None:
                 own = replace(auction.schedule, started_at=read_clock())
-                again = replace(auction, id=new_id(), schedule=own, names={}, refusals={}, mailed=Counter())
+                again = replace(
+                    auction, id=new_id(), schedule=own, names={}, refusals={}, declines={}, mailed=Counter()
+                )
                 await AuctionRun(again, [SkillMarket([part], bidders)], records, keyed, checks).run()
 
             keyed = KeyedParts(auction, caller.accounts, records, held, hold_again)

@@ -86,6 +86,8 @@ class Auction:
     names: dict[str, str] = field(default_factory=dict)
     refusals: dict[str, str] = field(default_factory=dict)
     """By name: the latest reason why a bidder could not take a part. Only an error shows these."""
+    declines: dict[str, dict[str, None]] = field(default_factory=dict)
+    """By lot: the agents that have answered without a bid."""
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
     origin: Origin = Origin()
@@ -171,7 +173,7 @@ class CallLink:
         async def refuse_mail(replica: Replica, *_: object) -> None:
             raise failure_of(replica.name, request.skill, {"kind": "unsupported", "message": "it takes only mail"})
 
-        own = replace(request, traceparent=auction.traceparent, waits=False)
+        own = replace(request, traceparent=auction.traceparent, waits=False, consent=auction.account.consent)
         reply = await call_replicas(
             auction.connection, auction.outgoing, own, list_replicas, refuse_mail, lambda *_: None
         )

@@ -8,6 +8,7 @@ from typing import Any
 
 from ...calls.failover import failure_of
 from ...calls.outgoing import Request, start_span
+from ...calls.text_consent import state_consent, withdraw
 from ...connection.connection import Connection
 from ...protocol.wire import AmpError, Message, new_id
 from ...queue.queues import TRANSIENT, WAIT_MS, Queue
@@ -142,6 +143,10 @@ class KeyedCall:
         trace, parent = start_span(request.traceparent)
         head = {**request.head, "step": None, "skill": request.skill, "name": self._connection.name}
         head.update(held=self._options.held, traceparent=trace, parentSpan=parent)
+        head["tracestate"] = state_consent(head.get("tracestate"), request.consent, self._connection.did)
+        # A stored result does not say whether it is private.
+        if not self._options.is_submitted:
+            withdraw(request.consent)
         if self._options.winner:
             head["isPinned"] = True
         head["keepsAccount"] = self._options.keeps_account or None

@@ -12,6 +12,7 @@ from typing import Any
 from ...calls.incoming import Reported, describe_error
 from ...calls.limiter import Refusal
 from ...calls.place import waiting
+from ...calls.text_consent import withdraw
 from ...connection.connection import Connection
 from ...connection.heartbeats import sending_heartbeats
 from ...connection.keys import read_state_key
@@ -199,6 +200,9 @@ class StateWorker:
         declared = handler.skill.state
         assert declared is not None
         task = _open_task(connection, attempt.claimed, call)
+        # Its state holds the texts of other requests, and its recorded steps may be private.
+        if stored or attempt.claimed.get("progress") is not None:
+            withdraw(task._consent)
 
         try:
             task.state = await read_state(connection, declared, stored)
@@ -282,7 +286,13 @@ def _open_task(connection: Connection, claimed: Message, call: Message) -> Task:
     caller = {"from": claimed["owner"], "name": str(call["name"]), "content": call["value"]}
     facts = {
         "deadlineAt": left_ms and now_ms() + left_ms,
-        "ext": {CALL_MARK: {"trace": call.get("traceparent"), "tracestate": call.get("tracestate")}},
+        "ext": {
+            CALL_MARK: {
+                "trace": call.get("traceparent"),
+                "tracestate": call.get("tracestate"),
+                "parentSpan": call.get("parentSpan"),
+            }
+        },
     }
 
     task = Task(connection, {**terms, **caller, **facts})

@@ -9,6 +9,7 @@ from typing import Any, TypedDict, TypeVar
 from ...protocol.wire import Message
 from ...request.ownership import agreeing_with, find_current_task, find_own_scope
 from ...request.read_request import read_request
+from ..tracing.chat_span import is_in_instrumented_library
 from ..typed import misuse
 from .llm import Llm
 from .model_call import ModelCall
@@ -25,21 +26,22 @@ class ModelClient(TypedDict):
     http_client: Any
 
 
-def open_model_client(open_llm: Callable[[], Llm], show: bool, is_sync: bool) -> ModelClient:
+def open_model_client(open_llm: Callable[[], Llm], show: bool, is_sync: bool, spans: bool | None) -> ModelClient:
     httpx = import_httpx()
     if is_sync:
-        client = httpx.Client(transport=_derive(_Transport, "BaseTransport")(open_llm, show))
+        client = httpx.Client(transport=_derive(_Transport, "BaseTransport")(open_llm, show, spans))
     else:
-        client = httpx.AsyncClient(transport=_derive(_Transport, "AsyncBaseTransport")(open_llm, show))
+        client = httpx.AsyncClient(transport=_derive(_Transport, "AsyncBaseTransport")(open_llm, show, spans))
     return {"base_url": SHARED_URL, "api_key": "ampmesh", "http_client": client}
 
 
 class _Transport:
     """A framework may use it from any thread or event loop."""
 
-    def __init__(self, open_llm: Callable[[], Llm], show: bool) -> None:
+    def __init__(self, open_llm: Callable[[], Llm], show: bool, spans: bool | None) -> None:
         self._open_llm = open_llm
         self._show = show
+        self._spans = spans
         self._made_in = find_own_scope()
 
     async def handle_async_request(self, request: Any) -> Any:
@@ -53,13 +55,14 @@ class _Transport:
         return _block_on(loop, calling)
 
     def _begin(self, request: Any) -> tuple[asyncio.AbstractEventLoop, Coroutine[Any, Any, Any]]:
-        llm = self._open_llm()
-        loop = llm.outgoing.connection.loop
         with agreeing_with(self._made_in):
+            llm = self._open_llm()
             served = read_request() if self._show else None
+        loop = llm.outgoing.connection.loop
+        has_span = not is_in_instrumented_library() if self._spans is None else self._spans
 
         async def call() -> Any:
-            model_call = ModelCall(llm, request, served.reporter if served else None)
+            model_call = ModelCall(llm, request, served.reporter if served else None, has_span)
             head, body = await model_call.read_head()
             return _to_response(head, body, _derive(_Body, "SyncByteStream", "AsyncByteStream")(model_call, loop))
 

@@ -15,8 +15,8 @@ from ...connection.connection import Connection
 from ...protocol.wire import Message
 from ..scope import in_scope
 from ..typed import misuse
-from .llm import Script
-from .reply_reader import ReplyReader, join_text, read_object
+from .llm import Script, to_prompt
+from .reply_reader import ReplyReader, describe_chat, join_text, read_object
 from .shared_llm import find_price, measure
 
 # Stands for the agent's node, which may be unknown yet or may change. No resolver knows the name, so a call that
@@ -127,7 +127,9 @@ async def answer_by_script(script: Script, exchange: ModelExchange) -> ModelRepl
     if not asked.get("messages"):
         raise misuse("A scripted LLM answers only the chat completions of `model_client`.", "frameworks")
 
-    given = script(join_text(asked["messages"][-1].get("content")))
+    given = script(
+        to_prompt(join_text(asked["messages"][-1].get("content")), describe_chat(asked).system, asked.get("model"))
+    )
     scripted = await given if inspect.isawaitable(given) else given
     reply = scripted if isinstance(scripted, Mapping) else {"text": scripted}
 

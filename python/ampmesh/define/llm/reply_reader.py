@@ -9,6 +9,7 @@ from itertools import takewhile
 from typing import TypeVar
 
 from ...protocol.wire import Message
+from ..tracing.chat_span import ChatRequest
 
 Field = TypeVar("Field")
 
@@ -98,6 +99,19 @@ def list_tool_results(asked: Message) -> list[Message]:
         }
         for one in reversed([*takewhile(is_result, reversed(turns))])
     ]
+
+
+def describe_chat(asked: Message) -> ChatRequest:
+    """For the span of the call. The Responses API may have one text as its `input`, which is left out."""
+
+    def read_role(turn: Message) -> str:
+        return str(turn.get("role") or ("tool" if turn.get("type") == "function_call_output" else "assistant"))
+
+    given = _list_objects(asked, "messages") or _list_objects(asked, "input")
+    turns = [(read_role(one), join_text(one.get("content") or one.get("output"))) for one in given]
+    system = next((one for one in turns if one[0] in ("system", "developer")), None)
+    others = [one for one in turns if one is not system]
+    return ChatRequest(str(asked.get("model", "another library")), system[1] if system else None, others)
 
 
 def join_text(content: object) -> str:

@@ -1,0 +1,44 @@
+/** Whether the spans of one handler or call may hold texts. `python/ampmesh/calls/text_consent.py` does the same. */
+import { addShowEntry, audienceFeature, causesFeature, removeShowEntry } from '../../protocol/calls/index.ts';
+
+/** It is given until the work touches private data, and never again after that. */
+export class TextConsent {
+  #isWithdrawn = false;
+  #isWatched = false;
+
+  get isGiven(): boolean {
+    return !this.#isWithdrawn;
+  }
+
+  /** An answer may state that it holds nothing private. */
+  get coversAnswer(): boolean {
+    return this.#isWatched && !this.#isWithdrawn;
+  }
+
+  /** Called by code that will withdraw it for each private read. Any other handler may have read anything. */
+  watch(): this {
+    this.#isWatched = true;
+    return this;
+  }
+
+  withdraw(): void {
+    this.#isWithdrawn = true;
+  }
+}
+
+/** For a request that carries consent. An older node would not say that the agent has an audience. */
+export function acceptConsent(nodeFeatures: readonly string[] = []): TextConsent | undefined {
+  const isOpen = nodeFeatures.includes(causesFeature) && !nodeFeatures.includes(audienceFeature);
+  return isOpen ? new TextConsent() : undefined;
+}
+
+interface ConsentingRequest {
+  readonly tracestate?: string | undefined;
+  readonly consent?: TextConsent | undefined;
+}
+
+/** Returns the `tracestate` to send. Call it for each attempt, because the consent may have ended since the last one. */
+export function stateConsent({ tracestate, consent }: ConsentingRequest, sender: string): string | undefined {
+  const rest = removeShowEntry(tracestate);
+  return consent?.isGiven ? addShowEntry(rest, sender) : rest;
+}

@@ -1,0 +1,135 @@
+/**
+ * One span of an agent's own process. Only this file writes texts into spans, so only it decides about them.
+ * `python/ampmesh/define/tracing/span.py` does the same.
+ */
+import { AmpError } from '../../../protocol/errors.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
+import { CallRefusal, type TextConsent } from '../../calls/index.ts';
+import { maskSecrets } from '../../mask-secrets.ts';
+import { showOutput } from '../show-output.ts';
+import {
+  type Attributes,
+  findActiveSpan,
+  runInSpan,
+  type SdkSpan,
+  startSdkSpan,
+  traceparentOf,
+} from './sdk.ts';
+
+/** Inputs, outputs and prompts, by the names of their attributes. */
+export type Texts = Readonly<Record<string, unknown>>;
+
+export interface SpanInit {
+  readonly name: string;
+  /** They must hold no text of a user. */
+  readonly attributes: Attributes;
+  /** A W3C `traceparent`. */
+  readonly parent: string | undefined;
+  readonly consent: TextConsent | undefined;
+}
+
+const textLengthMax = 65_536;
+const errorStatus = 2;
+
+/** The instrumentations of GenAI libraries read the same variable, and take `true` or the place for the texts. */
+function capturesTexts(): boolean {
+  const { OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT: wish = '' } = globalThis.process?.env ?? {};
+  return /^(true|span_only|span_and_event)$/i.test(wish);
+}
+
+/** Returns the `traceparent` of the innermost span of some work, which may be a span of another library. */
+export function findParent(traceparent: string | undefined): string | undefined {
+  const active = traceparentOf(findActiveSpan());
+  const isSameTrace = traceparent === undefined || active?.startsWith(traceparent.slice(0, 35));
+  return isSameTrace ? active : traceparent;
+}
+
+/** Create one only if `hasSdk()`. */
+export class Span {
+  readonly #span: SdkSpan;
+  readonly #consent: TextConsent | undefined;
+
+  constructor({ name, attributes, parent, consent }: SpanInit) {
+    this.#span = startSdkSpan(name, attributes, parent);
+    this.#consent = consent;
+  }
+
+  get traceparent(): string | undefined {
+    return traceparentOf(this.#span);
+  }
+
+  get showsTexts(): boolean {
+    return this.#consent?.isGiven === true && capturesTexts();
+  }
+
+  set(attributes: Attributes): void {
+    if (this.#span.isRecording()) this.#span.setAttributes(attributes);
+  }
+
+  /** Writes the texts if both the process and the request consent now. */
+  show(texts: Texts): void {
+    if (!this.showsTexts) return;
+    for (const [key, value] of Object.entries(texts))
+      if (value !== undefined) this.set({ [key]: toText(value) });
+  }
+
+  enter<Value>(run: () => Value): Value {
+    return runInSpan(this.#span, () => this.showsTexts, run);
+  }
+
+  /** Runs `work` in the span, and ends that with it. */
+  async during<Value>(work: () => Promise<Value>): Promise<Value> {
+    try {
+      return await this.enter(work);
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    } finally {
+      this.end();
+    }
+  }
+
+  /** An error's message and stack may quote anything, so they are texts. */
+  fail(error: unknown): void {
+    if (!this.#span.isRecording()) return;
+    const type = classify(error);
+    this.set({ 'error.type': type });
+    if (!this.showsTexts) return void this.#span.setStatus({ code: errorStatus, message: type });
+
+    const message = toText(error instanceof Error ? error.message : error);
+    this.#span.setStatus({ code: errorStatus, message });
+    this.#span.addEvent('exception', {
+      'exception.type': type,
+      'exception.message': message,
+      'exception.stacktrace': error instanceof Error ? toText(error.stack) : undefined,
+    });
+  }
+
+  end(): void {
+    if (!this.#span.isRecording()) return;
+    this.set({ 'ampmesh.texts': this.#explainTexts() });
+    this.#span.end();
+  }
+
+  #explainTexts(): string {
+    if (this.#consent === undefined) return 'no consent of the request';
+    if (!this.#consent.isGiven) return 'may be private';
+    return capturesTexts() ? 'shown' : 'no consent of the process';
+  }
+}
+
+/** A program can write any text into an error's `name` or `code`, but not into the name of its class. */
+function classify(error: unknown): string {
+  if (error instanceof AmpError) return error.code;
+  if (error instanceof CallRefusal) return error.kind;
+  return error instanceof Error ? error.constructor.name : typeof error;
+}
+
+function toText(value: unknown): string {
+  try {
+    return cutText(maskSecrets(showOutput(value) ?? ''), textLengthMax);
+  } catch {
+    // Tracing must not fail the work.
+    return '(a value that is no JSON)';
+  }
+}

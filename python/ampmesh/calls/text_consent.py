@@ -1,0 +1,44 @@
+"""Whether the spans of one handler or call may hold texts, as in client/calls/text-consent.ts."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ..protocol.show_mark import AUDIENCE_FEATURE, CAUSES_FEATURE, add_show_entry, has_show_entry, remove_show_entry
+
+
+@dataclass(eq=False)
+class TextConsent:
+    """It is given until the work touches private data, and never again after that."""
+
+    is_given: bool = True
+    is_watched: bool = False
+    """Set by code that will withdraw it for each private read. Any other handler may have read anything."""
+
+    @property
+    def covers_answer(self) -> bool:
+        return self.is_given and self.is_watched
+
+
+def withdraw(consent: TextConsent | None) -> None:
+    if consent is not None:
+        consent.is_given = False
+
+
+def accept_consent(node_features: Collection[str]) -> TextConsent | None:
+    """For a request that carries consent. An older node would not say that the agent has an audience."""
+    is_open = CAUSES_FEATURE in node_features and AUDIENCE_FEATURE not in node_features
+    return TextConsent() if is_open else None
+
+
+def read_call_consent(call: Mapping[str, Any], sender: str, node_features: Collection[str]) -> TextConsent | None:
+    """A frame holds the consent on which its answers report. Mail and stored calls only have the entry."""
+    if isinstance(own := call.get("consent"), TextConsent):
+        return own
+    return accept_consent(node_features) if has_show_entry(call.get("tracestate"), sender) else None
+
+
+def state_consent(tracestate: str | None, consent: TextConsent | None, sender: str) -> str | None:
+    """The `tracestate` to send. Call it for each attempt, because the consent may have ended since the last one."""
+    rest = remove_show_entry(tracestate)
+    return add_show_entry(rest, sender) if consent is not None and consent.is_given else rest
