@@ -75,7 +75,7 @@ export function addCommand(program: Command): void {
       `Examples:
   ampmesh demo swarm            five nodes shorten a tour, reject false scores and survive a crash. Needs no LLM
   ampmesh demo incident         one question leads through notes, a log, a database and git history on three nodes. Needs no LLM
-  ampmesh demo on-call          that question, an exact query, and agents that repair a bad release on four nodes. Needs no LLM (npm start)
+  ampmesh demo on-call          agents that repair a bad release on four nodes, then that question and an exact query. Needs no LLM (npm start)
   ampmesh demo company          a company's files on three nodes, with a link to the chat
   ampmesh demo                  the data, SaaS and team jobs; stays up for your own "ampmesh ask"
   ampmesh demo saas --once      only the SaaS job, then exit

@@ -23,13 +23,14 @@ type Summary = ReturnType<typeof summariseJob>;
 export type Machines = ReturnType<typeof openMachines>;
 type Shares = Readonly<Record<string, readonly string[]>>;
 
-/** A second part, which runs on the same mesh after the question. */
-export interface Sequel {
+/** Another part, which runs on the same mesh before the question. */
+export interface Opening {
   readonly introduction: string;
   /** Further machines, with their folders. */
   readonly shares: Shares;
-  /** Returns its summary for `--json`. */
-  run(machines: Machines, show: (text: string) => void, signal: AbortSignal): Promise<object>;
+  run(machines: Machines, show: (text: string) => void, signal: AbortSignal): Promise<void>;
+  /** Runs after the question. Returns the summary for `--json`. */
+  conclude(machines: Machines, show: (text: string) => void): Promise<object>;
   stop(): Promise<void>;
 }
 
@@ -40,7 +41,7 @@ const announced = { everyMs: 300, timesMax: 50 } as const;
 
 export async function runIncidentDemo(
   { out, isJson, stopped }: DemoInit,
-  openSequel?: (root: string) => Promise<Sequel>,
+  open?: (root: string) => Promise<Opening>,
 ): Promise<void> {
   const show = (text: string) => void (isJson || print(block(text)));
   const root = mkdtempSync(join(tmpdir(), 'ampmesh-demo-'));
@@ -50,19 +51,25 @@ export async function runIncidentDemo(
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupt);
   const machines = openMachines(root, show, interrupted.signal);
   const stopLog = startLog(join(root, 'shop/logs'));
-  let sequel: Sequel | undefined;
+  let opening: Opening | undefined;
 
   try {
-    sequel = await openSequel?.(root);
-    const shares = { ...ownShares, ...sequel?.shares };
+    opening = await open?.(root);
+    const shares = { ...ownShares, ...opening?.shares };
     writeNotes(join(root, 'office/notes'));
     writeInventory(join(root, 'ops/inventory'));
     writeRepository(join(root, 'ops/network'));
     show(
-      sequel?.introduction ??
+      opening?.introduction ??
         'Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n',
     );
     await startMesh(machines, shares);
+
+    if (opening !== undefined) {
+      await opening.run(machines, show, interrupted.signal);
+      // It may have restarted a machine.
+      await awaitShares(machines, shares);
+    }
 
     const model = await findLocalModel();
     if (model !== undefined) await machines.type('office', ['add', model.url], ['--only', model.name]);
@@ -79,7 +86,7 @@ export async function runIncidentDemo(
     if (model === undefined)
       show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
 
-    const more = await sequel?.run(machines, show, interrupted.signal);
+    const more = await opening?.conclude(machines, show);
     const jobs = [{ name: 'incident', ...summary }];
     if (isJson) print(json({ nodes: Object.keys(shares).length, jobs, ...more }));
     if (stopped === undefined) return;
@@ -93,12 +100,14 @@ export async function runIncidentDemo(
     if (!interrupted.signal.aborted) throw error;
   } finally {
     stopLog();
-    await Promise.all([sequel?.stop(), machines.stop()]);
+    await Promise.all([opening?.stop(), machines.stop()]);
     rmSync(root, { recursive: true, force: true });
   }
 }
 
-async function startMesh({ type, run, homeOf }: Machines, shares: Shares): Promise<void> {
+async function startMesh(machines: Machines, shares: Shares): Promise<void> {
+  const { type, homeOf } = machines;
+
   async function start(machine: string, link: readonly string[] = []): Promise<void> {
     const settings = ['port=0', 'embedder=builtin'].flatMap((one) => ['--set', one]);
     const address = `127.0.0.1:${await findFreePort()}`;
@@ -117,7 +126,10 @@ async function startMesh({ type, run, homeOf }: Machines, shares: Shares): Promi
     }),
   );
   for (const result of joined) if (result.status === 'rejected') throw result.reason;
+  await awaitShares(machines, shares);
+}
 
+async function awaitShares({ run }: Machines, shares: Shares): Promise<void> {
   for (let count = 0; count < announced.timesMax; count += 1) {
     const agents = await run('office', ['agents', '--json']);
     if (

@@ -1,4 +1,4 @@
-/** `ampmesh demo on-call`: the question of `demo incident`, an exact query, and then the agents of examples/on-call at work. */
+/** `ampmesh demo on-call`: the agents of examples/on-call at work, and then the question of `demo incident` and an exact query. */
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,14 +8,24 @@ import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { DemoInit } from './demo-team.ts';
-import { type Machines, runIncidentDemo, type Sequel } from './incident-demo.ts';
+import { type Machines, type Opening, runIncidentDemo } from './incident-demo.ts';
 import type { MachineName } from './on-call-agents.ts';
 import { findNode, openTeam } from './on-call-team.ts';
+
+interface Repair {
+  readonly id: string;
+  readonly outcome: string;
+  readonly status: unknown;
+  readonly actions: readonly string[];
+  readonly events: readonly string[];
+  readonly killed: MachineName;
+  readonly finishedOn: MachineName | undefined;
+}
 
 /** It joins the log on one machine with the inventory on another. */
 const sql =
   "SELECT name, switch, count(*) AS orders, count(*) FILTER (text LIKE '%ERROR%') AS errors FROM lines JOIN hosts ON contains(text, address) GROUP BY ALL ORDER BY name";
-const cast = `Agents now look after an online store, which runs on the machine web.
+const cast = `Agents look after an online store, which runs on the machine web.
 A watcher reports its failures, and one of two responders leads the repair.
 Four specialists seek the cause: databases, releases, resources and network, which lies.
 No agent is told what the demo does next.
@@ -37,10 +47,11 @@ export function runOnCallDemo(init: DemoInit): Promise<void> {
   return runIncidentDemo(init, (root) => openRepair(root, init));
 }
 
-async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<Sequel> {
+async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<Opening> {
   const shop = await startShop(join(root, 'web/store'));
   const isInteractive = !isJson && process.stdin.isTTY && process.stdout.isTTY;
   let isOver = false;
+  let repair: Repair | undefined;
   process.env.OPS_URL = shop.url;
   const team = openTeam();
 
@@ -62,7 +73,6 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     }
 
     show('');
-    show(await machines.type('office', ['query', '--whole', sql]));
     await team.start(machines, onEvent);
     show(cast);
     shop.deployBadRelease();
@@ -100,28 +110,42 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
       `GET ${shop.url}/basket answers ${status}. Remedies applied: ${actions.join(', ') || 'none'}`,
     );
     isOver = true;
-    if (stopped !== undefined) {
-      show('');
-      await Promise.all([team.drain(5_000), machines.type(killed!, ['up'], ['--detach'])]);
-    }
+    repair = { id: id!, outcome: outcome!, status, actions, events, killed: killed!, finishedOn: leader };
 
-    const { code } = await readView<{ code: string }>(office, '/page/links', { method: 'POST' });
-    const link = `${office.httpUrl}/#code=${code}&page=calls/${id}`;
-    show('\nThe code of these agents is in examples/on-call.');
-    if (stopped !== undefined) show(`The history of the incident: ${link}`);
-    return { repair: { id, outcome, status, actions, events, link, killed, finishedOn: leader } };
+    // The killed machine has some of the files, and the timeline with the bids and the vote.
+    show(
+      '\nThe code of these agents is in examples/on-call. The same mesh also answers questions about its files.\n',
+    );
+    await Promise.all([team.drain(5_000), machines.type(killed!, ['up'], ['--detach'])]);
+  }
+
+  async function conclude(machines: Machines, show: (text: string) => void) {
+    show('');
+    show(await machines.type('office', ['query', '--whole', sql]));
+
+    const link = await linkPage(findNode(machines, 'office', 'operator'), `calls/${repair!.id}`);
+    const timelineLink = await linkPage(findNode(machines, repair!.killed, 'operator'), 'timeline');
+    if (stopped !== undefined)
+      show(`The bids, the dispute and the vote: ${timelineLink}\nEach step of the repair: ${link}`);
+    return { repair: { ...repair, link, timelineLink } };
   }
 
   return {
     introduction: 'Four nodes on this computer share notes, logs, a SQLite inventory and a git repository.\n',
     shares: { web: ['store'] },
     run,
+    conclude,
     async stop() {
       isOver = true;
       shop.stop();
       await team.stop();
     },
   };
+}
+
+async function linkPage(node: NodeAccess, page: string): Promise<string> {
+  const { code } = await readView<{ code: string }>(node, '/page/links', { method: 'POST' });
+  return `${node.httpUrl}/#code=${code}&page=${page}`;
 }
 
 async function answerApprovals(node: NodeAccess, decide: (question: string) => Promise<boolean>) {

@@ -38,7 +38,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(
     first,
     take('npm start'),
-    /└ notes.*└ logs.*└ inventory.*└ network.*kills the leader.*has taken over.*: repaired.*answers 200.*#code=.*Ctrl-C ends it/s,
+    /kills the leader.*has taken over.*: repaired.*answers 200.*└ notes.*└ logs.*└ inventory.*└ network.*#code=.*Ctrl-C ends it/s,
     demo,
   );
   const swarm = take('npm start -- swarm');

@@ -36,12 +36,18 @@ test.skipIf(!hasChromium)(
     const since = expect.stringMatching(/\d:\d\d/);
     await expect
       .poll(() => readRow(1), { timeout: 90_000 })
-      .toEqual(['dbstate', '"up"Rivals: "slow"', 'hypothesis', 'north, south', 'critic', since]);
-    expect((await readRow(0)).slice(0, 2)).toEqual(['<b>hall</b>note', '{"html":"<img src=x>"}']);
+      .toEqual([
+        'db state: "up"db · state · "up"Rivals: "slow"',
+        'hypothesis',
+        'north, south',
+        'critic',
+        since,
+      ]);
+    expect((await readRow(0))[0]).toContain('<b>hall</b> · note · {"html":"<img src=x>"}');
     faults.push(...(await inspectView(page, 'memory-values', { checksPhone: true })));
 
     await critic.set('db', 'state', 'down');
-    await page.getByRole('link', { name: '"down"', exact: true }).click();
+    await page.getByRole('link', { name: 'db state: "down"', exact: true }).click();
     await page.waitForURL(/claim=/);
     expect(faults).toEqual([]);
   },

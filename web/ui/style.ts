@@ -99,6 +99,8 @@ th, td { padding: .5rem 1rem .5rem 0; vertical-align: top }
 td { border-top: 1px solid var(--line); min-width: 6.5rem }
 .rows td:first-child { min-width: 9.5rem }
 td small { display: block }
+.values td { min-width: 0; overflow-wrap: normal }
+.values td:first-child { width: 50%; overflow-wrap: anywhere }
 .mesh { max-height: none; display: block }
 .edges { stroke: var(--brand); opacity: .25; pointer-events: none }
 .dot.down { opacity: .7 }

@@ -29,9 +29,9 @@ export function ValuesTable({ nameOf, isBrief }: ValuesProps) {
   }
 
   const rows = shown.map(({ subject, predicate, value, status, agents, opponents, since, claim, rivals }) => [
-    [shortly(subject, 80), div('', small(shortly(predicate, 80)))],
     [
-      pageLink(claimPlace(space, claim.id), valueText(value)),
+      pageLink(claimPlace(space, claim.id), shortly(claim.body.text, 160)),
+      div('', small(`${shortly(subject, 40)} · ${shortly(predicate, 40)} · ${valueText(value)}`)),
       rivals.length > 0 &&
         div('', small(shortly(`Rivals: ${rivals.map((one) => valueText(one.value)).join(', ')}`, 160))),
     ],
@@ -45,7 +45,7 @@ export function ValuesTable({ nameOf, isBrief }: ValuesProps) {
     'Present values',
     beliefs === undefined && loading(error),
     beliefs?.length === 0 && para('quiet', 'No value is known yet. Report one with “ampmesh graph set”.'),
-    rows.length > 0 && rowsTable(['Subject', 'Value', 'Status', 'For', 'Against', 'Since'], rows),
+    rows.length > 0 && div('values', rowsTable(['Claim', 'Status', 'For', 'Against', 'Since'], rows)),
     more ||
       (beliefs?.length === valuesMax &&
         para('quiet', `These are ${valuesMax} of the values. “ampmesh graph get SUBJECT” shows any other.`)),

@@ -43,7 +43,7 @@ const others: Readonly<Record<string, Expected>> = {
   'npm start -- company': { says: /Garrick Hulme[\s\S]*#code=[\s\S]*Ctrl-C ends it/, staysUp: true },
   'npm start -- swarm': { says: /#code=[\s\S]*was killed[\s\S]*Ctrl-C ends it/, staysUp: true },
   'npm start': {
-    says: /Lower the MTU[\s\S]*kills the leader[\s\S]*has taken over[\s\S]*: repaired[\s\S]*applied: roll-back\n[\s\S]*Ctrl-C ends it/,
+    says: /kills the leader[\s\S]*has taken over[\s\S]*: repaired[\s\S]*applied: roll-back\n[\s\S]*Lower the MTU[\s\S]*Ctrl-C ends it/,
     staysUp: true,
   },
   'cli/ampmesh.js agent dev': { says: /water: yes/, staysUp: true },
