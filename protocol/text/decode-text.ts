@@ -13,21 +13,6 @@ export interface Decoded {
 
 /** Decodes a text file. Returns `null` for binary data, such as an archive, an image or a PDF. */
 export function decodeText(bytes: Uint8Array): Decoded | null {
-  return decodeOr(guessLegacy, bytes);
-}
-
-/** Decodes a file that holds only ASCII, such as a token. It needs no character statistics, which are large in a bundle. */
-export function decodeSavedAscii(bytes: Uint8Array): string {
-  const asWestern = (rest: Uint8Array) => ({
-    text: decodeAs(rest, 'windows-1252')!,
-    encoding: '',
-    notes: [],
-  });
-  return decodeOr(asWestern, bytes)?.text ?? new TextDecoder().decode(bytes);
-}
-
-/** @param legacy decodes a text that is not Unicode */
-function decodeOr(legacy: (bytes: Uint8Array) => Decoded, bytes: Uint8Array): Decoded | null {
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
     return mostlyUtf8(bytes.subarray(3), 'utf-8-bom') ?? legacy(bytes.subarray(3));
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return wide(bytes.subarray(2), 'utf-16le');
@@ -108,7 +93,7 @@ function mostlyUtf8(bytes: Uint8Array, encoding: string): Decoded | null {
   return { text, encoding, notes };
 }
 
-function guessLegacy(bytes: Uint8Array): Decoded {
+function legacy(bytes: Uint8Array): Decoded {
   const encoding = guessEncoding(bytes);
   const text = decodeAs(bytes, encoding)!;
   const notes = [
