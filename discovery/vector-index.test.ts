@@ -57,6 +57,17 @@ describe('a flat vector index', () => {
     expect(weighed).toBe(1);
   });
 
+  test('keeps the remaining vectors when it gives back the room of many', () => {
+    const index = new FlatVectorIndex<number>(4);
+    const vectorOf = (at: number) => Int8Array.of(at, 1, -at, 2);
+    for (let at = 0; at < 100; at++) index.set(`k${at}`, vectorOf(at), at);
+    for (let at = 0; at < 97; at++) index.delete(`k${at}`);
+    for (let at = 100; at < 120; at++) index.set(`k${at}`, vectorOf(at), at);
+
+    for (let at = 97; at < 120; at++) expect(index.vectorOf(`k${at}`)).toEqual(vectorOf(at));
+    expect(index.search(vectorOf(1), { limit: 50 })).toHaveLength(23);
+  });
+
   test('never matches a zero vector', () => {
     const index = new FlatVectorIndex<number>(4);
     index.set('zero', new Int8Array(4), 1);

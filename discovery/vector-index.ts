@@ -71,7 +71,7 @@ export class FlatVectorIndex<Payload> {
     let row = this.#rowOf.get(key);
     if (row === undefined) {
       row = this.#keys.length;
-      this.#grow(row + 1);
+      if (row === this.#lengths.length) this.#resize(2 * row);
       this.#keys.push(key);
       this.#rowOf.set(key, row);
     }
@@ -94,6 +94,8 @@ export class FlatVectorIndex<Payload> {
     this.#keys.pop();
     this.#payloads.pop();
     this.#rowOf.delete(key);
+    if (this.#lengths.length > rowsMin && last <= this.#lengths.length / 4)
+      this.#resize(this.#lengths.length / 2);
     return true;
   }
 
@@ -181,14 +183,12 @@ export class FlatVectorIndex<Payload> {
     return vector;
   }
 
-  #grow(rowCount: number): void {
-    if (rowCount <= this.#lengths.length) return;
-    const rowsMax = this.#lengths.length * 2;
+  #resize(rowsMax: number): void {
     const pairs = new Float64Array((rowsMax / 2) * this.dimensions);
-    pairs.set(this.#pairs);
+    pairs.set(this.#pairs.subarray(0, pairs.length));
     this.#pairs = pairs;
     const lengths = new Float64Array(rowsMax);
-    lengths.set(this.#lengths);
+    lengths.set(this.#lengths.subarray(0, rowsMax));
     this.#lengths = lengths;
     this.#dots = new Float64Array(rowsMax);
   }

@@ -16,6 +16,7 @@ import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
 import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';
 import { createRecordStore, recordBytesMax } from './record-store.ts';
+import { timeoutSignal } from './timeout-signal.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Kademlia's k. A read asks this many nodes, because newer nodes may be closer to the key than a record's holders. */
@@ -103,7 +104,7 @@ export function createLibp2pDirectory(
 
   /** Allows `workMs`, plus the travel time of `count` requests to the node, or to unconnected nodes. */
   function timeout(workMs: number, node: NodeId | undefined, count = 1): AbortSignal {
-    return AbortSignal.timeout(workMs + count * planTravelMs(transport.roundTrips?.(), node));
+    return timeoutSignal(workMs + count * planTravelMs(transport.roundTrips?.(), node));
   }
 
   function isInRate(from: NodeId): boolean {

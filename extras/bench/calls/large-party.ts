@@ -1,6 +1,7 @@
 /** One side of `bench calls --part large`, as a process of its own. It speaks the lines of `party.ts`. */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
+import { connect as connectNats, createInbox } from '@nats-io/transport-node';
 import * as z from 'zod';
 import { createAgentKey, defineAgent, defineSkill, type NodeAddress, startAgents } from '../../../client.ts';
 
@@ -45,8 +46,7 @@ async function joinMesh(node: NodeAddress): Promise<() => Promise<number>> {
 
 /** Text travels as JSON, and bytes as they are. A stream is one message for each item, without flow control. */
 async function joinNats(url: string): Promise<() => Promise<number>> {
-  const { connect, createInbox } = await import('@nats-io/transport-node');
-  const nats = await connect({ servers: url });
+  const nats = await connectNats({ servers: url });
   if (isWorker)
     nats.subscribe(load, {
       callback(_error, one) {

@@ -3,6 +3,7 @@
  * lines with a count and a concurrency, and answers each with the latencies of that many calls.
  */
 import { createInterface } from 'node:readline';
+import { connect as connectNats } from '@nats-io/transport-node';
 import * as z from 'zod';
 import type { NodeAddress } from '../../../client.ts';
 import { listReleases } from '../lookup-mesh.ts';
@@ -61,7 +62,7 @@ async function joinMesh(init: PartyInit & { way: 'mesh' }): Promise<Party> {
 }
 
 async function joinNats(isWorker: boolean, address: string): Promise<Party> {
-  const nats = await (await import('@nats-io/transport-node')).connect({ servers: address });
+  const nats = await connectNats({ servers: address });
   if (isWorker) nats.subscribe('count', { callback: (_, one) => void one.respond(answer(one.string())) });
   await nats.flush();
   return {

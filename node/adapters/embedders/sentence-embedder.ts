@@ -12,6 +12,7 @@ import { sentenceDimensions } from '../../../discovery/embed/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { homeFolder } from '../../local/home-folder.ts';
 import { findNodeProgram } from '../../local/own-command.ts';
+import { timeoutSignal } from '../timeout-signal.ts';
 import { indexing } from './indexing-policy.ts';
 import { fetchModelFiles, type ModelFilesInit } from './model-files.ts';
 import { createPromisedEmbedder, type StoppableEmbedder } from './promised-embedder.ts';
@@ -109,7 +110,7 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
 
   return async (text, stopped) => {
     const path = modelSocket(home, kind, lane);
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
+    const signal = AbortSignal.any([stopped, timeoutSignal(textMs)]);
     while (!signal.aborted) {
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
       socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n${process.pid}\n`);

@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest';
 import type { Did } from '../../../protocol/brand.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
-import type { LocalAgent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { ThreadService } from './thread-service.ts';
 
 test('the threads of dormant agents are dropped, and those of the others stay', () => {
   const agents = Array.from({ length: 1_024 }, (_, at) => `did:key:${at}` as Did);
   const [awake, dormant] = agents as [Did, Did];
-  const threads = new ThreadService({} as SpaceService, { list: () => [{ did: awake } as LocalAgent] });
+  const threads = new ThreadService({} as SpaceService, { isAwake: (agent) => agent === awake });
   const broadcast = { id: 'first' } as Envelope;
   for (const agent of agents) threads.recordBroadcast(broadcast, agent);
 

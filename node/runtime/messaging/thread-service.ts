@@ -16,14 +16,14 @@ const prunedFrom = 1_024;
 
 export class ThreadService {
   readonly #spaces: SpaceService;
-  readonly #local: Pick<LocalAgents, 'list'>;
+  readonly #local: Pick<LocalAgents, 'isAwake'>;
   readonly memory: ThreadCache = new ThreadCache();
   /** The threads that each local agent takes part in. The agent has already received their history. */
   readonly #agentThreads = new CompactMap<Did, Set<string>>();
   readonly #lastBroadcasts = new CompactMap<Did, Envelope>();
   #pruneAt = prunedFrom;
 
-  constructor(spaces: SpaceService, local: Pick<LocalAgents, 'list'>) {
+  constructor(spaces: SpaceService, local: Pick<LocalAgents, 'isAwake'>) {
     this.#local = local;
     this.#spaces = spaces;
   }
@@ -51,9 +51,8 @@ export class ThreadService {
   }
 
   #dropDeparted(): void {
-    const awake = new Set(this.#local.list().map(({ did }) => did));
     for (const agents of [this.#agentThreads, this.#lastBroadcasts])
-      for (const agent of agents.keys()) if (!awake.has(agent)) agents.delete(agent);
+      for (const agent of agents.keys()) if (!this.#local.isAwake(agent)) agents.delete(agent);
     this.#pruneAt = Math.max(prunedFrom, 2 * this.#agentThreads.size);
   }
 

@@ -158,8 +158,7 @@ export class AttachmentLookup {
       if ((this.#putAtMs.get(agent.did) ?? Number.POSITIVE_INFINITY) + putEveryMs <= atMs)
         this.#put(agent.did);
     }
-    for (const did of this.#putAtMs.keys())
-      if (this.#parts.local.get(did) === undefined) this.#putAtMs.delete(did);
+    for (const did of this.#putAtMs.keys()) if (!this.#parts.local.isAwake(did)) this.#putAtMs.delete(did);
     const beside = companions();
     for (const agent of beside)
       if ((this.#parts.registry.locate(agent)?.expiresAt ?? 0) < atMs + endsSoonMs) this.find(agent);
