@@ -10,6 +10,7 @@ const skillOf = (skill: string) => defineSkill({ name: skill, description: `The 
 const echo = skillOf('echo');
 const fail = skillOf('fail');
 const hang = skillOf('hang');
+const relay = skillOf('relay');
 const talk = defineSkill({ name: 'talk', description: 'The skill talk', stream: true });
 const chat = defineSkill({
   name: 'chat',
@@ -20,11 +21,14 @@ const chat = defineSkill({
 
 const many = { concurrency: 200 };
 const untilCancelled = (signal: AbortSignal) => sleep(600_000, '', { signal });
+/** A limit that is not reached. */
+const inTime = () => ({ signal: AbortSignal.timeout(60_000) });
 const worker = defineAgent({
   name: 'worker',
   onBallot: ({ question }) => (question.startsWith('Slow') ? sleep(1_500, 'yes') : 'yes'),
   skills: [
     echo.handle((text) => text, many),
+    relay.handle((text, own) => own.call(echo, text, inTime()), many),
     fail.handle(() => Promise.reject(new Error('It broke.')), many),
     hang.handle((_text, _self, work) => untilCancelled(work.signal), many),
     talk.handle(async function* (text, _self, work) {
@@ -51,6 +55,8 @@ async function vote(word: string, more = {}): Promise<void> {
 const cycles: Record<string, () => Promise<unknown>> = {
   call: async () => void (await self.call(echo, 'x')),
   'call-large': async () => void (await self.call(echo, randomUUID().repeat(8_000))),
+  'call-in-time': async () => void (await self.call(relay, 'x', inTime())),
+  'coalition-in-time': () => form(echo, inTime()),
   'call-fails': () => self.call(fail, 'x'),
   'call-late': () => self.call(hang, 'x', { timeoutMs: 150 }),
   'call-cancelled': () => self.call(hang, 'x', { signal: AbortSignal.timeout(100) }),

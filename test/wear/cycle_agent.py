@@ -9,8 +9,9 @@ import random
 import sys
 import time
 import tracemalloc
+import types
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from typing import Any
 
 from ampmesh import Agent, AmpError, Skill, State, Task
@@ -21,6 +22,7 @@ time.time = lambda: real_time() + ahead
 time.monotonic = lambda: real_monotonic() + ahead
 time.time_ns = lambda: real_time_ns() + int(ahead * 1e9)
 
+first_sizes: collections.Counter[str] = collections.Counter()
 init = json.loads(os.environ["AGENT"])
 
 
@@ -140,20 +142,37 @@ async def repeat(cycle: str, count: int, at_once: int) -> dict[str, int]:
     return outcomes
 
 
-def sample() -> dict[str, Any]:
+def list_collections() -> Iterator[tuple[str, Any]]:
+    """The fields of the package's objects and modules that hold a collection, each with its name."""
+    for owner in gc.get_objects():
+        module = owner.__name__ if type(owner) is types.ModuleType else type(owner).__module__
+        if isinstance(owner, type) or not str(module).startswith("ampmesh"):
+            continue
+        for field, value in list(getattr(owner, "__dict__", {}).items()):
+            if isinstance(value, dict | set | list | collections.deque) and not field.startswith("__"):
+                yield f"{module} {field}", value
+
+
+def sample() -> dict[str, int]:
     gc.collect()
     entries: collections.Counter[str] = collections.Counter()
-    timers = 0
-    for owner in gc.get_objects():
-        timers += isinstance(owner, asyncio.TimerHandle) and not owner.cancelled()
-        if isinstance(owner, type) or not str(type(owner).__module__).startswith("ampmesh"):
-            continue
-        entries[f"objects of {type(owner).__name__}"] += 1
-        for field, value in list(getattr(owner, "__dict__", {}).items()):
-            if isinstance(value, dict | set | list | collections.deque):
-                entries[f"{type(owner).__name__}.{field}"] += len(value)
-    totals = {"heap": tracemalloc.get_traced_memory()[0], "timers": timers + len(asyncio.all_tasks())}
-    return {"totals": totals, "entries": entries}
+    for name, collection in list_collections():
+        entries[name] += len(collection)
+    entries["timers"] = sum(type(one) is asyncio.TimerHandle and not one.cancelled() for one in gc.get_objects())
+    entries["tasks"] = len(asyncio.all_tasks())
+    return entries
+
+
+def weigh(trimmed: list[str]) -> dict[str, int]:
+    entries = sample()
+    if not first_sizes:
+        first_sizes.update(entries)
+    for name, collection in list(list_collections()):
+        while collection and name in trimmed and entries[name] > first_sizes[name]:
+            entries[name] -= 1
+            collection.popitem() if isinstance(collection, dict) else collection.pop()
+    gc.collect()
+    return {"heap": tracemalloc.get_traced_memory()[0]}
 
 
 async def obey(order: dict[str, Any]) -> object:
@@ -163,7 +182,7 @@ async def obey(order: dict[str, Any]) -> object:
     if order["op"] == "age":
         ahead += order["ms"] / 1000
         return {}
-    return sample()
+    return weigh(order["trimmed"]) if order["op"] == "weigh" else sample()
 
 
 async def main() -> None:

@@ -1,10 +1,11 @@
 /** The life cycles that reach a node from outside: over HTTP, TLS, its two ports and its commands. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
+import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { until } from '../harness/nodes.ts';
@@ -29,6 +30,7 @@ export function openNodeCycles(
   const authorized = { authorization: `Bearer ${near.token}`, 'content-type': 'application/json' };
   let sharing: Promise<void> | undefined;
   let inviting: Promise<string> | undefined;
+  let allowing: Promise<string> | undefined;
   let visitCount = 0;
 
   /** Each request has a connection of its own. */
@@ -65,11 +67,16 @@ export function openNodeCycles(
     await once(socket, 'data').finally(() => socket.destroy());
   }
 
-  async function complete(word: string, stream: boolean, options?: SendOptions): Promise<string> {
+  async function complete(
+    word: string,
+    stream: boolean,
+    options?: SendOptions,
+    model = 'mock',
+  ): Promise<string> {
     sharing ??= shareModel(mesh, near, far);
     await sharing;
     const messages = [{ role: 'user', content: `${word} ${randomUUID()} ${'word '.repeat(400)}` }];
-    return send('/v1/chat/completions', { model: 'mock', stream, messages }, options);
+    return send('/v1/chat/completions', { model, stream, messages }, options);
   }
 
   async function listTools(query: string): Promise<string> {
@@ -145,6 +152,25 @@ export function openNodeCycles(
     await once(child, 'exit');
   }
 
+  /** Deploys a new version, calls it, and removes the deployment. */
+  async function deploy(): Promise<void> {
+    allowing ??= near.run('deploy', 'allow');
+    await allowing;
+
+    const version = fresh();
+    const skill = `defineSkill({ name: 'version', description: 'Names its version' }).handle(() => '${version}')`;
+    mkdirSync(join(near.home, 'words'), { recursive: true });
+    writeFileSync(
+      join(near.home, 'words/counter.ts'),
+      `import { defineAgent, defineSkill } from 'ampmesh';
+      export const counter = defineAgent({ name: 'counter', skills: [${skill}] });`,
+    );
+    await near.run('deploy', 'words', '--trial', '0s');
+    if (!(await near.run('tools', 'call', 'version', 'x')).includes(version))
+      throw new Error('An old version ran.');
+    await near.run('deploy', 'remove', 'words');
+  }
+
   const upgrade =
     'GET /other HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n';
   return {
@@ -165,12 +191,14 @@ export function openNodeCycles(
     'model-stream': () => complete('Say', true),
     'model-stream-dropped': () => complete('Stall', true, { drop: 'body' }),
     'model-dropped': () => complete('Wait', false, { drop: 200 }),
+    'model-unknown': () => complete('Say', false, {}, fresh()),
     mcp: () => listTools(''),
     'mcp-named': () => listTools(`?name=editor-${fresh()}`),
     a2a: () => sendA2a('send', 'echo'),
     'a2a-dropped': () => sendA2a('stream', 'hang', { drop: 'body' }),
     cli: async () => void (await near.run('tools', 'call', 'echo', 'x')),
     peer: visitAsMachine,
+    deploy,
   };
 }
 

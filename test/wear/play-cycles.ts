@@ -1,35 +1,35 @@
 /** Plays N life cycles and then 3N more, lets each round expire, and compares what the processes hold. */
 import { expect } from 'vitest';
 import { until } from '../harness/nodes.ts';
+import { bounds, findLimit } from './bounds.ts';
+import type { Cycles } from './cycles.ts';
 import { openNodeCycles, readLink } from './node-cycles.ts';
 import { repeat } from './repeat.ts';
-import { createCertificate, createWatchedMesh, type Language, type Outcomes } from './watched-mesh.ts';
-
-/** By name: N, how many run at once, and the outcome of each. */
-export type Cycles = Record<string, readonly [count: number, atOnce: number, outcome: RegExp]>;
+import {
+  createCertificate,
+  createWatchedMesh,
+  type Language,
+  type Outcomes,
+  type Samples,
+} from './watched-mesh.ts';
 
 export interface WearInit {
   readonly cycles: Cycles;
   readonly language: Language;
   readonly settings?: readonly string[];
-  /** The jumps in time after each round. */
-  readonly jumpsMs: readonly number[];
+  /** Of each cycle's N. A smaller run leaves the heap out. @default 1 */
+  readonly share?: number;
 }
 
-/** At these sizes, caches and the list of absent agents are still filling. */
-const growthMax: Record<string, number> = {
-  heap: 5_000_000,
-  external: 3_000_000,
-  series: 150,
-  files: 15,
-  timers: 20,
-  descriptors: 3,
-  children: 0,
-};
-/** The collections that have grown by more entries are printed. */
-const listedGrowthMin = 12;
+const hourMs = 3_600_000;
+/** Past `keepHistoryDays`. The last jump lets the sweeps run that the earlier ones have made due. */
+const jumpsMs = [0.2, 48, 24 * 31, 2].map((hours) => hours * hourMs);
+/** A sweep may need further jumps, and each jump starts some work. A leak stays however many there are. */
+const extraJumpsMax = 3;
+/** Tables double their capacity, and buffers come in pools of 64 KiB. */
+const memoryGrowthMax: Record<string, number> = { heap: 300_000, external: 600_000 };
 
-export async function playCycles({ cycles, language, settings, jumpsMs }: WearInit) {
+export async function playCycles({ cycles, language, settings, share = 1 }: WearInit) {
   const mesh = createWatchedMesh(settings);
   const certificate = await createCertificate(mesh.folder);
   const near = await mesh.up('near', undefined, [`tlsCert=${certificate}`, `tlsKey=${certificate}`]);
@@ -41,35 +41,52 @@ export async function playCycles({ cycles, language, settings, jumpsMs }: WearIn
   const nodeCycles: Record<string, () => Promise<unknown>> = openNodeCycles(mesh, [near, far], certificate);
   const untilCallable = () => until(async () => (await runInCaller('call', 1, 1)).ok === 1);
 
-  async function playRound(factor: number) {
+  async function playRound(factor: number): Promise<Samples> {
     await untilCallable();
-    for (const [name, [count, atOnce, expected]] of Object.entries(cycles)) {
+    for (const [name, [fullCount, atOnce, expected]] of Object.entries(cycles)) {
+      const count = factor * Math.ceil(share * fullCount);
       const cycle = nodeCycles[name];
       const outcomes: Outcomes = await (cycle
-        ? repeat(factor * count, atOnce, cycle)
-        : runInCaller(name, factor * count, atOnce));
+        ? repeat(count, atOnce, cycle)
+        : runInCaller(name, count, atOnce));
+      if (process.env.V) console.log(new Date().toISOString().slice(11, 19), name, JSON.stringify(outcomes));
       expect
         .soft(Object.keys(outcomes), name)
         .toEqual(Object.keys(outcomes).map(() => expect.stringMatching(expected)));
     }
-
     for (const ms of jumpsMs) await mesh.age(ms);
     await untilCallable();
     return mesh.sampleAll();
   }
 
   const before = await playRound(1);
-  const after = await playRound(3);
-  for (const [name, { totals, entries }] of after) {
-    const earlier = before.get(name)!;
-    const growth = Object.entries(totals).map(([key, value]) => [key, value - earlier.totals[key]!] as const);
-    for (const [key, more] of growth)
-      expect.soft(more, `${key} of ${name}`).toBeLessThanOrEqual(growthMax[key]!);
-
-    const grown = Object.entries(entries)
-      .map(([shape, size]) => ({ shape, size, more: size - (earlier.entries[shape] ?? 0) }))
-      .filter(({ more }) => more > listedGrowthMin);
-    console.log(name, Object.fromEntries(growth));
-    console.table(grown.sort((a, b) => b.more - a.more));
+  const withHeap = share === 1;
+  const bytesBefore = await mesh.weighAll(withHeap);
+  let leaks = findLeaks(before, await playRound(3));
+  for (let at = 0; at < extraJumpsMax && leaks.size > 0; at++) {
+    if (process.env.V) console.log([...leaks].join('\n'), '\n');
+    await mesh.age(2 * hourMs);
+    const later = findLeaks(before, await mesh.sampleAll());
+    leaks = new Map([...later].filter(([name]) => leaks.has(name)));
   }
+  expect.soft(Object.fromEntries(leaks)).toEqual({});
+
+  // With its bounded collections cut back to their earlier sizes, each process must have its earlier memory.
+  for (const [name, bytes] of await mesh.weighAll(withHeap, Object.keys(bounds)))
+    for (const [kind, size] of Object.entries(bytes)) {
+      const growth = size - bytesBefore.get(name)![kind]!;
+      console.log(`The ${kind} memory of ${name} grew by ${growth} bytes.`);
+      expect.soft(growth, `${kind} of ${name}`).toBeLessThanOrEqual(memoryGrowthMax[kind]!);
+    }
+}
+
+/** Describes each count that has grown without a bound, or beyond it. */
+function findLeaks(before: Samples, after: Samples): ReadonlyMap<string, string> {
+  const leaks = new Map<string, string>();
+  for (const [holder, held] of after)
+    for (const [name, size] of Object.entries(held)) {
+      const earlier = before.get(holder)![name] ?? 0;
+      if (size > findLimit(name, earlier)) leaks.set(`${holder}: ${name}`, `grew from ${earlier} to ${size}`);
+    }
+  return leaks;
 }

@@ -1,18 +1,24 @@
 /** A preload for each Node.js process of a test. On a Unix socket, it reports what the process holds, or lets time pass. */
+import { readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
-import { getHeapSpaceStatistics } from 'node:v8';
+import { join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { getCallSites } from 'node:util';
+import { setFlagsFromString, writeHeapSnapshot } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { isMainThread } from 'node:worker_threads';
 
-export type ProbeOrder = { readonly op: 'sample' } | { readonly op: 'age'; readonly ms: number };
+export type ProbeOrder =
+  | { readonly op: 'sample' }
+  /** Cuts these collections back to their sizes in the first sample, which spoils the process. Then measures its memory, and may write a heap snapshot. */
+  | { readonly op: 'weigh'; readonly trimmed: readonly string[]; readonly file: string | undefined }
+  | { readonly op: 'age'; readonly ms: number };
 
-export interface Holdings {
-  /** Bytes of the heap without compiled code, and of buffers and WebAssembly memory. */
-  readonly totals: Record<string, number>;
-  /** The entries of all maps, sets and timers of one shape. */
-  readonly entries: Record<string, number>;
-}
+/** The entries of maps and sets by the file and variable that have created them, and timers by their callback. Or bytes by their kind. */
+export type Holdings = Record<string, number>;
+
+type Collection = Map<unknown, unknown> | Set<unknown>;
 
 interface Timer {
   readonly _destroyed: boolean;
@@ -24,10 +30,12 @@ interface Timer {
 
 /** Shorter timers fire by themselves. */
 const longTimerMs = 30_000;
-/** Smaller collections do not count, because their number varies with what is under way. */
-const countedSizeMin = 8;
+const root = join(import.meta.dirname, '../..');
+/** A collection of these files is named after the code that uses it. */
+const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
 
-let aheadMs = Number(process.env.PROBE_AHEAD_MS ?? 0);
+const folder = process.env.PROBE_FOLDER!;
+let aheadMs = Number(readFileSync(join(folder, 'ahead-ms'), 'utf8'));
 const steadyNow = performance.now.bind(performance);
 const realNow = Date.now;
 performance.now = () => steadyNow() + aheadMs;
@@ -36,10 +44,76 @@ globalThis.Date = new Proxy(Date, {
   construct: (target, args, self) => Reflect.construct(target, args.length > 0 ? args : [Date.now()], self),
 });
 
-// A common ancestor lets one walk of the heap find all three kinds.
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+// While the flag is set, V8 rejects cached code.
+setFlagsFromString('--no-expose-gc');
+
+// A common ancestor lets one walk of the heap find all four kinds.
 class Counted {}
 const Timeout = setTimeout(() => undefined).constructor;
-for (const type of [Map, Set, Timeout]) Object.setPrototypeOf(type.prototype, Counted.prototype);
+for (const type of [Map, Set, Timeout, EventTarget]) Object.setPrototypeOf(type.prototype, Counted.prototype);
+
+/** It spares each jump in time a walk of the heap. */
+let longTimers: WeakRef<Timer>[] = [];
+Object.defineProperty(Timeout.prototype, '_idleTimeout', {
+  set(value: number) {
+    Object.defineProperty(this, '_idleTimeout', { value, writable: true, enumerable: true });
+    if (value >= longTimerMs) longTimers.push(new WeakRef(this));
+  },
+});
+
+function listLongTimers(): readonly Timer[] {
+  longTimers = longTimers.filter((one) => one.deref()?._destroyed === false);
+  return listTimers(longTimers.map((one) => one.deref()!));
+}
+
+/** Its constructor returns its argument, so a subclass can add a private field to any object. */
+class Stamp {
+  constructor(target: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: that is its purpose
+    return target;
+  }
+}
+
+/** Where a collection was created. A `WeakMap` would keep a table of its largest size. */
+class Origin extends Stamp {
+  readonly #place = findPlace();
+  #firstSize = 0;
+
+  static noteFirstSize(collection: Collection): void {
+    if (#firstSize in collection) collection.#firstSize = collection.size;
+  }
+
+  static firstSizeOf(collection: Collection): number {
+    return #firstSize in collection ? collection.#firstSize : 0;
+  }
+
+  static of(collection: object): string | undefined {
+    return #place in collection ? collection.#place : undefined;
+  }
+}
+
+let isFirstSample = true;
+const places = new Map<string, string>();
+
+function findPlace(): string | undefined {
+  const site = getCallSites(9).find(({ scriptName }) => scriptName !== '' && !containers.test(scriptName));
+  if (site === undefined) return undefined;
+
+  // All collections of one place share its text.
+  const place = `${site.lineNumber} ${site.scriptName}`;
+  if (!places.has(place)) places.set(place, place);
+  return places.get(place);
+}
+
+for (const type of [Map, Set]) {
+  const stamping = new Proxy(type, {
+    construct: (target, args, self) => new Origin(Reflect.construct(target, args, self)),
+  });
+  Reflect.set(globalThis, type.name, stamping);
+  Reflect.set(type.prototype, 'constructor', stamping);
+}
 
 /** It collects garbage first. */
 async function listLiving(): Promise<readonly object[]> {
@@ -63,47 +137,62 @@ function listTimers(living: readonly object[]): readonly Timer[] {
   );
 }
 
-/** Equal for the entries of one collection, in every run. */
-function describe(value: unknown): string {
-  if (typeof value === 'string')
-    return value.length > 200
-      ? 'text'
-      : value.replace(/did:key:\w+/g, 'DID').replace(/[\w+/=-]*[\d][\w+/=-]*/g, '#');
-  if (typeof value !== 'object' || value === null) return typeof value;
-  const kind = value.constructor?.name ?? 'Object';
-  return kind === 'Object' ? `{${Object.keys(value).slice(0, 4)}}` : kind;
+/** The file, and the first name that its line assigns or adds to, as in `node/access/senders.ts recent`. */
+function namePlace(place: string): string {
+  const [, line, script = ''] = /^(\d+) (.*)/.exec(place)!;
+  if (!/^(file:|\/)/.test(script)) return script;
+
+  const file = script.startsWith('file:') ? fileURLToPath(script) : script;
+  const text = readFileSync(file, 'utf8').split('\n')[Number(line) - 1] ?? '';
+  const [, name = ''] = /(\w+)(?:(?::.*?)? (?:\?\?)?= |: new |\.(?:set|add)\()/.exec(text) ?? [];
+  return `${relative(root, file).replace(/.*node_modules\//, '')} ${name}`.trim();
 }
 
-async function sample(): Promise<Holdings> {
+function groupCollections(living: readonly object[]): Map<string, Collection[]> {
+  const collections = living.filter(
+    (one): one is Collection =>
+      Origin.of(one) !== undefined && one !== places && (one as Collection).size > 0,
+  );
+  const groups = new Map<string, Collection[]>();
+  for (const [place, some] of Map.groupBy(collections, (one) => Origin.of(one)!)) {
+    const name = namePlace(place);
+    groups.set(name, [...(groups.get(name) ?? []), ...some]);
+  }
+  return groups;
+}
+
+const sumSizes = (collections: readonly Collection[]) => collections.reduce((sum, { size }) => sum + size, 0);
+
+async function countEntries(): Promise<Holdings> {
   const living = await listLiving();
   const entries: Record<string, number> = {};
-  const count = (shape: string, size: number) =>
-    Object.assign(entries, { [shape]: (entries[shape] ?? 0) + size });
-
-  const timers = listTimers(living);
-  for (const { _onTimeout: run } of timers)
-    count(`timer ${String(run).replace(/\s+/g, ' ').slice(0, 80)}`, 1);
-  for (const one of living) {
-    // A class's prototype is no collection, and neither is the set of allowed flags.
-    if (!(one instanceof Map || one instanceof Set) || Object.hasOwn(one, 'constructor')) continue;
-    if (one === process.allowedNodeEnvironmentFlags || one.size < countedSizeMin) continue;
-    const [key, value] = [...one.entries()].at(-1) ?? [];
-    count(
-      one instanceof Map ? `${describe(key)} => ${describe(value)}` : `set of ${describe(key)}`,
-      one.size,
-    );
+  entries['abort signals'] = living.filter((one) => one instanceof AbortSignal).length;
+  for (const { _onTimeout: run } of listTimers(living)) {
+    const name = `timer ${String(run).replace(/\s+/g, ' ').slice(0, 80)}`;
+    entries[name] = (entries[name] ?? 0) + 1;
   }
 
-  const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !/code|trusted|^new/.test(name));
-  const heap = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
-  return { totals: { heap, external: process.memoryUsage().external, timers: timers.length }, entries };
+  for (const [name, collections] of groupCollections(living)) {
+    entries[name] = sumSizes(collections);
+    if (isFirstSample) collections.forEach(Origin.noteFirstSize);
+  }
+  isFirstSample = false;
+  return entries;
+}
+
+async function trim(names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+
+  const groups = groupCollections(await listLiving());
+  for (const collection of names.flatMap((name) => groups.get(name) ?? []))
+    for (const key of collection.keys())
+      if (collection.size > Origin.firstSizeOf(collection)) collection.delete(key);
 }
 
 /** Moves both clocks, and fires each long timer that is due, once. */
-async function age(ms: number): Promise<object> {
-  const timers = listTimers(await listLiving());
+function age(ms: number): Holdings {
   aheadMs += ms;
-  for (const timer of timers.filter(({ _idleTimeout: delayMs }) => delayMs >= longTimerMs && delayMs <= ms)) {
+  for (const timer of listLongTimers().filter(({ _idleTimeout: delayMs }) => delayMs <= ms)) {
     const { _onTimeout: run, _timerArgs: args = [] } = timer;
     if (timer._repeat === null) clearTimeout(timer as unknown as NodeJS.Timeout);
     setImmediate(() => run?.apply(timer, args));
@@ -111,12 +200,25 @@ async function age(ms: number): Promise<object> {
   return {};
 }
 
+async function obey(order: ProbeOrder): Promise<Holdings> {
+  if (order.op === 'age') return age(order.ms);
+  if (order.op === 'sample') return countEntries();
+
+  await trim(order.trimmed);
+  // A second collection frees the buffers that the first has found. They count with WebAssembly's memory.
+  collectGarbage();
+  collectGarbage();
+  const { external } = process.memoryUsage();
+  if (order.file !== undefined) writeHeapSnapshot(order.file);
+  return { external };
+}
+
 if (isMainThread)
   createServer((socket) =>
     socket.once('data', async (text) => {
       const order: ProbeOrder = JSON.parse(String(text));
-      socket.end(JSON.stringify(await (order.op === 'age' ? age(order.ms) : sample())));
+      socket.end(JSON.stringify(await obey(order)));
     }),
   )
-    .listen(join(process.env.PROBE_FOLDER!, `${process.pid}.sock`))
+    .listen(join(folder, `${process.pid}.sock`))
     .unref();

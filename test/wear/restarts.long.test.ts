@@ -1,10 +1,11 @@
 /** Agents that come and go under fresh keys, on real nodes. */
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
 import {
   type AgentDefinition,
   createAgentKey,
@@ -13,13 +14,21 @@ import {
   type RunningAgent,
   startAgents,
 } from '../../client.ts';
+import { keysBucket } from '../../node/adapters/ed25519-keys.ts';
+import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
-import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { agentsBucket } from '../../node/runtime/presence/agent-rows.ts';
+import { encodeDid } from '../../protocol/identity/did.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { isLong } from '../tiers.ts';
 import { repeat } from './repeat.ts';
 
 const [startCount, departedCount] = isLong ? [2_000, 100_000] : [150, 12_000];
+/** The others are copied into the store as dormant agents. This many fill every limit on absent agents' records. */
+const joinedCount = Math.min(departedCount, Number(process.env.WEAR_JOINS ?? 16_000));
+const stepCount = 4_000;
+const turnCount = 5;
 
 async function start(
   definition: AgentDefinition,
@@ -88,46 +97,82 @@ test(`a worker with 30 skills can be called after each of ${startCount} starts, 
   onTestFinished(() => last.stop());
   for (const caller of callers) {
     const find = async () => (await caller.agent.discover('Does step 7'))[0]!.hits.map(({ agent }) => agent);
-    const tookMs = await until(async () => String([...new Set(await find())]) === last.did);
+    // The thawed node may be too busy to answer at first.
+    const findOrWait = () =>
+      find().catch((error) => (error.code === 'AMP-1505' ? [] : Promise.reject(error)));
+    const tookMs = await until(async () => String([...new Set(await findOrWait())]) === last.did);
     console.log(`After ${Math.round(tookMs)} ms, a search finds only the last worker.`);
     expect(await caller.call(skills[7]!, 'x', { to: 'worker' })).toBe(last.did);
   }
 });
 
-test(`a join after ${departedCount} departed agents costs at most 1.5 times as much as an early one`, async () => {
-  const mesh = nodesAsProcesses();
-  onTestFinished(() => mesh.stop());
-  const [own, other] = (await mesh.startSome(2)).nodes as [NodeProcess, NodeProcess];
+async function visit(node: NodeProcess, name = `job-${randomUUID()}`, resume?: string) {
+  const socket = new WebSocket(node.agentUrl, 'amp.v1.json');
+  await once(socket, 'open');
+  socket.send(JSON.stringify({ type: 'join', token: node.agentToken, name, resume }));
+  const [data] = await once(socket, 'message');
+  socket.close();
+  await once(socket, 'close');
 
-  async function visit(name = `job-${randomUUID()}`, resume?: string) {
-    const socket = new WebSocket(own.agentUrl, 'amp.v1.json');
-    await once(socket, 'open');
-    socket.send(JSON.stringify({ type: 'join', token: own.agentToken, name, resume }));
-    const [{ data }] = await once(socket, 'message');
-    socket.close();
-    await once(socket, 'close');
-    expect(JSON.parse(data)).toMatchObject({ type: 'welcome' });
-    return JSON.parse(data);
+  const welcome = JSON.parse(data);
+  if (welcome.type !== 'welcome') throw new Error(String(data));
+  return welcome;
+}
+
+/** Adds the rows that `count` hosted agents leave when they become dormant. */
+function copyAsDormant(file: string, did: string, count: number): void {
+  const store = openSqliteStore({ file });
+  const model = JSON.parse(store.get(agentsBucket, did) as string);
+  const rows = Array.from({ length: count }).flatMap(() => {
+    const [copy, name] = [encodeDid(randomBytes(32)), `job-${randomUUID()}`];
+    const attachment = { ...model.attachment, agent: copy, sessionKey: copy, name };
+    const saved = { ...model, did: copy, name, attachment, leftAt: Date.now(), isDormant: true };
+    return [
+      { bucket: agentsBucket, key: copy, value: JSON.stringify(saved) },
+      { bucket: keysBucket, key: copy, value: randomBytes(32) },
+      { bucket: 'dormant-names-1', key: name, value: copy },
+    ];
+  });
+  store.commit(rows);
+  store.close();
+}
+
+/** The CPU time of one join, in both nodes of a mesh. */
+async function measureJoins({ nodes }: NodesAsProcesses, count: number, atOnce = 8): Promise<number> {
+  const readTotalMs = () => nodes.reduce((sum, node) => sum + readCpuMs(node), 0);
+  const beforeMs = readTotalMs();
+  expect(await repeat(count, atOnce, () => visit(nodes[0]!))).toEqual({ ok: count });
+  await sleep(1_000);
+  return (readTotalMs() - beforeMs) / count;
+}
+
+test(`a join after ${departedCount} departed agents costs at most 1.5 times as much as in a new mesh`, async () => {
+  const [worn, young] = [nodesAsProcesses(), nodesAsProcesses()];
+  for (const mesh of [worn, young]) onTestFinished(() => mesh.stop());
+  const fresh = await worn.start();
+  const first = await visit(fresh, 'first');
+  await fresh.stop();
+  copyAsDormant(join(worn.folder, 'n0/node.sqlite'), first.did, departedCount - joinedCount);
+  const [own, other] = [await worn.restart(0), await worn.start()];
+
+  for (let count = stepCount; count <= joinedCount; count += stepCount)
+    console.log(`Up to ${count} joins: ${await measureJoins(worn, stepCount, 32)} CPU-ms for each.`);
+
+  expect.soft((await post(own, '/status')).agentCount).toBeGreaterThan(departedCount);
+
+  // The first joins also compile the code. Taking turns evens out the machine's load.
+  await young.startSome(2);
+  await measureJoins(young, 1_500, 32);
+  let [earlyMs, lateMs] = [0, 0];
+  for (let turn = 0; turn < turnCount; turn++) {
+    earlyMs += (await measureJoins(young, 500)) / turnCount;
+    lateMs += (await measureJoins(worn, 500)) / turnCount;
   }
-
-  async function measureCpuMs(count: number): Promise<number> {
-    const beforeMs = readCpuMs(own);
-    expect(await repeat(count, 8, () => visit())).toEqual({ ok: count });
-    await sleep(1_000);
-    return (readCpuMs(own) - beforeMs) / count;
-  }
-
-  const first = await visit('first');
-  // The first joins also compile the code.
-  await measureCpuMs(1_000);
-  const earlyMs = await measureCpuMs(2_000);
-  await measureCpuMs(departedCount - 3_000);
-  const lateMs = await measureCpuMs(2_000);
-  console.log(`A join costs ${earlyMs} CPU-ms at first, and ${lateMs} at last.`);
+  console.log(`A join costs ${earlyMs} CPU-ms in the new mesh, and ${lateMs} in the worn one.`);
   expect.soft(lateMs / earlyMs).toBeLessThanOrEqual(1.5);
 
-  const { did } = await visit('first', first.resume);
+  const { did } = await visit(own, 'first', first.resume);
   expect(did).toBe(first.did);
-  const observer = await mesh.attach(other, 'observer');
+  const observer = await worn.attach(other, 'observer');
   await until(async () => (await observer.listAgents([did])).length === 1);
 });

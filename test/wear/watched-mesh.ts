@@ -9,17 +9,17 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { onTestFailed, onTestFinished } from 'vitest';
-import { bin } from '../harness/command.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import type { Holdings, ProbeOrder } from './probe.ts';
@@ -27,6 +27,8 @@ import type { Holdings, ProbeOrder } from './probe.ts';
 export type Language = 'typescript' | 'python';
 /** How often each outcome has occurred. */
 export type Outcomes = Record<string, number>;
+/** By process. */
+export type Samples = ReadonlyMap<string, Holdings>;
 export type WatchedMesh = ReturnType<typeof createWatchedMesh>;
 export type Machine = Awaited<ReturnType<WatchedMesh['up']>>;
 
@@ -38,10 +40,14 @@ interface Watched {
   inspect?(): Promise<Holdings>;
 }
 
+/** The probe names collections by their source files, so this is never the built command. */
+const bin = join(import.meta.dirname, '../../cli/ampmesh.js');
 /** The timers that a jump has fired have ended by then. */
-const settleMs = 3_000;
+const settleMs = 2_000;
 /** A test that fails prints the end of the services' output. */
-const logLinesMax = 60;
+const logLinesMax = 20;
+/** To find what has grown, compare a process's two snapshots in Chrome's DevTools. */
+const snapshotFolder = process.env.WEAR_SNAPSHOTS;
 
 export function createWatchedMesh(settings: readonly string[] = []) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-wear-'));
@@ -52,7 +58,9 @@ export function createWatchedMesh(settings: readonly string[] = []) {
     PROBE_FOLDER: folder,
   };
   const log: string[] = [];
+  const aheadFile = join(folder, 'ahead-ms');
   let aheadMs = 0;
+  writeFileSync(aheadFile, '0');
   onTestFailed(() => console.log(log.join('\n')));
 
   onTestFinished(() => {
@@ -63,7 +71,7 @@ export function createWatchedMesh(settings: readonly string[] = []) {
 
   function start(program: string, words: readonly string[], home: string, more: object = {}) {
     mkdirSync(home, { recursive: true });
-    const own = { HOME: home, AMPMESH_HOME: join(home, '.ampmesh'), PROBE_AHEAD_MS: String(aheadMs) };
+    const own = { HOME: home, AMPMESH_HOME: join(home, '.ampmesh') };
     const child = spawn(program, words, { cwd: home, env: { ...process.env, ...own, ...probe, ...more } });
     children.push(child);
     return child;
@@ -116,8 +124,18 @@ export function createWatchedMesh(settings: readonly string[] = []) {
         .split('\n')
         .filter((line) => /^\w/.test(line));
       const files = globSync('.ampmesh/**', { cwd: home });
-      return { totals: { series: series.length, files: files.length }, entries: countRows(data) };
+      const entries = countRows(data);
+      const shapes = [
+        ...series.map((line) =>
+          /12D3Koo|did:key/.test(line) ? 'series with an id' : `series ${/^\w+/.exec(line)}`,
+        ),
+        ...files.map((file) => `files in ${dirname(file)}`),
+      ];
+      for (const shape of shapes) entries[shape] = (entries[shape] ?? 0) + 1;
+      return entries;
     }
+    // Some series begin with the first scrape.
+    await (await request('/metrics')).text();
     watch(name, pid, { inspect });
     if (link === undefined) watch('service', service.pid!);
 
@@ -185,23 +203,33 @@ export function createWatchedMesh(settings: readonly string[] = []) {
   async function sample(one: Watched): Promise<Holdings> {
     const [own, beside] = [await one.tell({ op: 'sample' }), await one.inspect?.()];
     const descriptors = readdirSync(`/proc/${one.pid}/fd`).length;
-    return {
-      totals: { ...own.totals, ...beside?.totals, descriptors, children: listChildren(one.pid).length },
-      entries: { ...own.entries, ...beside?.entries },
-    };
+    return { ...own, ...beside, descriptors, children: listChildren(one.pid).length };
   }
+
+  const askAll = async (ask: (one: Watched) => Promise<Holdings>): Promise<Samples> =>
+    new Map(await Promise.all(watched.map(async (one) => [one.name, await ask(one)] as const)));
 
   return {
     folder,
     up,
     startAgent,
     watch,
-    async sampleAll(): Promise<Map<string, Holdings>> {
-      return new Map(await Promise.all(watched.map(async (one) => [one.name, await sample(one)] as const)));
-    },
+    sampleAll: () => askAll(sample),
+    /** Measures each process's memory, after cutting these collections back to their first sizes. The heap takes seconds. */
+    weighAll: (withHeap: boolean, trimmed: readonly string[] = []) =>
+      askAll(async ({ name, tell }) => {
+        const file = join(snapshotFolder ?? folder, `${name}-${aheadMs}.heapsnapshot`);
+        const bytes = await tell({
+          op: 'weigh',
+          trimmed,
+          file: withHeap ? file : undefined,
+        });
+        return existsSync(file) ? { ...bytes, heap: weighSnapshot(file) } : bytes;
+      }),
     /** Lets time pass at once. The service keeps its time, because it would take its node for hung. */
     async age(ms: number): Promise<void> {
       aheadMs += ms;
+      writeFileSync(aheadFile, String(aheadMs));
       await Promise.all(
         watched.filter(({ name }) => name !== 'service').map((one) => one.tell({ op: 'age', ms })),
       );
@@ -250,4 +278,18 @@ function countRows(data: string): Record<string, number> {
     rmSync(copy, { recursive: true });
   }
   return counts;
+}
+
+/** The bytes of a heap without what V8 keeps for running code, which grows with each function that becomes hot. */
+function weighSnapshot(file: string): number {
+  const { snapshot, nodes } = JSON.parse(readFileSync(file, 'utf8'));
+  const fields: string[] = snapshot.meta.node_fields;
+  const types: string[] = snapshot.meta.node_types[0];
+  const isCounted = types.map((type) => !['code', 'object shape', 'hidden', 'native'].includes(type));
+  const [typeAt, sizeAt] = [fields.indexOf('type'), fields.indexOf('self_size')];
+
+  let bytes = 0;
+  for (let at = 0; at < nodes.length; at += fields.length)
+    if (isCounted[nodes[at + typeAt]]) bytes += nodes[at + sizeAt];
+  return bytes;
 }
