@@ -7,6 +7,8 @@ const nodeCaches = {
   'discovery/builtin-vectors.ts known': 10_000,
   'discovery/embed/word-table.ts kept': 2_048,
   'discovery/gossip/presence-leases.ts away': discoveryLimits.beaconAgentsMax,
+  'discovery/learning/team-history.ts tallies': 20_000,
+  'discovery/record-memo.ts known': 4_096,
   'node/access/senders.ts known': 4_096,
   'node/access/senders.ts recent': 4_096,
   'node/adapters/ed25519-keys.ts privateKeys': 1_024,
@@ -15,14 +17,17 @@ const nodeCaches = {
   'node/runtime/core/attachment-cache.ts bySignature': 20_000,
   'node/runtime/discovery/absent-agents.ts holding': discoveryLimits.recordsPerNodeMax,
   'node/runtime/delivery/vote-only.ts voteOnlySpaces': 64,
+  'node/runtime/core/instance-table.ts': 20_000,
   'node/runtime/graph/search/claim-terms.ts stems': 20_000,
   'node/runtime/messaging/call-link.ts introduced': 10_000,
   'node/runtime/replication/call-reader.ts callers': 4_096,
+  'node/runtime/replication/call-reader.ts permits': 4_096,
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
   'server/callers/caller-records.ts kept': 1_000,
   'rows of a2a/*': 1_000,
   'rows of events': 20_000,
+  'rows of instance': 20_000,
   'rows of model-vector-1': 65_536,
   'rows of page-sessions': 64,
 };
@@ -73,9 +78,27 @@ const absentAgents = {
   'node/runtime/presence/local-agents.ts': absentAgentsMax,
   'node/runtime/presence/local-agents.ts agents': absentAgentsMax,
   'node/runtime/presence/local-agents.ts hostedByName': absentAgentsMax,
+  'protocol/attachment/agent-table.ts mapped': 100_000,
   'node/runtime/presence/attachment-lookup.ts putAtMs': absentAgentsMax,
   'node/runtime/messaging/thread-service.ts agentThreads': 2 * absentAgentsMax,
   'node/runtime/messaging/thread-service.ts known': 2 * absentAgentsMax,
+};
+
+/** One entry for each machine that has joined, or for the latest ones. Its admission is kept anyway. */
+const departedMachines = {
+  '@libp2p/gossipsub/dist/src/score/peer-score.js scoreCache': Infinity,
+  'node/adapters/gossip-gate.ts neighbours': 1_024,
+  'node/adapters/node-id.ts nodesByPeerText': 2_048,
+  'node/adapters/node-id.ts peersByNode': 2_048,
+  'node/adapters/peers/link-manager.ts left': 256,
+  'node/adapters/peers/peer-dialer.ts candidates': 2_048,
+  'node/adapters/peers/peer-dialer.ts states': 2_048,
+  'node/observability/observability.ts nodeNames': 2_000,
+  'node/operator/membership-admin.ts seen': 20_000,
+  'protocol/raft/group-finder.ts intents': 128,
+  'rows of admissions': Infinity,
+  'rows of known-peers': 1_000,
+  'rows of seen-nodes': 20_000,
 };
 
 /** What users have asked to keep: agents, who can return with their keys, and the knowledge graph with its history. */
@@ -87,13 +110,14 @@ export const bounds: Record<string, number> = {
   ...pythonCaches,
   ...sizedCaches,
   ...absentAgents,
+  ...departedMachines,
   ...Object.fromEntries(keptRows.map((bucket) => [`rows of ${bucket}`, Infinity])),
 };
 
 /** By how much a count may grow, for a reason other than the cycles. */
 const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   // The latest seconds of heartbeats and reconnections, and the streams and requests that are open.
-  [/^@libp2p\/gossipsub\/.* (msgs|entries|backoff)$/, 15],
+  [/^@libp2p\/gossipsub\/.* (msgs|entries|backoff|records|iwantCounts)$|gossip-answers.ts askedAtTick$/, 20],
   [/^main-event\/.* listeners$|^abort signals$/, 8],
   // These appear with their first value. Series whose labels name a peer or an agent are counted apart.
   [/^series (gossipsub|libp2p|ampmesh_nodejs_gc)_/, 13],

@@ -61,5 +61,6 @@ export const ofNodes: Cycles = {
 export const ofProcesses: Cycles = {
   cli: [1, 1, ok],
   peer: [1, 1, ok],
-  deploy: [1, 1, ok],
 };
+
+export const ofDeployments: Cycles = { deploy: [1, 1, ok] };

@@ -2,7 +2,7 @@
 import { test } from 'vitest';
 import { sentenceModels } from '../../node/adapters/embedders/index.ts';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
-import { ofAgents, ofNodes, ofProcesses, withSignals } from './cycles.ts';
+import { ofAgents, ofDeployments, ofNodes, ofProcesses, withSignals } from './cycles.ts';
 import { playCycles } from './play-cycles.ts';
 
 test('TypeScript agents, and every way into a node', () =>
@@ -10,6 +10,8 @@ test('TypeScript agents, and every way into a node', () =>
     cycles: { ...ofAgents, ...withSignals, ...ofNodes, ...ofProcesses },
     language: 'typescript',
   }));
+
+test('deployments', () => playCycles({ cycles: ofDeployments, language: 'typescript' }));
 
 test('Python agents, with the DHT index and the embedding model', async () => {
   const folder = await fetchModelFiles(sentenceModels.auto, { home: process.env.AMPMESH_HOME! });

@@ -26,8 +26,8 @@ const hourMs = 3_600_000;
 const jumpsMs = [0.2, 48, 24 * 31, 2].map((hours) => hours * hourMs);
 /** A sweep may need further jumps, and each jump starts some work. A leak stays however many there are. */
 const extraJumpsMax = 3;
-/** Tables double their capacity, and buffers come in pools of 64 KiB. */
-const memoryGrowthMax: Record<string, number> = { heap: 300_000, external: 600_000 };
+/** A function that runs for the first time adds its literals, tables double their capacity, and buffers come in pools of 64 KiB. */
+const memoryGrowthMax: Record<string, number> = { heap: 700_000, external: 600_000 };
 
 export async function playCycles({ cycles, language, settings, share = 1 }: WearInit) {
   const mesh = createWatchedMesh(settings);

@@ -13,7 +13,7 @@ export type ProbeOrder =
   | { readonly op: 'sample' }
   /** Cuts these collections back to their sizes in the first sample, which spoils the process. Then measures its memory, and may write a heap snapshot. */
   | { readonly op: 'weigh'; readonly trimmed: readonly string[]; readonly file: string | undefined }
-  | { readonly op: 'age'; readonly ms: number };
+  | { readonly op: 'age'; readonly ms: number; readonly isWallOnly?: boolean };
 
 /** The entries of maps and sets by the file and variable that have created them, and timers by their callback. Or bytes by their kind. */
 export type Holdings = Record<string, number>;
@@ -36,9 +36,10 @@ const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
 
 const folder = process.env.PROBE_FOLDER!;
 let aheadMs = Number(readFileSync(join(folder, 'ahead-ms'), 'utf8'));
+let steadyAheadMs = 0;
 const steadyNow = performance.now.bind(performance);
 const realNow = Date.now;
-performance.now = () => steadyNow() + aheadMs;
+performance.now = () => steadyNow() + steadyAheadMs;
 Date.now = () => realNow() + aheadMs;
 globalThis.Date = new Proxy(Date, {
   construct: (target, args, self) => Reflect.construct(target, args.length > 0 ? args : [Date.now()], self),
@@ -166,7 +167,12 @@ const sumSizes = (collections: readonly Collection[]) => collections.reduce((sum
 async function countEntries(): Promise<Holdings> {
   const living = await listLiving();
   const entries: Record<string, number> = {};
-  entries['abort signals'] = living.filter((one) => one instanceof AbortSignal).length;
+  // Node.js itself can hold these. Other signals go with their owners.
+  entries['abort signals'] = living.filter(
+    (one) =>
+      one instanceof AbortSignal &&
+      Object.getOwnPropertySymbols(one).some(({ description }) => description === 'kTimeout'),
+  ).length;
   for (const { _onTimeout: run } of listTimers(living)) {
     const name = `timer ${String(run).replace(/\s+/g, ' ').slice(0, 80)}`;
     entries[name] = (entries[name] ?? 0) + 1;
@@ -190,8 +196,11 @@ async function trim(names: readonly string[]): Promise<void> {
 }
 
 /** Moves both clocks, and fires each long timer that is due, once. */
-function age(ms: number): Holdings {
+function age(ms: number, isWallOnly = false): Holdings {
   aheadMs += ms;
+  if (isWallOnly) return {};
+
+  steadyAheadMs += ms;
   for (const timer of listLongTimers().filter(({ _idleTimeout: delayMs }) => delayMs <= ms)) {
     const { _onTimeout: run, _timerArgs: args = [] } = timer;
     if (timer._repeat === null) clearTimeout(timer as unknown as NodeJS.Timeout);
@@ -201,7 +210,7 @@ function age(ms: number): Holdings {
 }
 
 async function obey(order: ProbeOrder): Promise<Holdings> {
-  if (order.op === 'age') return age(order.ms);
+  if (order.op === 'age') return age(order.ms, order.isWallOnly);
   if (order.op === 'sample') return countEntries();
 
   await trim(order.trimmed);

@@ -77,13 +77,14 @@ export function createWatchedMesh(settings: readonly string[] = []) {
     return child;
   }
 
+  async function tellProbe(pid: number, order: ProbeOrder): Promise<Holdings> {
+    const socket = connect(join(folder, `${pid}.sock`));
+    socket.write(JSON.stringify(order));
+    return (await json(socket)) as Holdings;
+  }
+
   function watch(name: string, pid: number, more: Partial<Watched> = {}): void {
-    async function tell(order: ProbeOrder): Promise<Holdings> {
-      const socket = connect(join(folder, `${pid}.sock`));
-      socket.write(JSON.stringify(order));
-      return (await json(socket)) as Holdings;
-    }
-    watched.push({ name, pid, tell, ...more });
+    watched.push({ name, pid, tell: (order) => tellProbe(pid, order), ...more });
   }
 
   /** With a link, the machine joins that mesh. */
@@ -226,13 +227,19 @@ export function createWatchedMesh(settings: readonly string[] = []) {
         });
         return existsSync(file) ? { ...bytes, heap: weighSnapshot(file) } : bytes;
       }),
-    /** Lets time pass at once. The service keeps its time, because it would take its node for hung. */
+    /** Lets time pass at once. Only the service's wall clock moves, because it would take its node for hung. */
     async age(ms: number): Promise<void> {
       aheadMs += ms;
       writeFileSync(aheadFile, String(aheadMs));
-      await Promise.all(
-        watched.filter(({ name }) => name !== 'service').map((one) => one.tell({ op: 'age', ms })),
-      );
+      const isWatched = (pid: number) => watched.some((one) => one.pid === pid);
+      const hosts = watched
+        .filter(({ name }) => name === 'service')
+        .flatMap(({ pid }) => listChildren(pid))
+        .filter((pid) => !isWatched(pid) && existsSync(join(folder, `${pid}.sock`)));
+      await Promise.all([
+        ...watched.map(({ name, tell }) => tell({ op: 'age', ms, isWallOnly: name === 'service' })),
+        ...hosts.map((pid) => tellProbe(pid, { op: 'age', ms, isWallOnly: true })),
+      ]);
       await sleep(settleMs);
     },
   };
