@@ -1,9 +1,12 @@
 /** Asks the person who has made a request whether an LLM may make a call, while the approval also waits at the worker's node. */
 import type { ListenerAddress } from '../../protocol/calls/index.ts';
 import { type Agent, makeId } from '../connection/index.ts';
-import type { PersonAnswer } from '../decisions/index.ts';
 import { questionLengthMax } from './listen.ts';
 import { askUp } from './questions.ts';
+
+interface PersonAnswer {
+  readonly verdict: 'approve' | 'deny';
+}
 
 interface ApprovalTerms {
   readonly listener: ListenerAddress;

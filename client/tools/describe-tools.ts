@@ -13,6 +13,16 @@ const readFields = (schema: unknown) => fieldsForm.safeParse(schema).data ?? { p
 const listOutputs = ({ outputSchema }: SharedTool) =>
   Object.keys(readFields(outputSchema).properties).join(', ');
 
+/** A schema without what only costs tokens. The pattern beside a format such as `date` has hundreds of characters. */
+export function trimSchema(schema: SharedTool['inputSchema']): SharedTool['inputSchema'] {
+  const text = JSON.stringify({ ...schema, $schema: undefined }, (_, value) =>
+    typeof value?.format === 'string' && typeof value.pattern === 'string'
+      ? { ...value, pattern: undefined }
+      : value,
+  );
+  return JSON.parse(text);
+}
+
 /** Search results for an LLM, with all that it needs for a call. */
 export function describeFoundTools(tools: readonly FoundTool[]): string {
   const described = tools.map((tool) => {
@@ -21,7 +31,7 @@ export function describeFoundTools(tools: readonly FoundTool[]): string {
     const outputs = listOutputs(tool);
     return [
       `${id}${marks}: ${oneLine(description, 2_000)}`,
-      `arguments: ${JSON.stringify({ ...inputSchema, $schema: undefined })}`,
+      `arguments: ${JSON.stringify(trimSchema(inputSchema))}`,
       ...(outputs === '' ? [] : [`returns: ${oneLine(outputs, 400)}`]),
       ...(alsoAt.length === 0 ? [] : [`also on the servers: ${alsoAt.slice(0, otherServersMax).join(', ')}`]),
     ].join('\n');

@@ -7,7 +7,7 @@
  * const result = await callTool(agent, tool.id, { title: 'The printer is down' });
  */
 export { type CallToolInit, callServer, callTool, requireServerOf } from './call-tool.ts';
-export { describeFoundTools, describeToolCommand, summariseTool } from './describe-tools.ts';
+export { describeFoundTools, describeToolCommand, summariseTool, trimSchema } from './describe-tools.ts';
 export {
   type FindToolsInit,
   type FoundTool,

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import * as z from 'zod';
 import type { AgentTool } from '../../apps/llm/agent/tools/tool.ts';
 import { type AskInit, ask } from '../../client.ts';
+import { listInstructions } from '../../protocol/attention/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { testMesh } from '../../testing/index.ts';
 import { type CatalogueSkill, defineCatalogue, type LabelledRequest, readCatalogue } from './catalogue.ts';
@@ -42,7 +43,14 @@ test.runIf(folder !== undefined).for([
     await mesh.sleep(30_000);
 
     async function measure(label: string, all: readonly LabelledRequest[], init: Partial<AskInit> = {}) {
-      const sum = { requests: all.length, allRan: 0, complete: 0, falselyComplete: 0, withoutLlm: 0 };
+      const sum = {
+        requests: all.length,
+        allRan: 0,
+        complete: 0,
+        falselyComplete: 0,
+        ofOneClause: 0,
+        withoutLlm: 0,
+      };
       script.tokenCount = 0;
 
       for (const { query, skills: needed } of all) {
@@ -58,6 +66,9 @@ test.runIf(folder !== undefined).for([
         sum.allRan += Number(undone.length === 0);
         sum.complete += Number(end === 'complete');
         sum.falselyComplete += Number(end === 'complete' && undone.length > 0);
+        sum.ofOneClause += Number(
+          end === 'complete' && undone.length > 0 && listInstructions(query).length < 2,
+        );
         sum.withoutLlm += Number(script.prompts.length === 0);
         if (split === 'dev' && undone.length > 0)
           console.log(

@@ -55,7 +55,8 @@ export function scriptModel(script: Script): Model {
     const wanted = script.steps.flatMap(({ skill, input, isSkipped }, at): ToolCall[] => {
       const given = input?.(results) ?? {};
       const id = findId(`${prompt}\n${results}`, skill);
-      if (has(skill)) return [{ id: `call-${at}`, name: skill, input: given }];
+      const own = tools.find(({ name, description }) => name === skill || findId(description, skill));
+      if (own !== undefined && !isSkipped) return [{ id: `call-${at}`, name: own.name, input: given }];
       if (isSkipped || !has('call_tool')) return [];
       if (id === undefined)
         return [{ id: `search-${at}`, name: 'search_tools', input: { query: toWords(skill) } }];

@@ -55,6 +55,7 @@ test.runIf(data !== undefined)('skills change neither the answers from sources, 
     const { text, tool } = answerFromSources(shown as Parameters<typeof answerFromSources>[0]);
     return {
       text,
+      tokenCount: 0,
       ...(tool && { calls: [{ id: 'c', name: tool.name, input: JSON.parse(tool.arguments) }] }),
     };
   };
@@ -91,7 +92,7 @@ test.runIf(data !== undefined)('skills change neither the answers from sources, 
     defineCatalogue(skills, 61, () => undefined),
     { connect, stateKey: await createAgentKey() },
   );
-  onTestFinished(() => started.stop());
+  onTestFinished(async () => void (await Promise.all(started.map((one) => one.stop()))));
   const after = await measureAll('with skills');
 
   for (const [at, { results, rightCount, tokenCount: count }] of after.entries()) {

@@ -13,9 +13,11 @@ import { matchSteps, type StepState } from '../../../../protocol/job/steps.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { nameApart } from '../assemble-agent-loop.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { type Block, countTokens } from '../prompt.ts';
-import { canAllCallTools, listServersInScope, readCredential } from '../tools/mesh-tools.ts';
+import { canAllCallTools, listServersInScope, openFoundTools, readCredential } from '../tools/mesh-tools.ts';
+import type { AgentTool } from '../tools/tool.ts';
 import { missingRule } from './control-lines.ts';
 import { type Member, teamOf } from './member.ts';
 
@@ -132,29 +134,47 @@ export function listMissing(member: Member, { missing, steps = [] }: TeamPlan): 
   return Promise.all(open.map(async (text) => toGap(text, await explain(text))));
 }
 
-/** The steps with the arguments of their tools. For a step without a tool, the results of a search. */
-export async function describeSteps(member: Member, { steps = [] }: TeamPlan): Promise<readonly Block[]> {
-  const shown = await listFittingSkills(member);
-  if (steps.length === 0) return shown.length === 0 ? [] : [missingRule];
+export interface StepMaterial {
+  readonly blocks: readonly Block[];
+  readonly tools: readonly AgentTool[];
+}
 
-  const problems: string[] = [];
-  const found = steps.map(async ({ text, tool }) => {
-    const planned = shown.find(({ id }) => id === tool);
-    return planned ?? search(member, [text], { onProblem: (one) => problems.push(one) });
-  });
-  const tools = new Map((await Promise.all(found)).flat().map((tool) => [tool.id, tool]));
-  const lines = steps.map(({ text, tool = 'no tool is chosen yet' }, at) => `${at + 1}. ${text} (${tool})`);
+/** The steps, and their skills as tools. For a step without one, the results of a search, which `call_tool` can call. */
+export async function prepareSteps(member: Member, { steps = [] }: TeamPlan): Promise<StepMaterial> {
+  const shown = await listFittingSkills(member);
+  if (steps.length === 0) return { blocks: shown.length === 0 ? [] : [missingRule], tools: [] };
+
+  const planned = shown.filter(({ id }) => steps.some(({ tool }) => tool === id));
+  const tools = nameApart(await openFoundTools(member.job.agent, member.init.sharedToolsScope, planned));
+  const nameOf = (tool: string | undefined) => tools[planned.findIndex(({ id }) => id === tool)]?.name;
+  const lines = steps.map(
+    ({ text, tool }, at) => `${at + 1}. ${text} (${nameOf(tool) ?? tool ?? 'no tool yet'})`,
+  );
+
+  const problems = new Set<string>();
+  const open = steps.filter(({ tool }) => nameOf(tool) === undefined);
+  const found = await Promise.all(
+    open.map(({ text }) => search(member, [text], { onProblem: (one) => problems.add(one) })),
+  );
+  const further = [...new Map(found.flat().map((tool) => [tool.id, tool])).values()];
 
   const rules = [
-    'Do each step with call_tool, and pass the values that one returns on to the next. Make up no argument and no result. search_tools finds further tools.',
-    'If you do a step with another tool than the one beside it, give the call that step’s number as "step". Use no tool that does something else than the step asks.',
+    'Do each step by calling its tool, and pass the values that one returns on to the next. Make up no argument and no result. For a value that you lack, find a tool with search_tools.',
+    'To do a step that has no tool yet, or with another tool, use call_tool with that step’s number as "step". Use no tool that does something else than the step asks.',
     `Then answer the user from the results. ${missingRule}`,
   ];
-  return [
-    { label: 'your steps', text: lines.join('\n') },
-    { label: 'tools', text: [describeFoundTools([...tools.values()]), ...new Set(problems)].join('\n') },
-    rules.join('\n'),
-  ];
+  const searched = {
+    label: 'tools for call_tool',
+    text: [describeFoundTools(further), ...problems].join('\n'),
+  };
+  return {
+    blocks: [
+      { label: 'your steps', text: lines.join('\n') },
+      ...(open.length === 0 ? [] : [searched]),
+      rules.join('\n'),
+    ],
+    tools,
+  };
 }
 
 /** One gap for each planned step that no call has served. */

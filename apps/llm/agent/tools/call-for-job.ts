@@ -21,7 +21,7 @@ interface WantedCall {
   readonly id: string;
   readonly input: Readonly<Record<string, unknown>>;
   /** The number of a planned step, from 1. */
-  readonly step: number | undefined;
+  readonly step?: number | undefined;
   readonly credential: Credential | undefined;
 }
 
