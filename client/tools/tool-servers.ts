@@ -143,12 +143,15 @@ async function findByName(agent: Agent, wanted: string): Promise<ToolServer | un
   const name = withoutDid(wanted);
   if (name === '' || name.length > limits.nameLengthMax) return undefined;
 
-  const { items } = await agent.query('agents', undefined, { agents: [], name });
+  const [{ items }, { explain }] = await Promise.all([
+    agent.query('agents', undefined, { agents: [], name }),
+    agent.query('agents', undefined, { agents: [] }),
+  ]);
+  // With the DHT, a node does not know the capabilities of other nodes' agents.
+  const mayServe = ({ capabilities, isHere }: AttachedAgent) =>
+    capabilities.includes(serverRecord.text) || (!isHere && explain?.knowsAll === false);
   const fitting = (items as readonly AttachedAgent[]).filter(
-    (one) =>
-      one.isOnline &&
-      one.capabilities.includes(serverRecord.text) &&
-      [nameOf(one), withDid(nameOf(one), one.did)].includes(wanted),
+    (one) => one.isOnline && mayServe(one) && [nameOf(one), withDid(nameOf(one), one.did)].includes(wanted),
   );
   if (new Set(fitting.map(({ did, identity }) => identity ?? did)).size !== 1) return undefined;
   return { did: fitting[0]!.did, name: wanted, isOpen: true, instances: fitting.map(({ did }) => did) };

@@ -1,6 +1,6 @@
 /** The search for tools, and requests in plain words, among many agents. */
 import { expect, test, vi } from 'vitest';
-import { describeFoundTools, matchTools } from '../../client/tools/index.ts';
+import { describeFoundTools, matchTools, recallToolServers } from '../../client/tools/index.ts';
 import { callTool, searchTools } from '../../client.ts';
 import { both, inTravelMesh, list, taxi } from './travel.ts';
 
@@ -80,6 +80,21 @@ test('a server that the list lacks is found and called', () =>
     await callTool(agent, tool!.id, { id: '7:00' });
     expect(names()).toEqual(['taxi_booking']);
   }));
+
+test('with the DHT, a call reaches the servers that the list lacks', () =>
+  inTravelMesh(
+    async ({ mesh, ran, meters }) => {
+      await mesh.start(...meters(130));
+      const { agent } = mesh.user;
+      const listed = new Set((await recallToolServers(agent)).map(({ name }) => name));
+      const unlisted = Array.from({ length: 130 }, (_, at) => at).filter((at) => !listed.has(`meter-${at}`));
+
+      expect(unlisted).not.toEqual([]);
+      for (const at of unlisted) await callTool(agent, `meter-${at}/meter_${at}`, { id: 'today' });
+      expect(ran).toHaveLength(unlisted.length);
+    },
+    { nodes: 8, index: 'dht' },
+  ));
 
 test('among 100 agents and with a slow LLM, each skill runs once', () =>
   inTravelMesh(async ({ mesh, script, ran, taxis, guide, meters, lead, ask }) => {

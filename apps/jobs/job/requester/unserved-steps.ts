@@ -46,7 +46,14 @@ export async function findUnservedSteps(
     agent.discover(steps, { limit: hitsMax, similarityMin: fitMin, needs: filter }),
   ]);
   const withSkills = new Set(offered.flatMap(({ hits }) => hits.map((hit) => hit.agent)));
-  if (!among.every((did) => withSkills.has(did))) return [];
+  // The DHT returns only the skills that are near the words of a search.
+  const checks = offers.map(async ({ agent: did, offer, name }) => {
+    if (withSkills.has(did)) return true;
+    const lastCapability = oneLine(offer.split('; ').at(-1) || name, 500);
+    const [own] = await discoverAll(agent, [lastCapability], { similarityMin: 0, among: [did], filter });
+    return own !== undefined && own.hits.length > 0;
+  });
+  if ((await Promise.all(checks)).includes(false)) return [];
 
   const unserved = nearest.map(async ({ skill: step, hits }) => {
     const typed = hits.filter(({ record }) => isTypedRecord(record));
