@@ -52,7 +52,9 @@ test.each([
   'endurance',
   'field_names',
   'handler_ends',
+  'private_texts',
   'recovery',
+  'spans',
   'thinking',
   'topic_gaps',
 ])('pytest passes test_%s.py', (name) => runPytest(`test_${name}.py`));

@@ -94,6 +94,8 @@ export function createPartRunner(agent: Agent) {
         skills: [label],
         form: (wanted) => formNested(seat, wanted),
         get space() {
+          // The posts of other agents do not say whether they are private.
+          call.consent?.withdraw();
           return join().space;
         },
       };
