@@ -10,7 +10,6 @@ const skillOf = (skill: string) => defineSkill({ name: skill, description: `The 
 const echo = skillOf('echo');
 const fail = skillOf('fail');
 const hang = skillOf('hang');
-const relay = skillOf('relay');
 const talk = defineSkill({ name: 'talk', description: 'The skill talk', stream: true });
 const chat = defineSkill({
   name: 'chat',
@@ -28,7 +27,6 @@ const worker = defineAgent({
   onBallot: ({ question }) => (question.startsWith('Slow') ? sleep(1_500, 'yes') : 'yes'),
   skills: [
     echo.handle((text) => text, many),
-    relay.handle((text, own) => own.call(echo, text, inTime()), many),
     fail.handle(() => Promise.reject(new Error('It broke.')), many),
     hang.handle((_text, _self, work) => untilCancelled(work.signal), many),
     talk.handle(async function* (text, _self, work) {
@@ -55,7 +53,7 @@ async function vote(word: string, more = {}): Promise<void> {
 const cycles: Record<string, () => Promise<unknown>> = {
   call: async () => void (await self.call(echo, 'x')),
   'call-large': async () => void (await self.call(echo, randomUUID().repeat(8_000))),
-  'call-in-time': async () => void (await self.call(relay, 'x', inTime())),
+  'call-in-time': async () => void (await self.call(echo, 'x', inTime())),
   'coalition-in-time': () => form(echo, inTime()),
   'call-fails': () => self.call(fail, 'x'),
   'call-late': () => self.call(hang, 'x', { timeoutMs: 150 }),

@@ -1,4 +1,5 @@
 /** Plays N life cycles and then 3N more, lets each round expire, and compares what the processes hold. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '../harness/nodes.ts';
 import { bounds, findLimit } from './bounds.ts';
@@ -26,7 +27,9 @@ const hourMs = 3_600_000;
 const jumpsMs = [0.2, 48, 24 * 31, 2].map((hours) => hours * hourMs);
 /** A sweep may need further jumps, and each jump starts some work. A leak stays however many there are. */
 const extraJumpsMax = 3;
-/** A function that runs for the first time adds its literals, tables double their capacity, and buffers come in pools of 64 KiB. */
+/** Each jump starts DHT requests, whose timers run in real time. */
+const requestMsMax = 25_000;
+/** Zod compiles the schemas that become hot, tables double their capacity, and buffers come in pools of 64 KiB. */
 const memoryGrowthMax: Record<string, number> = { heap: 700_000, external: 600_000 };
 
 export async function playCycles({ cycles, language, settings, share = 1 }: WearInit) {
@@ -59,9 +62,14 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
     return mesh.sampleAll();
   }
 
+  async function weigh(trimmed?: readonly string[]): Promise<Samples> {
+    const withHeap = share === 1;
+    if (withHeap) await sleep(requestMsMax);
+    return mesh.weighAll(withHeap, trimmed);
+  }
+
   const before = await playRound(1);
-  const withHeap = share === 1;
-  const bytesBefore = await mesh.weighAll(withHeap);
+  const bytesBefore = await weigh();
   let leaks = findLeaks(before, await playRound(3));
   for (let at = 0; at < extraJumpsMax && leaks.size > 0; at++) {
     if (process.env.V) console.log([...leaks].join('\n'), '\n');
@@ -72,7 +80,7 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
   expect.soft(Object.fromEntries(leaks)).toEqual({});
 
   // With its bounded collections cut back to their earlier sizes, each process must have its earlier memory.
-  for (const [name, bytes] of await mesh.weighAll(withHeap, Object.keys(bounds)))
+  for (const [name, bytes] of await weigh(Object.keys(bounds)))
     for (const [kind, size] of Object.entries(bytes)) {
       const growth = size - bytesBefore.get(name)![kind]!;
       console.log(`The ${kind} memory of ${name} grew by ${growth} bytes.`);

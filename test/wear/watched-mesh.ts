@@ -220,6 +220,7 @@ export function createWatchedMesh(settings: readonly string[] = []) {
     weighAll: (withHeap: boolean, trimmed: readonly string[] = []) =>
       askAll(async ({ name, tell }) => {
         const file = join(snapshotFolder ?? folder, `${name}-${aheadMs}.heapsnapshot`);
+        rmSync(file, { force: true });
         const bytes = await tell({
           op: 'weigh',
           trimmed,
