@@ -25,6 +25,8 @@ const nodeCaches = {
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
   'server/callers/caller-records.ts kept': 1_000,
+  // One for each second of the web UI's window.
+  'server/web-api/traffic.ts counts': 2 * 120 + 2,
   'rows of a2a/*': 1_000,
   'rows of events': 20_000,
   'rows of instance': 20_000,
