@@ -4,7 +4,7 @@ import { callLimits } from '../../protocol/calls/index.ts';
 
 /** By the file and variable that create a cache: the most entries that it holds. Its file names that limit. */
 const nodeCaches = {
-  'discovery/builtin-vectors.ts known': 10_000,
+  'discovery/builtin-vectors.ts known': 256 + 2_000,
   'discovery/embed/word-table.ts kept': 2_048,
   'discovery/gossip/presence-leases.ts away': discoveryLimits.beaconAgentsMax,
   'discovery/learning/team-history.ts tallies': 20_000,
@@ -25,6 +25,8 @@ const nodeCaches = {
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
   'server/callers/caller-records.ts kept': 1_000,
+  // One for each second of the web UI's window.
+  'server/web-api/traffic.ts counts': 2 * 120 + 2,
   'rows of a2a/*': 1_000,
   'rows of events': 20_000,
   'rows of instance': 20_000,
