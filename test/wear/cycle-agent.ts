@@ -54,6 +54,9 @@ const cycles: Record<string, () => Promise<unknown>> = {
   call: async () => void (await self.call(echo, 'x')),
   'call-large': async () => void (await self.call(echo, randomUUID().repeat(8_000))),
   'call-in-time': async () => void (await self.call(echo, 'x', inTime())),
+  async 'stream-in-time'() {
+    for await (const _ of self.stream(talk, 'x', inTime())) break;
+  },
   'coalition-in-time': () => form(echo, inTime()),
   'call-fails': () => self.call(fail, 'x'),
   'call-late': () => self.call(hang, 'x', { timeoutMs: 150 }),

@@ -30,6 +30,7 @@ export const ofAgents: Cycles = {
 /** With an `AbortSignal.timeout` that does not fire in time, which only TypeScript has. */
 export const withSignals: Cycles = {
   'call-in-time': [30, 16, ok],
+  'stream-in-time': [30, 16, ok],
   'coalition-in-time': [20, 8, ok],
 };
 
