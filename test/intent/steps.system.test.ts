@@ -133,6 +133,16 @@ test.for([
   }),
 );
 
+test('only a lead decides between a text skill and a typed one that fit alike', () =>
+  inTravelMesh(async ({ mesh, names, typed, guide, lead, ask }) => {
+    await mesh.start(guide(), typed('stored', 'packing_lists', 'Writes a packing list'));
+    const query = 'Write a packing list for Lisbon, and write a packing list for Graz';
+    expect([(await ask(query)).end, names()]).toEqual(['complete', ['packing_list']]);
+
+    await lead([{ skill: 'packing_lists', input: () => ({ id: 'Graz' }) }]);
+    expect([(await ask(query)).end, names()]).toEqual(['complete', ['packing_list', 'packing_lists']]);
+  }));
+
 test('a text skill answers beside a typed one with nearly its description', () =>
   inTravelMesh(async ({ mesh, names, typed, plain, ask }) => {
     await mesh.start(

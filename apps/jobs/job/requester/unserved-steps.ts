@@ -17,10 +17,12 @@ import type { AskInit } from './ask-types.ts';
 export interface UnservedStep {
   readonly step: string;
   readonly tool: SharedTool;
+  /** A text skill fits about as well. A lead can decide between them, and without one the text skill counts. */
+  readonly isDoubtful?: boolean;
 }
 
-/** A typed skill must fit this much better than every skill that has offered. */
-const betterFactor = 1.1;
+/** How well a typed skill fits a step, relative to the best skill that has offered: as its rival, or clearly better. */
+const fitFactors = { rival: 0.9, clear: 1.1 } as const;
 const hitsMax = 5;
 const replyMs = 2_000;
 
@@ -60,7 +62,9 @@ export async function findUnservedSteps(
     const served = (offered.find(({ skill }) => skill === step)?.hits ?? [])
       .filter((hit) => !typed.some((one) => one.agent === hit.agent && one.capability === hit.capability))
       .map(({ factors }) => factors.similarity);
-    const better = typed.filter(({ factors }) => factors.similarity > betterFactor * Math.max(0, ...served));
+    const fitsBy = (factor: number) =>
+      typed.filter(({ factors }) => factors.similarity > factor * Math.max(0, ...served));
+    const better = fitsBy(fitFactors.rival);
     if (better.length === 0) return [];
 
     // A skill that is hidden from LLMs, or from this requester, is not among the tools.
@@ -71,7 +75,8 @@ export async function findUnservedSteps(
       replyMs,
     });
     const tool = tools.find(({ name }) => better.some(({ capability }) => capability === name));
-    return tool === undefined ? [] : { step, tool };
+    const isDoubtful = !fitsBy(fitFactors.clear).some(({ capability }) => capability === tool?.name);
+    return tool === undefined ? [] : { step, tool, isDoubtful };
   });
   return (await Promise.all(unserved)).flat();
 }
@@ -89,9 +94,10 @@ export async function findFittingSkills(
   return (await Promise.all(found)).flat();
 }
 
-/** One sentence for each skill. */
+/** One sentence for each skill that clearly fits. */
 export function describeUnserved(steps: readonly UnservedStep[]): readonly string[] {
-  return [...Map.groupBy(steps, ({ tool }) => tool.id).values()].map(([first]) => {
+  const clear = steps.filter(({ isDoubtful }) => isDoubtful !== true);
+  return [...Map.groupBy(clear, ({ tool }) => tool.id).values()].map(([first]) => {
     const { step, tool } = first!;
     return `${tool.id} may fit "${oneLine(step, 80)}", but only an LLM that calls tools can choose it for you. To call it yourself: ${describeToolCommand(tool)}`;
   });
