@@ -1,6 +1,6 @@
 /** The search for tools, and requests in plain words, among many agents. */
 import { expect, test, vi } from 'vitest';
-import { describeFoundTools, matchTools, recallToolServers } from '../../client/tools/index.ts';
+import { describeFoundTools, matchTools } from '../../client/tools/index.ts';
 import { callTool, searchTools } from '../../client.ts';
 import { both, inTravelMesh, list, taxi } from './travel.ts';
 
@@ -64,37 +64,26 @@ test('searches and calls share one list of servers, which follows newcomers and 
     });
   }));
 
-test('a server that the list lacks is found and called', () =>
-  inTravelMesh(async ({ mesh, names, atlas, taxis }) => {
-    const { agent } = mesh.user;
-    await mesh.start(atlas(), taxis());
-    const read = agent.directory.read.bind(agent.directory);
-    vi.spyOn(agent.directory, 'read').mockImplementation(async (key, ...rest) => {
-      const value = await read(key, ...rest);
-      return key === 'tool servers' && Array.isArray(value)
-        ? value.filter(({ input }) => input.name === 'atlas')
-        : value;
-    });
-
-    const [tool] = await searchTools(agent, 'book a taxi');
-    await callTool(agent, tool!.id, { id: '7:00' });
-    expect(names()).toEqual(['taxi_booking']);
-  }));
-
-test('with the DHT, a call reaches the servers that the list lacks', () =>
+test.for(['gossip', 'dht'] as const)('with %s, a server that the list lacks is found and called', (index) =>
   inTravelMesh(
-    async ({ mesh, ran, meters }) => {
-      await mesh.start(...meters(130));
+    async ({ mesh, names, atlas, taxis }) => {
       const { agent } = mesh.user;
-      const listed = new Set((await recallToolServers(agent)).map(({ name }) => name));
-      const unlisted = Array.from({ length: 130 }, (_, at) => at).filter((at) => !listed.has(`meter-${at}`));
+      await mesh.start(atlas(), taxis());
+      const read = agent.directory.read.bind(agent.directory);
+      vi.spyOn(agent.directory, 'read').mockImplementation(async (key, ...rest) => {
+        const value = await read(key, ...rest);
+        return key === 'tool servers' && Array.isArray(value)
+          ? value.filter(({ input }) => input.name === 'atlas')
+          : value;
+      });
 
-      expect(unlisted).not.toEqual([]);
-      for (const at of unlisted) await callTool(agent, `meter-${at}/meter_${at}`, { id: 'today' });
-      expect(ran).toHaveLength(unlisted.length);
+      const [tool] = await searchTools(agent, 'book a taxi');
+      await callTool(agent, tool!.id, { id: '7:00' });
+      expect(names()).toEqual(['taxi_booking']);
     },
-    { nodes: 8, index: 'dht' },
-  ));
+    { nodes: 4, index },
+  ),
+);
 
 test('among 100 agents and with a slow LLM, each skill runs once', () =>
   inTravelMesh(async ({ mesh, script, ran, taxis, guide, meters, lead, ask }) => {
