@@ -84,6 +84,7 @@ export function addSharingCommands(program: Command): void {
     .option('--timeout <time>', 'deadline for a skill (default: 60s, not counting long waits)')
     .option('--environment <name>', 'environment of the skill, such as staging')
     .option('--user <id>', 'the end user, for a skill with usersFrom')
+    .option('--show-texts', 'let OpenTelemetry spans hold the inputs, prompts and outputs of this call')
     .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
     .summary('call a shared tool or a skill')
     .addHelpText(
@@ -239,10 +240,10 @@ async function call(id: string, text: string | undefined, flags: SkillFlags): Pr
   const reason = flags.key === undefined ? 'The call was cancelled.' : 'The command was interrupted.';
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
 
-  const { key, delay, idempotencyKey, detach, timeout, environment, user } = flags;
+  const { key, delay, idempotencyKey, detach, timeout, environment, user, showTexts } = flags;
   if (
     !id.includes('/') ||
-    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user) !== undefined
+    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
   )
     return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
 

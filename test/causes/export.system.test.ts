@@ -123,7 +123,10 @@ test('a request across two nodes and both languages is one tree, whose tokens ad
   const spans = inTrace(traceId);
   expect(new Set(spans.map((span) => pathOf(spans, span)[0]))).toEqual(new Set(['invoke_agent desk quote']));
   expect(bills).toMatchObject([{ calls: 7, tokens: sumTokens(spans) }]);
-  expect(listHolders(spans, 'You price in euros.')).toHaveLength(2);
+  expect(listHolders(spans, 'You price in euros.')).toEqual(['chat scripted', 'chat scripted']);
+  expect(spans.filter(({ attributes }) => Number(attributes['gen_ai.usage.output_tokens']) > 0)).toHaveLength(
+    7,
+  );
 });
 
 test('the Agents page, the metrics and the timeline show each agent’s cost and declined bid', async () => {

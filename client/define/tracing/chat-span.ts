@@ -54,7 +54,10 @@ export function openChatSpan(
 
 export function noteChatResult(span: Span, result: ChatResult): void {
   const { model, tokens, outputTokens, cost, text, toolCalls = [], isCutOff } = result;
+  // A call may leave the choice to its node.
+  if (model !== undefined) span.rename(`chat ${model}`);
   span.set({
+    'gen_ai.request.model': model,
     'gen_ai.response.model': model,
     // The bill has the sum, which the two must add up to.
     'gen_ai.usage.input_tokens': tokens && tokens - (outputTokens ?? 0),

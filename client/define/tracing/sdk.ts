@@ -17,6 +17,7 @@ export interface SdkSpan {
   spanContext(): SpanContext;
   isRecording(): boolean;
   setAttributes(attributes: Attributes): unknown;
+  updateName(name: string): unknown;
   setStatus(status: { code: number; message?: string }): unknown;
   addEvent(name: string, attributes: Attributes): unknown;
   end(): void;

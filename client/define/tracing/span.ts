@@ -66,6 +66,10 @@ export class Span {
     if (this.#span.isRecording()) this.#span.setAttributes(attributes);
   }
 
+  rename(name: string): void {
+    if (this.#span.isRecording()) this.#span.updateName(name);
+  }
+
   /** Writes the texts if both the process and the request consent now. */
   show(texts: Texts): void {
     if (!this.showsTexts) return;

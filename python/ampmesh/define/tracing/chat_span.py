@@ -44,7 +44,9 @@ def open_chat_span(request: ChatRequest, consent: TextConsent | None) -> NoSpan:
 
 
 def note_chat_usage(span: NoSpan, model: str, used: Message, output_tokens: int | None) -> None:
-    attributes = {"gen_ai.response.model": model, "ampmesh.cost": used.get("cost")}
+    # A call may leave the choice to its node.
+    span.rename(f"chat {model}")
+    attributes = {"gen_ai.request.model": model, "gen_ai.response.model": model, "ampmesh.cost": used.get("cost")}
     if tokens := used.get("tokens"):
         # The bill has the sum, which the two must add up to.
         attributes["gen_ai.usage.input_tokens"] = tokens - (output_tokens or 0)

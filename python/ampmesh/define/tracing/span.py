@@ -47,6 +47,9 @@ class NoSpan:
     def set(self, attributes: Attributes) -> None:
         """They must hold no text of a user."""
 
+    def rename(self, name: str) -> None:
+        """It must hold no text of a user either."""
+
     def show(self, texts: Mapping[str, Any]) -> None:
         """Writes inputs, outputs or prompts, if both the process and the request consent now."""
 
@@ -84,6 +87,10 @@ class Span(NoSpan):
     def set(self, attributes: Attributes) -> None:
         if self._span.is_recording():
             self._span.set_attributes(_without_none(attributes))
+
+    def rename(self, name: str) -> None:
+        if self._span.is_recording():
+            self._span.update_name(name)
 
     def show(self, texts: Mapping[str, Any]) -> None:
         if self.shows_texts():
