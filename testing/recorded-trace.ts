@@ -1,8 +1,13 @@
 /** A request's exported spans as a recording, from which a test answers LLM calls. `python/ampmesh/testing/recorded_trace.py` does the same. */
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { fail, type Skill, type SkillHandler, type StartAgentsInit } from '../client/define/index.ts';
-import type { Given } from '../client/define/schema.ts';
+import {
+  fail,
+  type Given,
+  type Skill,
+  type SkillHandler,
+  type StartAgentsInit,
+} from '../client/define/index.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { type ExportedSpan, readSpans } from './read-spans.ts';
 

@@ -146,7 +146,7 @@ test('a declined bid is marked', async () => {
 });
 
 test.each([
-  ['no instrumentation', undefined, ['invoke_agent clerk explain', 'framework', 'chat scripted']],
+  ['no instrumentation', {}, ['invoke_agent clerk explain', 'framework', 'chat scripted']],
   [
     'its own span of the call',
     { 'gen_ai.usage.input_tokens': 1_000 },
@@ -154,7 +154,7 @@ test.each([
   ],
 ])(
   'a framework with %s is a child of its handler, and its tokens count once',
-  async (_, attributes = {}, path) => {
+  async (_, attributes, path) => {
     const explain = defineSkill({ name: 'explain', description: 'Explains', readOnly: true });
     const handler = explain.handle((content, self) =>
       trace.getTracer('a framework').startActiveSpan('framework', { attributes }, async (span) => {
