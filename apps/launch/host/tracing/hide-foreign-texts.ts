@@ -1,7 +1,7 @@
 /** Applies a request's consent to the spans of frameworks, most of which record prompts by default. */
 import type { Attributes, Context } from '@opentelemetry/api';
 import type { ReadableSpan, SpanProcessor } from '@opentelemetry/sdk-trace';
-import { textsKey } from '../../../../client/define/index.ts';
+import { textsKey } from '../../../../client/internal.ts';
 
 /** The attributes of the common conventions whose texts are names. `export_spans.py` has the same list. */
 const nameForm =
