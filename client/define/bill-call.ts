@@ -27,7 +27,7 @@ export async function billCall(
       own.account.addUnknown(agent.name);
 
     const run = async () => {
-      const address = isLasting ? await own.lastingTracestate() : own.account.tracestate;
+      const address = isLasting ? await own.lastingTracestate(true) : own.account.tracestate;
       return route({ ...request, traceparent, tracestate: address }, { ...options, keepsAccount: !!budget });
     };
     const [end] = await Promise.allSettled([run()]);

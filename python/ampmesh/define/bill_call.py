@@ -36,7 +36,9 @@ class CallBill:
                 # The keepers hold a call with a key. Any other call has ended with its attempt, at an unknown cost.
                 if journal and not has_key and journal.attempt.claimed["fencing"] > 1:
                     account.unreported.add(self._name)
-                tracestate = await self._accounts.lasting_tracestate(account) if has_key else account.tracestate
+                tracestate = account.tracestate
+                if has_key:
+                    tracestate = await self._accounts.lasting_tracestate(account, records)
                 head = {**request.head, "tracestate": tracestate}
                 output = await route(
                     replace(request, head=head, traceparent=request.traceparent or start_span(None)[0])
@@ -48,6 +50,9 @@ class CallBill:
             raise
         finally:
             self._usage = account and account.usage or Usage(0, 0, 0, [])
+            # The call goes on, and the next attempt gets the whole bill.
+            if has_key and journal and journal.will_resume:
+                self._usage = replace(self._usage, unknown=sorted({*self._usage.unknown, self._name}))
         return {**output, "usage": asdict(self._usage)}
 
     async def report(self, sending: Awaitable[Message], on_usage: Callable[[Usage], object] | None) -> Message:

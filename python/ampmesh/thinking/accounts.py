@@ -75,13 +75,18 @@ class Accounts:
         while len(self._closed) > ENDED_MAX:
             del self._closed[next(iter(self._closed))]
 
-    async def lasting_tracestate(self, account: Account) -> str:
-        """For a call with a key, which continues when its requester moves."""
+    async def lasting_tracestate(self, account: Account, records: InnerRecords | None = None) -> str:
+        """For a call with a key, which continues when its requester moves.
+
+        With `records`, the bill says if the run has moved to another agent. A resumed coalition always says so.
+        """
         if account.lasting_id is None:
             return account.tracestate
 
         listed = await list_agents(self._connection, [self._connection.did])
         heir = heir_of(listed[0] if listed else {"name": self._connection.name})
+        if records is not None and await _has_changed_agent(records, heir):
+            account.unreported.add(self._connection.name)
         return write_account(replace(account.address, id=account.lasting_id, heir=heir), account.tracestate)
 
     async def answer(self, report: Message) -> str:
@@ -118,6 +123,14 @@ def find_share(budget: Mapping[str, Any]) -> dict[str, float]:
     """The most that can be spent between two records."""
     shares = {kind: limit / SHARE_COUNT for kind, limit in budget.items()}
     return {**shares, "calls": max(0, math.ceil(shares.get("calls", 0)) - 1)}
+
+
+async def _has_changed_agent(records: InnerRecords, heir: str) -> bool:
+    """The calls of an earlier attempt report to the replicas of that attempt's agent, and to no other with its state."""
+    first = await records.read("heir", records.retry)
+    if first is None:
+        await records.write(heir, "heir", records.retry)
+    return first is not None and first != heir
 
 
 async def _make_lasting(account: Account, budget: Mapping[str, Any], records: InnerRecords) -> None:

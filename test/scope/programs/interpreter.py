@@ -163,7 +163,7 @@ class Interpreter:
 
     async def _perform(self, step: Step, frame: Frame, parent: Action | None, id: str) -> str:
         action = self._history.open_action(id, step, frame, parent)
-        if "of" in step and step["op"] not in ("seq", "par") or step["op"] in ("who", "ask"):
+        if "of" in step and step["op"] not in ("seq", "par", "queue", "lock") or step["op"] in ("who", "ask"):
             frame.waits.add(action)
 
         try:

@@ -13,8 +13,10 @@ import { playProgram } from './play-program.ts';
 import { readHistory, type WrittenHistory } from './read-history.ts';
 
 const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 300 : isGate ? 2 : 12));
-const rows = Array.from({ length }, (_, at) => {
-  const seed = readFirstSeed(10_000) + at;
+/** A voter retires after its invitation, and a durable run with a budget moves to another agent. */
+const pastFailures = isGate ? [] : [10_090, 20_055];
+const seeds = [...Array.from({ length }, (_, at) => readFirstSeed(10_000) + at), ...pastFailures];
+const rows = [...new Set(seeds)].map((seed) => {
   const program = withRequests(drawProgram(seed, profiles[seed % profiles.length]!));
   return { name: `seed ${seed}, ${program.profile}`, program };
 });
