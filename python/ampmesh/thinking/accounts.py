@@ -126,7 +126,7 @@ def find_share(budget: Mapping[str, Any]) -> dict[str, float]:
 
 
 async def _has_changed_agent(records: InnerRecords, heir: str) -> bool:
-    """The calls of an earlier attempt report to the replicas of that attempt's agent, and to no other with its state."""
+    """The calls of an earlier attempt report to that agent's replicas, and to no other agent with its state."""
     first = await records.read("heir", records.retry)
     if first is None:
         await records.write(heir, "heir", records.retry)
