@@ -78,9 +78,15 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   if (!(await canCallSkills(member)) || !(await mayNeedSkills(member))) return [];
 
   const { goal } = member.job.space.view();
-  // A lookup that a step needs may resemble no word of the request, so one fitting skill opens the whole list.
-  const terms = { limit: shownMax, similarityMin: 0, replyMs: firstReplyMs, bestMin: fitMin };
-  const found = await search(member, [goal, ...listClauses(goal)], terms);
+  const texts = [goal, ...listClauses(goal)];
+  // A skill that a step needs, such as a lookup, may resemble no word of the request.
+  const terms = { limit: shownMax, similarityMin: 0 };
+  const problems: string[] = [];
+  const onProblem = (one: string) => problems.push(one);
+  const quick = await search(member, texts, { ...terms, replyMs: firstReplyMs, onProblem });
+  // If most servers were late, the machine or the network is slow.
+  const found = problems.length > quick.length ? await search(member, texts, terms) : quick;
+
   let left = windowShare * (await readWindow(member.init));
   return found.filter((tool) => {
     left -= countTokens(summariseTool(tool));
