@@ -119,7 +119,7 @@ async function askLive({ asker, scope, request, listener, timeoutMs }: AskTerms,
 
   try {
     return await waitIn(scope, 'person', () =>
-      askUp(agent, listener, { id, from: agent.name, ...asked }, signal),
+      askUp(agent, listener, { id, from: agent.name, ...asked }, signal, scope.journal !== undefined),
     );
   } catch (error) {
     if (late.signal.aborted && error === late.signal.reason) return undefined;

@@ -3,7 +3,7 @@
 import asyncio
 import json
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ..calls.values import to_json
@@ -98,6 +98,7 @@ class _Asker:
     request: HandlerRequest
     timeout: float | None
     script: OnQuestion | None
+    holds_key: bool = field(default_factory=lambda: read_journal() is not None)
 
     async def ask(self, asked: Message) -> Any:
         if (journal := read_journal()) is None:
@@ -126,7 +127,7 @@ class _Asker:
 
     async def _send(self, question: Message) -> Any:
         if (listener := self.request.origin.listener) and listener.takes_questions:
-            return await ask_up(self.connection.request_listeners, listener, question)
+            return await ask_up(self.connection.request_listeners, listener, question, self.holds_key)
 
         assert self.script is not None
         return await answer_with(self.script, read_question(question))

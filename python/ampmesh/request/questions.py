@@ -1,6 +1,7 @@
 """Both ends of a question. The asker repeats it until it is answered, so neither end stores anything."""
 
 import asyncio
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -17,6 +18,8 @@ ASKING_SECONDS = 3600
 LEASE_SECONDS = 10
 # No event tells that a listener is back.
 RETRY_SECONDS = 1
+# A listener that has crashed never answers, and the asker's key would stay blocked for an hour.
+LOST_LISTENER_SECONDS = 30
 QUESTIONS_MAX = 1000
 
 
@@ -50,11 +53,16 @@ async def answer_with(on_question: OnQuestion, question: Question) -> Any:
     return content
 
 
-async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Message) -> Any:
+async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Message, holds_key: bool = False) -> Any:
     """Returns `None` if the listener declines. Raises AMP-1407 if it has failed or ended."""
+    heard_at = time.monotonic()
     while True:
         reply = await listeners.send_up(to, {"question": question})
-        match reply["state"]:
+        if reply["state"] != "away":
+            heard_at = time.monotonic()
+        is_lost = holds_key and not to.is_lasting and time.monotonic() - heard_at > LOST_LISTENER_SECONDS
+
+        match "closed" if is_lost else reply["state"]:
             case "answered":
                 return reply.get("answer")
             case "failed":

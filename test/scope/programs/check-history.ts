@@ -74,6 +74,9 @@ function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): bool
 function checkOrphan(history: History, action: Action): void {
   const { idleAt = 0, step } = action;
   const { hardFault } = history;
+  // A handler that has waited for its place learns of the cancellation as it begins this step.
+  if (action.error !== undefined && idleAt === action.startedAt) return;
+
   const chain = chainOf(action);
   const keyedCount = chain.filter(({ frame }) => frame.kind === 'keep').length;
   const allowedMs = slackMs + keyedCount * renewalMs + (hardFault?.forMs ?? 0);

@@ -11,6 +11,8 @@ if TYPE_CHECKING:
 
 # As long as a host waits for a replaced replica.
 RETIRE_SECONDS = 600
+# A task that was sent just before the withdrawal arrives within this time, unless its sender is far away.
+IN_FLIGHT_SECONDS = 0.15
 
 
 async def drain_within(agent: "Agent", seconds: float) -> bool:
@@ -39,5 +41,6 @@ async def retire(agent: "Agent", seconds: float = RETIRE_SECONDS) -> None:
     for name in {one["capability"] for one in connection.capabilities} - {PROOF_CAPABILITY}:
         await connection.withdraw(name)
 
+    await asyncio.sleep(IN_FLIGHT_SECONDS)
     await drain_within(agent, seconds)
     await agent._tasks.decline_queued()
