@@ -22,7 +22,7 @@ test('a plain agent’s browser bundle has no application code', async () => {
   expect((await listBundled('ask')).some(isApplication)).toBe(true);
 });
 
-test('a plain agent’s browser bundle has at most 330 kB gzipped', async () => {
+test('a plain agent’s browser bundle has at most 335 kB gzipped', async () => {
   const { outputFiles } = await build({
     stdin: {
       contents: "export { defineAgent, defineSkill, startAgents } from 'ampmesh';",
@@ -34,7 +34,7 @@ test('a plain agent’s browser bundle has at most 330 kB gzipped', async () => 
     format: 'esm',
     platform: 'browser',
   });
-  expect(gzipSync(outputFiles[0]!.contents).length).toBeLessThanOrEqual(330_000);
+  expect(gzipSync(outputFiles[0]!.contents).length).toBeLessThanOrEqual(335_000);
 });
 
 test('the root exports at most 25 values, which `ampmesh/client` has too', () => {

@@ -28,6 +28,7 @@ interface ExportInit {
 
 /** The standard's 5 s would keep a developer waiting. */
 const delayMsDefault = 1_000;
+const endpointAdvice = 'Check OTEL_EXPORTER_OTLP_ENDPOINT, which is its URL without /v1/traces.';
 const warningMs = 60_000;
 
 /** Returns a function that sends the last spans, or `undefined` if nothing is exported. */
@@ -90,7 +91,8 @@ function reportLosses(exporter: SpanExporter, warn: ExportInit['warn']): SpanExp
       exporter.export(spans, (result) => {
         if (result.code !== 0 && Date.now() - warnedAt > warningMs) {
           warnedAt = Date.now();
-          warn(`The collector has not taken ${spans.length} spans: ${result.error?.message || result.error}`);
+          const reason = result.error?.message || result.error;
+          warn(`The collector has not taken ${spans.length} spans: ${reason}. ${endpointAdvice}`);
         }
         done(result);
       });

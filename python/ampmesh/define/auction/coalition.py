@@ -382,7 +382,7 @@ def _collect_results(
         if any(one.skill.state and one.state_key is None for one in parts):
             todo = " Give each part with state a key: `skill.with_input(input, key=…)`."
 
-        why = _list_some(reasons, "; ") or "no bidder was available in time"
+        why = _list_some(reasons, "; ") or "no bidder was available in time, or the winner was still working"
         facts: Message = {"missing": missing, "results": results, "workers": workers, "receipt": receipt}
         if checks is not None and checks.unchecked:
             facts["unchecked"] = dict(checks.unchecked)
