@@ -43,7 +43,6 @@ try {
 
   const slim = join(dirname(packed), `ampmesh-slim-${version}.tgz`);
   execFileSync('tar', ['-czf', slim, '-C', scratch, 'package']);
-  console.log(slim);
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

@@ -36,7 +36,7 @@ export function describeFoundTools(tools: readonly FoundTool[]): string {
       ...(alsoAt.length === 0 ? [] : [`also on the servers: ${alsoAt.slice(0, otherServersMax).join(', ')}`]),
     ].join('\n');
   });
-  return described.join('\n\n') || 'No tool is shared with you.';
+  return described.join('\n\n') || 'No tool that is shared with you fits.';
 }
 
 /** One line, by which an LLM can choose the tool and see what it needs from others. */

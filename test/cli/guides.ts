@@ -51,6 +51,8 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
+  debug: 'test/causes/export.system.test.ts',
+  'operating#choose-a-package': 'test/package/slim.system.test.ts',
   frameworks: 'test/requests/desk.long.test.ts',
   compatibility: 'test/calls/stored-values.test.ts',
   teams: 'test/scope/guide-crash.system.test.ts',

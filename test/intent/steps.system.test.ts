@@ -40,6 +40,22 @@ test('a job is complete if and only if each planned step has run', () =>
     }
   }));
 
+test.for([
+  ['fails', 'incomplete'],
+  ['runs', 'complete'],
+])('if a call that the plan has left out %s, the job is %s', ([fate, expected]) =>
+  inTravelMesh(async ({ mesh, script, typed, atlas, lead, ask }) => {
+    function work(): void {
+      if (fate === 'fails') throw new Error('It is broken.');
+    }
+    await mesh.start(atlas(), typed('hotels', hotel.skill, 'Finds a hotel in a city', { work }));
+    await lead([code, hotel]);
+    script.plan = { action: 'call', steps: [{ task: 'Look up the code', tool: 'atlas/city_code' }] };
+
+    expect((await ask(two)).end).toBe(expected);
+  }),
+);
+
 test('a value passes between two typed skills, and the answer says where they ran', () =>
   inTravelMesh(async ({ mesh, script, ran, atlas, hotels, taxis, lead, ask }) => {
     await mesh.start(atlas(), hotels(), taxis());

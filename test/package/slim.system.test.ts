@@ -45,8 +45,14 @@ let joined: string;
 beforeAll(async () => {
   full.command = join(await installPacked(folder), 'cli/ampmesh.js');
   const [packed] = globSync(join(folder, '*.tgz'));
-  const built = await run(process.execPath, [fromRoot('scripts/build-slim.ts'), packed!]);
-  await run('npm', ['install', '--global', '--prefix', join(folder, 'global'), built.stdout.trim()]);
+  await run(process.execPath, [fromRoot('scripts/build-slim.ts'), packed!]);
+  await run('npm', [
+    'install',
+    '--global',
+    '--prefix',
+    join(folder, 'global'),
+    ...globSync(join(folder, 'ampmesh-slim-*.tgz')),
+  ]);
 
   const venv = await openSharedVenv();
   slim.command = join(installed, 'cli/ampmesh.js');

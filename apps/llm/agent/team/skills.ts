@@ -8,7 +8,7 @@ import {
   summariseTool,
 } from '../../../../client/internal.ts';
 import { listClauses, listInstructions } from '../../../../protocol/attention/index.ts';
-import type { Gap, TeamPlan } from '../../../../protocol/job/messages.ts';
+import type { Gap, TeamPlan, TeamToolCall } from '../../../../protocol/job/messages.ts';
 import { matchSteps, type StepState } from '../../../../protocol/job/steps.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
@@ -190,7 +190,7 @@ export async function listUndoneSteps(member: Member): Promise<readonly Gap[]> {
 
   const steps = matchSteps(plan.steps ?? [], calls);
   const undone = steps.filter(({ hasRun }) => !hasRun).map((step) => toGap(step.text, explainUndone(step)));
-  if (steps.length > 0) return undone;
+  if (steps.length > 0) return [...undone, ...listFailedExtras(steps, calls)];
 
   // Without steps, the lead may still have tried a skill that it was shown.
   const last = calls.at(-1);
@@ -199,6 +199,21 @@ export async function listUndoneSteps(member: Member): Promise<readonly Gap[]> {
   return isForSkills === true && last === undefined
     ? [toGap('The work of the skills that fit the request', 'the lead has called none')]
     : [];
+}
+
+/** The lead may find that a step is needed only while it works, such as a purchase that depends on the stock. */
+function listFailedExtras(steps: readonly StepState[], calls: readonly TeamToolCall[]): readonly Gap[] {
+  function isExtra({ tool, step = -1 }: TeamToolCall, at: number): boolean {
+    const named = steps[step]?.call;
+    const isAttempt = named !== undefined && calls.indexOf(named) >= at;
+    return !isAttempt && steps.every((one) => one.tool !== tool);
+  }
+
+  const extras = calls.filter(isExtra);
+  const latest = new Map(extras.map((call) => [call.tool, call]));
+  return [...latest.values()].flatMap(({ tool, error }) =>
+    error === undefined ? [] : toGap(`A result of ${tool}`, error),
+  );
 }
 
 function explainUndone({ tool, call }: StepState): string {
