@@ -7,7 +7,7 @@ import ctypes
 import inspect
 import threading
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
@@ -41,6 +41,10 @@ class Workload(WorkTracker):
             self._count -= 1
             if self._count == 0:
                 self._idle.set()
+
+    def hold_promised(self) -> AbstractAsyncContextManager[None]:
+        """Like `hold`, for work that somebody already waits for. After `drain` it still runs."""
+        return nullcontext() if self.draining.is_set() else self.hold()
 
     async def drain(self) -> None:
         self.draining.set()
