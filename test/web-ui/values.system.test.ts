@@ -47,7 +47,7 @@ test.skipIf(!hasChromium)(
     faults.push(...(await inspectView(page, 'memory-values', { checksPhone: true })));
 
     await critic.set('db', 'state', 'down');
-    await page.getByRole('link', { name: 'db state: "down"', exact: true }).click();
+    await page.getByRole('region', { name: 'Present values' }).getByRole('link', { name: '"down"' }).click();
     await page.waitForURL(/claim=/);
     expect(faults).toEqual([]);
   },
