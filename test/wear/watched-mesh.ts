@@ -144,7 +144,8 @@ export function createWatchedMesh(settings: readonly string[] = []) {
       const child = start(process.execPath, [bin, ...words], home);
       const [output, errors] = await Promise.all([child.stdout.toArray(), child.stderr.toArray()]);
       if (child.exitCode === null) await new Promise((resolve) => child.once('exit', resolve));
-      if (child.exitCode !== 0) throw new Error(`ampmesh ${words[0]} failed: ${errors.join('')}`);
+      if (child.exitCode !== 0)
+        throw new Error(`ampmesh ${words[0]} failed: ${errors.concat(output).join('')}`);
       return output.join('');
     }
 
